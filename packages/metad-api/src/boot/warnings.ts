@@ -17,13 +17,15 @@ import { ec2Warnings } from './views/ec2.ts';
 import { isBlank, openStackWarnings } from './views/openstack.ts';
 
 const MAX_WARNINGS_PER_FILE = 50;
+const MAX_LIST_LINES = 5000;
 
 type Files = (name: string) => Buffer | undefined;
 /** A check that may take long yields null for each sound part of its file. */
 type Check = (bytes: Buffer, files: Files) => Iterable<string | null>;
 
-/** `macs` are the host's clients that are MAC addresses. */
-const NO_HOST: { readonly name: string; readonly macs: readonly string[] } = { name: '', macs: [] };
+/** Whose files are checked. `macs` are the host's clients that are MAC addresses. */
+type Owner = { readonly name: string; readonly macs: readonly string[] } | 'profile';
+const NO_HOST = { name: '', macs: [] };
 
 const CHECKS: Readonly<Record<string, Check>> = {
   'user-data': userDataFaults,
@@ -43,16 +45,21 @@ const CHECKS: Readonly<Record<string, Check>> = {
  * would ignore or fail on. Each warning starts with the name of its file, and quotes no value. Warnings are never
  * stored: they are made anew from the files.
  */
-export function* bootWarnings(files: Files, host = NO_HOST): Steps<string[]> {
-  return [...(yield* bootWarningsByFile(files, host)).values()].flat();
+export function* bootWarnings(files: Files, owner: Owner = NO_HOST): Steps<string[]> {
+  return [...(yield* bootWarningsByFile(files, owner)).values()].flat();
 }
 
-export function* bootWarningsByFile(files: Files, host = NO_HOST): Steps<Map<string, string[]>> {
+export function* bootWarningsByFile(files: Files, owner: Owner = NO_HOST): Steps<Map<string, string[]>> {
+  const host = owner === 'profile' ? NO_HOST : owner;
   const warnings = new Map<string, string[]>();
   for (const [name, check] of Object.entries(CHECKS)) {
     const bytes = files(name);
     if (bytes === undefined) continue;
     const found = findForeignNics(name, bytes, host.macs);
+    if (owner === 'profile' && hasStaticAddress(name, bytes))
+      found.push(
+        'the file has a static address, which every host of the profile would get; give each host its own file',
+      );
     for (const text of check(bytes, files)) {
       if (text !== null) found.push(text);
       if (found.length < MAX_WARNINGS_PER_FILE) yield;
@@ -81,8 +88,28 @@ function findHostnameFault(metaData: Buffer | undefined, host: string): string |
   return `${subject} too long for a guest: Linux takes 64 characters, and DNS 63 between dots; set a shorter local-hostname`;
 }
 
-function* checkVendorData(bytes: Buffer): Iterable<string | null> {
+function hasStaticAddress(name: string, bytes: Buffer): boolean {
+  const networkData =
+    name === 'network-config' ? translateNetwork(bytes).networkData : name === 'network_data.json' && bytes;
+  return networkData ? networkData.includes('"ip_address"') : false;
+}
+
+/** The top-level keys of a cloud-config that have a list. It needs no parser, so it also works on a template. */
+function listsIn(bytes: Buffer | undefined): string[] {
+  const text = (bytes && unpackedText(bytes)) ?? '';
+  if (!/^(?:##[\t ]*template:.*\r?\n)?#cloud-config\s/.test(text)) return [];
+  const lines = text.split(/\r?\n/, MAX_LIST_LINES).filter((line) => !/^\s*(?:#|\{[%#]|$)/.test(line));
+  return lines.flatMap((line, i) => {
+    const [, key, rest = ''] = /^(\w{1,64}):[\t ]*(.?)/.exec(line) ?? [];
+    return key && (rest === '[' || (/^#?$/.test(rest) && /^ *- /.test(lines[i + 1] ?? ''))) ? key : [];
+  });
+}
+
+function* checkVendorData(bytes: Buffer, files: Files): Iterable<string | null> {
   yield* userDataFaults(bytes);
+  const ofUser = new Set(listsIn(files('user-data')));
+  for (const key of new Set(listsIn(bytes).filter((one) => ofUser.has(one))))
+    yield `cloud-init ignores its ${key}, because user-data has that list too; put all entries into one of the two files`;
   if (unpackedText(bytes) === null)
     yield `OpenStack leaves it out: its JSON takes only UTF-8 text, or gzip with up to ${MAX_UNPACKED_BYTES} bytes of it`;
 }

@@ -35,7 +35,7 @@ export type Change =
 
 /** One changed record. `null` means none. `after` is absent when unknown. */
 export interface RecordChange {
-  /** `host`, `file`, `session` (the mode of a host), `range` or `network`. Later releases may add kinds. */
+  /** `host`, `file`, `session` (the mode of a host), `range`, `network` or `profile`. Later releases may add kinds. */
   readonly kind: string;
   /** The name of the record. That of a file is `HOST/FILE`. */
   readonly path: string;
@@ -132,6 +132,8 @@ export interface Explanation {
   readonly range?: string | null;
   /** Set if the path is answered from the host's boot files. */
   readonly bootFiles?: readonly string[];
+  /** Those of `bootFiles` that come from profiles, as in `ManagedHost`. */
+  readonly profileFiles?: Readonly<Record<string, readonly string[]>>;
   readonly path: string;
   /** Number of rules of the client. Null when it has no list of rules. */
   readonly rules: number | null;
@@ -337,10 +339,10 @@ function isRule(rule: unknown): rule is AccessRule {
   return typeof rule.path === 'string' && (rule.mode === 0 || rule.mode === 1);
 }
 
-/** What a condition is about. For rules, a host or a range, `path` is `/` followed by the name. */
+/** What a condition is about. For rules, a host, a range or a profile, `path` is `/` followed by the name. */
 type ConditionTarget = {
   readonly path: string;
-  readonly tree?: 'data' | 'mapping' | 'rule' | 'host' | 'range' | undefined;
+  readonly tree?: 'data' | 'mapping' | 'rule' | 'host' | 'range' | 'profile' | undefined;
 };
 
 /** A condition of a batch. The batch is applied only if all its conditions hold. */
@@ -352,7 +354,7 @@ export type BatchCondition =
   /** The path itself has this value. */
   | (ConditionTarget & { readonly equals: string });
 
-/** One operation of a batch. Its target is `/v1/rule`, or a path in `/v1/data`, `/v1/mapping`, `/v1/hosts` or `/v1/ranges`. */
+/** One operation of a batch. Its target is `/v1/rule`, or a path in `/v1/data`, `/v1/mapping`, `/v1/hosts`, `/v1/profiles` or `/v1/ranges`. */
 export type BatchOperation =
   /** Merges the value into the target. */
   | { readonly put: string; readonly value: JsonValue }

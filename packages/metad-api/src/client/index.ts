@@ -117,6 +117,7 @@ export type {
   ManagedKey,
   SigningAlgorithm,
 } from './managed-identity.ts';
+export type { ManagedProfile, ManagedProfiles, ProfileSettings } from './managed-profiles.ts';
 export type {
   Grant,
   ManagedList,

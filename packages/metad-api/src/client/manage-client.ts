@@ -39,6 +39,7 @@ import {
   type UnnamedClient,
 } from './managed-hosts.ts';
 import { ManagedIdentity } from './managed-identity.ts';
+import { ManagedProfiles } from './managed-profiles.ts';
 import {
   ManagedList,
   ManagedNetworks,
@@ -52,7 +53,7 @@ import {
 import { type ManagedReports, REPORTS } from './managed-reports.ts';
 import { ManagedTree, type TreeWriteOptions } from './managed-tree.ts';
 
-type HistoryTree = 'data' | 'mapping' | 'rule' | 'host' | 'range' | 'network';
+type HistoryTree = 'data' | 'mapping' | 'rule' | 'host' | 'range' | 'network' | 'profile';
 
 export interface HistoryOptions extends ManageReadOptions {
   /** The tree that `path` belongs to. Default: the data; for the path `/`, everything. */
@@ -109,6 +110,7 @@ export class MetadManageClient {
   readonly mapping: ManagedTree;
   readonly rules: ManagedRules;
   readonly hosts: ManagedHosts;
+  readonly profiles: ManagedProfiles;
   readonly reports: ManagedReports;
   /** The addresses that have a mapping or rules, and no host. */
   readonly clients: ManagedList<UnnamedClient, ClientListOptions>;
@@ -136,6 +138,7 @@ export class MetadManageClient {
     this.mapping = new ManagedTree(this.#calls, 'mapping');
     this.rules = new ManagedRules(this.#calls);
     this.hosts = new ManagedHosts(this.#calls);
+    this.profiles = new ManagedProfiles(this.#calls);
     this.reports = new ManagedRecords(this.#calls, REPORTS);
     this.clients = new ManagedList(this.#calls, {
       name: 'clients',
@@ -190,7 +193,8 @@ export class MetadManageClient {
   }
 
   /**
-   * Removes the old values at and below a path for good. A boot file counts as `/nodes/HOST/cloud-init/FILE`.
+   * Removes the old values at and below a path for good. A boot file counts as `/nodes/HOST/cloud-init/FILE`,
+   * or `/profiles/NAME/cloud-init/FILE`.
    *
    * Each node then rewrites its database files in the background, so the bytes stay on its disk for a while. A node has
    * finished when its `cleared_version` in the list of members has reached the version that this call returns.

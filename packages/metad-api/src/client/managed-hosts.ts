@@ -42,7 +42,15 @@ export interface ManagedHost extends Grant, HostMembers {
   readonly macs?: readonly string[];
   /** The networks of its IP addresses, and those that a write has named. It is also in the networks of its `macs`. */
   readonly networks: readonly string[];
+  /** Its profiles, of which later ones win. Absent if it has none. */
+  readonly profiles?: readonly string[];
+  /** Its own boot files. */
   readonly files: readonly BootFile[];
+  /**
+   * The boot files that it gets from profiles, each with the name of its profile. `meta-data` may have several, and is
+   * merged with the host's own. Absent if there are none, and in lists of hosts.
+   */
+  readonly profileFiles?: { readonly [file in BootFile]?: readonly string[] };
   /** What guests would ignore or fail on in the boot files. Lists of hosts don't have it. */
   readonly warnings?: readonly string[];
   /** Like `warnings`, for the files that name none of its MAC addresses. */
@@ -66,6 +74,8 @@ export interface HostPatch extends HostMemberChanges {
   readonly macs?: readonly string[] | undefined;
   /** The networks in which a credential with the scope `addresses` may bind an address to the host. */
   readonly networks?: readonly string[] | undefined;
+  /** Replaces the list of profiles. Needs feature level 7. */
+  readonly profiles?: readonly string[] | undefined;
   /** Default for a new host: `{ node: '/nodes/NAME' }`. */
   readonly mapping?: Mapping | undefined;
   readonly rules?: Grant['rules'] | undefined;
@@ -96,6 +106,8 @@ export interface HostListOptions extends PageOptions {
   /** Any part of the name or of an address, in any case. A node of release 0.3.0 ignores it. */
   readonly search?: string | undefined;
   readonly network?: string | undefined;
+  /** Only hosts that have this profile. */
+  readonly profile?: string | undefined;
   readonly address?: string | undefined;
   readonly id?: string | undefined;
   readonly instanceId?: string | undefined;
@@ -111,13 +123,50 @@ export interface UnnamedClient extends Grant {
   readonly address: string;
 }
 
+/** What hosts and profiles have in common: boot files, and a branch of the data. */
+export class ManagedFileOwners<
+  Item,
+  Settings,
+  Options extends PageOptions = PageOptions,
+> extends ManagedRecords<Item, Settings, Options> {
+  /** With `data`, deletes `/nodes/NAME` or `/profiles/NAME` too. Succeeds if there is nothing to delete. */
+  override async delete(
+    name: string,
+    { data, onlyIf, ...options }: TreeWriteOptions & { readonly data?: boolean | undefined } = {},
+  ): Promise<WriteResult> {
+    const target = this.target(name, { data: data ? 'true' : undefined });
+    return this.calls.write({ method: 'DELETE', target, condition: onlyIf }, options);
+  }
+
+  /**
+   * Reads an own boot file as it was stored. With a `sha256` from the history, it reads that content, which is not found once the history
+   * has dropped it, or at a node up to release 0.4.0.
+   */
+  async file(
+    name: string,
+    file: BootFile,
+    { consistency, sha256, ...options }: ManageReadOptions & { readonly sha256?: string | undefined } = {},
+  ): Promise<RecordState<Uint8Array>> {
+    const content = sha256 === undefined ? '' : `/sha256/${segmentOf(sha256)}`;
+    const target = this.target(name, { consistency }, `files/${segmentOf(file)}${content}`);
+    const { document, version } = await this.calls.read(target, { ...options, isBinary: true });
+    if (document === null) return { found: false, version };
+    return {
+      found: true,
+      value: expectDocument(document, (bytes) => bytes instanceof Uint8Array, 'a file'),
+      version,
+    };
+  }
+}
+
 /** The hosts, in byte order of their names: `manage.hosts`. */
-export class ManagedHosts extends ManagedRecords<ManagedHost, HostSettings, HostListOptions> {
+export class ManagedHosts extends ManagedFileOwners<ManagedHost, HostSettings, HostListOptions> {
   constructor(calls: ManageCalls) {
     super(calls, {
       name: 'hosts',
       isItem: isHost,
-      filtersOf: ({ prefix, search, network, address, id, instanceId }) => ({
+      filtersOf: ({ prefix, search, network, profile, address, id, instanceId }) => ({
+        profile,
         prefix,
         search,
         network,
@@ -140,15 +189,6 @@ export class ManagedHosts extends ManagedRecords<ManagedHost, HostSettings, Host
   /** Changes the given parts of a host. Fails with `notFound` if it is missing. */
   patch(name: string, patch: HostPatch, options: TreeWriteOptions = {}): Promise<HostWriteResult> {
     return this.#write('PATCH', name, patch, options);
-  }
-
-  /** With `data`, deletes `/nodes/NAME` too. Succeeds if there is nothing to delete. */
-  override async delete(
-    name: string,
-    { data, onlyIf, ...options }: TreeWriteOptions & { readonly data?: boolean | undefined } = {},
-  ): Promise<WriteResult> {
-    const target = this.target(name, { data: data ? 'true' : undefined });
-    return this.calls.write({ method: 'DELETE', target, condition: onlyIf }, options);
   }
 
   /** Gives a host one more IP or MAC address, with the host's mapping, rules and boot files. */
@@ -175,26 +215,6 @@ export class ManagedHosts extends ManagedRecords<ManagedHost, HostSettings, Host
     return this.calls.write({ method: 'DELETE', target, condition: onlyIf }, options);
   }
 
-  /**
-   * Reads a boot file as it was stored. With a `sha256` from the history, it reads that content, which is not found once the history
-   * has dropped it, or at a node up to release 0.4.0.
-   */
-  async file(
-    name: string,
-    file: BootFile,
-    { consistency, sha256, ...options }: ManageReadOptions & { readonly sha256?: string | undefined } = {},
-  ): Promise<RecordState<Uint8Array>> {
-    const content = sha256 === undefined ? '' : `/sha256/${segmentOf(sha256)}`;
-    const target = this.target(name, { consistency }, `files/${segmentOf(file)}${content}`);
-    const { document, version } = await this.calls.read(target, { ...options, isBinary: true });
-    if (document === null) return { found: false, version };
-    return {
-      found: true,
-      value: expectDocument(document, (bytes) => bytes instanceof Uint8Array, 'a file'),
-      version,
-    };
-  }
-
   async #write(
     method: 'PUT' | 'PATCH',
     name: string,
@@ -218,7 +238,7 @@ export interface HostBody extends Omit<HostPatch, 'cloudInit'> {
   readonly cloudInit?: { readonly [file in BootFile]?: string | EncodedFile | undefined } | undefined;
 }
 
-function encodeFiles(files: NonNullable<HostPatch['cloudInit']>): HostBody['cloudInit'] {
+export function encodeFiles(files: NonNullable<HostPatch['cloudInit']>): HostBody['cloudInit'] {
   return Object.fromEntries(
     Object.entries(files).map(([name, content]) => [
       name,
@@ -231,7 +251,9 @@ export function isHost(host: unknown): host is ManagedHost {
   return (
     isGrant(host) &&
     [host.name, host.id, host.instanceId].every(isString) &&
-    [host.addresses, host.macs ?? [], host.networks, host.files].every((list) => isList(list, isString)) &&
+    [host.addresses, host.macs ?? [], host.networks, host.profiles ?? [], host.files].every((list) =>
+      isList(list, isString),
+    ) &&
     (host.identity === undefined || isIdentity(host.identity)) &&
     [host.differs, host.macsDiffer ?? {}].every(
       (grants) => isRecord(grants) && Object.values(grants).every(isGrant),

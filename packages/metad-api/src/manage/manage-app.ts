@@ -29,6 +29,7 @@ import { hostRoutes } from './routes/host-routes.ts';
 import { identityRoutes } from './routes/identity-routes.ts';
 import { networkRoutes } from './routes/network-routes.ts';
 import { type MetricsPage, nodeRoutes } from './routes/node-routes.ts';
+import { profileRoutes } from './routes/profile-routes.ts';
 import { rangeRoutes } from './routes/range-routes.ts';
 import { reportRoutes } from './routes/report-routes.ts';
 import { ruleRoutes } from './routes/rule-routes.ts';
@@ -104,6 +105,7 @@ export function createManageApp(options: {
   treeRoutes(app, treeKinds.mapping, MAPPING_SCHEMAS, parts);
   searchRoutes(app, parts);
   ruleRoutes(app, parts);
+  profileRoutes(app, parts);
   rangeRoutes(app, parts);
   hostRoutes(app, parts);
   activityRoutes(app, parts);

@@ -16,12 +16,12 @@ const HOST_PARAMETERS = ['prefix', 'address', 'id', 'instance_id', 'data', 'take
 /**
  * No route refuses these parameters, because release 0.3.0 ignored them everywhere. They only select what a read shows.
  */
-const LATER_PARAMETERS = ['host', 'unknown', 'state', 'active', 'reach'];
+const LATER_PARAMETERS = ['host', 'unknown', 'state', 'active', 'reach', 'profile'];
 /**
  * These parameters must not be empty, or an unset shell variable would select the wrong hosts. Other empty parameters
  * count as absent.
  */
-const SELECTORS = ['network', 'address', 'id', 'instance_id', 'host'];
+const SELECTORS = ['network', 'address', 'id', 'instance_id', 'host', 'profile'];
 
 /** Refuses a path that is invalid, too long or misleading, and a parameter that the route would ignore. */
 export function checkTarget(c: PortContext, endpoints: Endpoints): Problem | null {

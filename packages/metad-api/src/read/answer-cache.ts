@@ -1,9 +1,9 @@
 import { randomInt } from 'node:crypto';
 import type { Version } from '@metad/kv-store';
-import { networkNameOf } from '@metad/kv-store/internal';
 import type { Answer, Body } from '../http/answer.ts';
 import { RecentSeeds } from '../view/boot-files.ts';
-import { type Entitlement, followsRanges } from '../view/entitlements.ts';
+import type { Entitlement } from '../view/entitlements.ts';
+import { sharedSourceAt } from '../view/scope.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import { isEmbedded, type RequestedResource } from './answer-keys.ts';
 import type { Bookmark } from './cache-notes.ts';
@@ -235,9 +235,8 @@ export class AnswerCache {
     { client, entitlement, version }: { client: string; entitlement: Entitlement; version: Version },
   ): void {
     const clientSlot = slotOf('client', client);
-    const slots = followsRanges(entitlement)
-      ? [clientSlot, slotOf('network', networkNameOf(client))]
-      : clientSlot;
+    const source = sharedSourceAt(client, entitlement, resource.path);
+    const slots = source === null ? clientSlot : [clientSlot, slotOf('network', source)];
     const bytes =
       OVERHEAD_BYTES + client.length + 2 * resource.path.length + bytesOf(fragments) + bytesOf(slots);
     const cached = new CachedAnswer(client, resource, { readAt: version, slots, fragments });

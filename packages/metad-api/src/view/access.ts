@@ -9,9 +9,11 @@ export interface MatchedRule {
   readonly allows: boolean;
   /** The path as the operator wrote it. */
   readonly path: string;
-  /** Index in the list of rules or targets. */
+  /** Index in the list of rules or targets; `BY_PROFILE` for the path of a profile beside rules. */
   readonly index: number;
 }
+
+export const BY_PROFILE = -1;
 
 interface RuleNode {
   /** Empty for the root and for a wildcard. */
@@ -40,17 +42,25 @@ const MAX_WORDS = 200;
  * The access rules of one client, compiled into a tree of names.
  *
  * All rules that match a path or one of its parents are compared level by level. At the first level where two rules differ,
- * an exact name beats `*`. If they differ nowhere, the longer one wins. A path without any matching rule is forbidden.
+ * an exact name beats `*`. If they differ nowhere, the longer one wins. A path without any matching rule is forbidden,
+ * unless it is in one of the host's profiles.
  */
 export class Access {
   readonly #root: RuleNode = createNode();
+  /** Allows the data of profiles. Every matching rule beats it. */
+  #fallback: RuleNode | null = null;
   #allowsAnything = false;
 
-  /** Compiles a rule list. A segment `*` matches exactly one name. */
-  static ofRules(rules: readonly AccessRule[]): Access {
+  /** Compiles a rule list. A segment `*` matches exactly one name. `profilePaths` are allowed where no rule matches. */
+  static ofRules(rules: readonly AccessRule[], profilePaths: readonly string[] = []): Access {
     const access = new Access();
     for (const [index, { path, mode }] of rules.entries()) {
       access.#add({ path, allows: mode === ALLOW, index }, '*');
+    }
+    if (access.#root.rule !== null) return access;
+    for (const path of profilePaths) {
+      access.#fallback ??= createNode();
+      access.#add({ path, allows: true, index: BY_PROFILE }, null, access.#fallback);
     }
     return access;
   }
@@ -120,13 +130,14 @@ export class Access {
   }
 
   #match(path: string): Match {
-    let match: Match = { nodes: [this.#root], rule: this.#root.rule };
+    const nodes = this.#fallback === null ? [this.#root] : [this.#root, this.#fallback];
+    let match: Match = { nodes, rule: this.#root.rule };
     for (const segment of segmentsOf(path)) match = matchBelow(match, segment);
     return match;
   }
 
-  #add(rule: MatchedRule, wildcard: string | null): void {
-    let node = this.#root;
+  #add(rule: MatchedRule, wildcard: string | null, root = this.#root): void {
+    let node = root;
     for (const segment of segmentsOf(rule.path)) {
       if (segment === wildcard) {
         node.wildcard ??= createNode();

@@ -1,10 +1,13 @@
 import { isUtf8 } from 'node:buffer';
 import {
-  dataPathOf,
+  type BootFileRow,
+  fileOwnersOf,
   type HostRecord,
   isMacClient,
   networkNameOf,
+  profileNameOf,
   type RegistryView,
+  winningFiles,
 } from '@metad/kv-store/internal';
 import { readMetaData, VALUE_WEIGHT, weigh } from '../boot/files/meta-data.ts';
 import { EMPTY_MAP, type YamlMap } from '../boot/files/value.ts';
@@ -19,20 +22,41 @@ import { type Document, record } from '../render/document.ts';
  * and so of cache keys: no two hosts share these answers.
  */
 export interface Boot extends HostFacts {
-  readonly files: ReturnType<RegistryView['files']>;
+  /** See `winningFiles`. */
+  readonly files: readonly BootFileRow[];
 }
 
-/** Reads the `Boot` of a host; null if the host has no boot files. `client` is one of its addresses. */
+/** Reads the `Boot` of a host; null if neither the host nor its profiles have boot files. `client` is one of its addresses. */
 export function bootOf(
-  registry: Pick<RegistryView, 'files' | 'host'>,
-  host: string,
+  registry: Pick<RegistryView, 'files'>,
+  { name, host }: { readonly name: string; readonly host: HostRecord },
   client: string,
 ): Boot | null {
-  const files = registry.files(host);
-  const record = files.length === 0 ? undefined : registry.host(host);
-  if (record === undefined) return null;
-  const { instanceId, tenant } = record;
-  return { host, instanceId, tenant, ...addressesOf(record, client), ...macsOf(record, client), files };
+  const files = winningFiles(fileOwnersOf(name, host.profiles), (owner) => registry.files(owner));
+  if (files.length === 0) return null;
+  const { instanceId, tenant } = host;
+  return { host: name, instanceId, tenant, ...addressesOf(host, client), ...macsOf(host, client), files };
+}
+
+/** Returns a reader of the boot files that a host gets. Of several `meta-data`, it reads the last one. */
+export function fileReader(
+  registry: Pick<RegistryView, 'file'>,
+  files: Boot['files'],
+): (name: string) => Buffer | undefined {
+  return (name) => {
+    const found = files.findLast((one) => one.name === name);
+    return found && registry.file(found.owner, name);
+  };
+}
+
+/** The member `profileFiles` of a document: the boot files that come from profiles, each with the names of these. */
+export function profileFilesOf(files: Boot['files']): { readonly profileFiles?: Map<string, string[]> } {
+  const profileFiles = new Map<string, string[]>();
+  for (const { name, owner } of files) {
+    const profile = profileNameOf(owner);
+    if (profile !== null) profileFiles.set(name, [...(profileFiles.get(name) ?? []), profile]);
+  }
+  return profileFiles.size === 0 ? {} : { profileFiles };
 }
 
 /**
@@ -70,13 +94,16 @@ const [MAX_RECENT_BYTES, MAX_RECENT_WEIGHT] = [4096, 100 * VALUE_WEIGHT];
 export class RecentSeeds {
   readonly #byBoot = new Map<Boot, ParsedSeed>();
 
-  of(boot: Boot, read: () => Buffer | undefined): ParsedSeed {
+  of(boot: Boot, read: () => readonly Buffer[]): ParsedSeed {
     const known = this.#byBoot.get(boot);
     if (known !== undefined) return known;
-    const bytes = read();
-    const parsed = { metaData: parseMetaData(bytes), cache: {} };
+    const files = read();
+    const [first = EMPTY_MAP, ...later] = files.map(parseMetaData);
+    const metaData = later.length === 0 ? first : new Map([first, ...later].flatMap((fields) => [...fields]));
+    const parsed = { metaData, cache: {} };
     if (this.#byBoot.size === MAX_RECENT) this.#byBoot.clear();
-    if ((bytes?.length ?? 0) <= MAX_RECENT_BYTES && weigh(parsed.metaData) <= MAX_RECENT_WEIGHT)
+    const bytes = files.reduce((sum, { length }) => sum + length, 0);
+    if (bytes <= MAX_RECENT_BYTES && weigh(parsed.metaData) <= MAX_RECENT_WEIGHT)
       this.#byBoot.set(boot, parsed);
     return parsed;
   }
@@ -93,9 +120,10 @@ export function readBootFile(
   recent = new RecentSeeds(),
   ipv4 = boot.ipv4,
 ): Buffer | null {
-  const file = (name: string) =>
-    boot.files.some((one) => one.name === name) ? registry.file(boot.host, name) : undefined;
-  const { metaData, cache } = recent.of(boot, () => file('meta-data'));
+  const file = fileReader(registry, boot.files);
+  const { metaData, cache } = recent.of(boot, () =>
+    boot.files.flatMap(({ owner, name }) => (name === 'meta-data' && registry.file(owner, name)) || []),
+  );
   const found = findInSeed(
     { metaData, file, ...(ipv4 === boot.ipv4 ? { cache, host: boot } : { host: { ...boot, ipv4 } }) },
     path,
@@ -103,8 +131,7 @@ export function readBootFile(
   return typeof found === 'string' ? Buffer.from(found) : found;
 }
 
-function parseMetaData(metaData: Buffer | undefined): YamlMap {
-  if (metaData === undefined) return EMPTY_MAP;
+function parseMetaData(metaData: Buffer): YamlMap {
   const read = readMetaData(metaData);
   // This can't happen, as writes are checked. Fail anyway: with the defaults, the guest would boot without its SSH
   // keys.
@@ -117,9 +144,4 @@ function parseMetaData(metaData: Buffer | undefined): YamlMap {
  */
 export function fileDocument(bytes: Buffer): Document {
   return isUtf8(bytes) ? bytes.toString() : record({ base64: bytes.toString('base64') });
-}
-
-/** For the scopes of credentials, a host's boot files and its instance id count as data at this path. */
-export function bootPathOf(host: string): string {
-  return `${dataPathOf(host)}/cloud-init`;
 }

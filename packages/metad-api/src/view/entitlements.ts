@@ -1,10 +1,10 @@
 import { type AccessRule, type Change, type StateView, type Version, version } from '@metad/kv-store';
-import { type Grant, networkNameOf } from '@metad/kv-store/internal';
+import { type Grant, networkNameOf, PROFILES, profilePathOf } from '@metad/kv-store/internal';
 import { BoundedCache } from '../bounded-cache.ts';
 import { Access } from './access.ts';
 import { type Boot, bootOf } from './boot-files.ts';
 import { EntitlementHistory } from './entitlement-history.ts';
-import { type Mapping, readMapping } from './mapping.ts';
+import { type Mapping, readMapping, withProfiles } from './mapping.ts';
 import { findRange, type StoredRange } from './ranges.ts';
 
 /**
@@ -16,6 +16,7 @@ export interface Entitlement {
   readonly id: number;
   /** Null for a client without rules and mapping, which sees no data. */
   readonly access: Access | null;
+  /** With the key of the profiles. */
   readonly mapping: Mapping | null;
   /** False: the client has no rules, so it may read the targets of its mapping. */
   readonly hasRules: boolean;
@@ -23,6 +24,8 @@ export interface Entitlement {
   readonly range?: string;
   /** Set if the client's host has boot files. */
   readonly boot?: Boot;
+  /** Set if the client's host has profiles. */
+  readonly profiles?: readonly string[];
 }
 
 /** Whether the client has neither rules nor a mapping of its own, so that a range may apply. */
@@ -30,21 +33,32 @@ export function followsRanges({ access, range }: Entitlement): boolean {
   return access === null || range !== undefined;
 }
 
+/**
+ * The name in a change of the type `network` that may alter this entitlement; null if none does. That is the client's
+ * network, whose ranges may apply, or `PROFILES`, whose boot files it gets. So one name stands for many clients.
+ */
+export function sharedSourceOf(client: string, entitlement: Entitlement): string | null {
+  if (followsRanges(entitlement)) return networkNameOf(client);
+  return entitlement.profiles === undefined ? null : PROFILES;
+}
+
 /** The entitlement of a client that can't be identified, or that has no rules and no mapping. */
 export const NO_ENTITLEMENT: Entitlement = { id: 0, access: null, mapping: null, hasRules: false };
+
+type Profiles = Entitlement['profiles'];
 
 interface CachedEntitlement {
   readonly entitlement: Entitlement;
   readonly readAt: Version;
-  /** The period of its network in which the entitlement was read. Null for a client to which no range can apply. */
-  readonly ranges: RangePeriod | null;
+  /** The period of its `sharedSourceOf` in which the entitlement was read. Null for a client without one. */
+  readonly period: Period | null;
 }
 
 /**
- * The versions between two changes of a network or its ranges. Ending the period invalidates, in one step, the entitlements
- * of all clients that depend on the network's ranges.
+ * The versions between two changes of a network or its ranges, or of the boot files of profiles. Ending the period invalidates, in one step, the entitlements
+ * of all clients that depend on them.
  */
-interface RangePeriod {
+interface Period {
   /** Its last version; infinite while it lasts. */
   until: number;
 }
@@ -92,8 +106,8 @@ export class Entitlements {
   /** Entitlements that `forSelf` keeps only for the next few requests. They are not shared between clients. */
   readonly #shortLived = new BoundedCache<CachedEntitlement>({ maxWeight: MAX_SHORT_LIVED });
   readonly #history: EntitlementHistory<Entitlement>;
-  /** The current period of each network. */
-  readonly #periods = new Map<string, RangePeriod>();
+  /** The current period of each network, and of `PROFILES`. */
+  readonly #periods = new Map<string, Period>();
   readonly #maxWeight: number;
   #lastId = NO_ENTITLEMENT.id;
 
@@ -129,8 +143,13 @@ export class Entitlements {
     if (mapping === null || this.#weightOf(rules, mapping) > MAX_UNSHARED_WEIGHT)
       return this.load(view, client, at);
     this.#lastId += 1;
-    const entitlement = compileEntitlement(this.#lastId, rules ?? null, mapping);
-    this.#shortLived.set(client, { entitlement, readAt: at.version, ranges: null });
+    const entitlement = compileEntitlement(
+      this.#lastId,
+      rules ?? null,
+      mapping,
+      view.registry().profilesOf(client),
+    );
+    this.#shortLived.set(client, { entitlement, readAt: at.version, period: null });
     return entitlement;
   }
 
@@ -146,20 +165,19 @@ export class Entitlements {
     const { rules, mapping } = readOwnGrant(view, client);
     const registry = view.registry();
     const owner = registry.binding(client)?.host;
+    const host = owner === undefined ? undefined : registry.host(owner);
     const isUnregistered = rules === undefined && mapping === null && owner === undefined;
+    const boot =
+      owner === undefined || host === undefined ? null : bootOf(registry, { name: owner, host }, client);
     // Only a client without rules, mapping and host gets the grant (the mapping and the rules) of a range.
     const entitlement = isUnregistered
       ? this.#ofRange(findRange(registry, client))
-      : this.#sharedEntitlement(
-          rules ?? null,
-          mapping,
-          owner === undefined ? null : bootOf(registry, owner, client),
-        );
-    const ranges = isUnregistered ? this.#periodOf(networkNameOf(client)) : null;
+      : this.#sharedEntitlement(rules ?? null, mapping, boot, host?.profiles);
+    const source = isUnregistered ? networkNameOf(client) : host?.profiles && PROFILES;
     this.#byClient.set(
       client,
-      { entitlement, readAt: at.version, ranges },
-      ranges ? 1 : this.#weightOf(rules, mapping),
+      { entitlement, readAt: at.version, period: source === undefined ? null : this.#periodOf(source) },
+      isUnregistered ? 1 : this.#weightOf(rules, mapping),
     );
     return entitlement;
   }
@@ -181,7 +199,7 @@ export class Entitlements {
     return Math.max(1, Math.min(Math.round(size / SIZE_PER_CLIENT), this.#maxWeight));
   }
 
-  #periodOf(network: string): RangePeriod {
+  #periodOf(network: string): Period {
     if (this.#periods.size > MAX_NETWORKS) this.#clear();
     const period = this.#periods.get(network) ?? { until: Number.POSITIVE_INFINITY };
     this.#periods.set(network, period);
@@ -218,10 +236,17 @@ export class Entitlements {
     this.#history.add(client, { entitlement, from, until: version(validTo(cached, until)) });
   }
 
-  #sharedEntitlement(rules: Grant['rules'], mapping: Mapping | null, boot: Boot | null): Entitlement {
+  #sharedEntitlement(
+    rules: Grant['rules'],
+    own: Mapping | null,
+    boot: Boot | null,
+    profiles: Profiles,
+  ): Entitlement {
+    const mapping = withProfiles(own, profiles);
     if (rules === null && mapping === null && boot === null) return NO_ENTITLEMENT;
-    const content = JSON.stringify([rules, mapping, boot]);
-    return this.#byContent.get(content) ?? this.#create(content, rules, { mapping, ...(boot && { boot }) });
+    const content = JSON.stringify([rules, own, boot, profiles]);
+    const parts = { mapping, ...(boot && { boot }), ...(profiles && { profiles }) };
+    return this.#byContent.get(content) ?? this.#create(content, rules, parts);
   }
 
   #ofRange(range: StoredRange | null): Entitlement {
@@ -236,19 +261,19 @@ export class Entitlements {
   #create(
     content: string,
     rules: Grant['rules'],
-    parts: Pick<Entitlement, 'mapping' | 'range' | 'boot'>,
+    parts: Pick<Entitlement, 'mapping' | 'range' | 'boot' | 'profiles'>,
   ): Entitlement {
-    const { mapping } = parts;
-    const access = rules ? this.#accessOf(rules) : mapping && accessToTargets(mapping);
+    const { mapping, profiles } = parts;
+    const access = rules ? this.#accessOf(rules, profiles) : mapping && accessToTargets(mapping);
     this.#lastId += 1;
     const entitlement: Entitlement = { id: this.#lastId, access, ...parts, hasRules: rules !== null };
     this.#byContent.set(content, entitlement, this.#weightOf(rules, mapping));
     return entitlement;
   }
 
-  #accessOf(rules: readonly AccessRule[]): Access {
-    const content = JSON.stringify(rules);
-    const access = this.#byRules.get(content) ?? Access.ofRules(rules);
+  #accessOf(rules: readonly AccessRule[], profiles: Profiles): Access {
+    const content = JSON.stringify([rules, profiles]);
+    const access = this.#byRules.get(content) ?? Access.ofRules(rules, profiles?.map(profilePathOf));
     this.#byRules.set(content, access, this.#weightOf(rules, null));
     return access;
   }
@@ -263,9 +288,17 @@ function readOwnGrant(
 }
 
 /** Compiles an entitlement without any cache, so that it shares nothing with other entitlements. */
-export function compileEntitlement(id: number, rules: Grant['rules'], mapping: Mapping | null): Entitlement {
-  const access = rules ? Access.ofRules(rules) : mapping && accessToTargets(mapping);
-  return { id, access, mapping, hasRules: rules !== null };
+export function compileEntitlement(
+  id: number,
+  rules: Grant['rules'],
+  own: Mapping | null,
+  profiles?: Profiles,
+): Entitlement {
+  const mapping = withProfiles(own, profiles);
+  const access = rules
+    ? Access.ofRules(rules, profiles?.map(profilePathOf))
+    : mapping && accessToTargets(mapping);
+  return { id, access, mapping, hasRules: rules !== null, ...(profiles && { profiles }) };
 }
 
 function accessToTargets(mapping: Mapping): Access {
@@ -277,8 +310,8 @@ function validEntitlement(cached: CachedEntitlement | undefined, at: VersionBoun
 }
 
 /** The last version for which an entitlement is certainly valid, if its client has not changed up to `unchangedTo`. */
-function validTo({ readAt, ranges }: CachedEntitlement, unchangedTo: Version): number {
-  return Math.max(readAt, ranges === null ? unchangedTo : Math.min(unchangedTo, ranges.until));
+function validTo({ readAt, period }: CachedEntitlement, unchangedTo: Version): number {
+  return Math.max(readAt, period === null ? unchangedTo : Math.min(unchangedTo, period.until));
 }
 
 /** The entitlement of `host` at the version of the view, from the cache if possible. */

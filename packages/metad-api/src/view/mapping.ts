@@ -1,5 +1,5 @@
 import { canonicalPath, isAtOrBelow, joinPath, type Leaf, ROOT } from '@metad/kv-store';
-import { targetsOf } from '@metad/kv-store/internal';
+import { PROFILE_KEY, profilePathOf, targetsOf } from '@metad/kv-store/internal';
 
 /** Each client finds its own mapping at this path. The targets are shown in place of the keys. */
 export const SELF = '/self';
@@ -30,6 +30,20 @@ export function readMapping(clientPath: string, leaves: readonly Leaf[]): Mappin
       targets: targetsOf(value).map(canonicalPath),
     }));
   return keys.length > 0 ? keys : null;
+}
+
+/** Adds the key at which a host reads the data of its profiles. It replaces any stored key there. */
+export function withProfiles(
+  mapping: Mapping | null,
+  profiles: readonly string[] | undefined,
+): Mapping | null {
+  if (profiles === undefined) return mapping;
+  const own = (mapping ?? []).filter(({ key }) => !isAtOrBelow(key, PROFILE_KEY));
+  const at = own.findIndex(({ key }) => key > PROFILE_KEY);
+  return own.toSpliced(at < 0 ? own.length : at, 0, {
+    key: PROFILE_KEY,
+    targets: profiles.map(profilePathOf),
+  });
 }
 
 /** The part of a key's targets that a read shows. */

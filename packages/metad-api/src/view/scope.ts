@@ -1,7 +1,7 @@
 import { isAtOrBelow, ROOT } from '@metad/kv-store';
 import type { Access } from './access.ts';
 import { bootAt, isSourcePath, seedPath } from './cloud-init.ts';
-import { type Entitlement, followsRanges } from './entitlements.ts';
+import { type Entitlement, followsRanges, sharedSourceOf } from './entitlements.ts';
 import { belowSelf, findMapped, type MappedSource, SELF } from './mapping.ts';
 
 /**
@@ -116,10 +116,15 @@ export function dependsOn(
   path: string,
 ): boolean {
   if (change === 'rules' || followsRanges(entitlement)) return true;
-  if (change === 'network') return false;
+  if (change === 'network') return entitlement.profiles !== undefined && isSourcePath(path);
   if (isSourcePath(path)) return true;
   // A client without rules may read the targets of its mapping, so its mapping matters at every path.
   return change === 'mapping' && (!entitlement.hasRules || path === ROOT || isAtOrBelow(path, SELF));
+}
+
+/** Like `sharedSourceOf`, for the answer at one path. */
+export function sharedSourceAt(client: string, entitlement: Entitlement, path: string): string | null {
+  return dependsOn('network', entitlement, path) ? sharedSourceOf(client, entitlement) : null;
 }
 
 /** The part of the mapping that a path at or below `/self` refers to, as text. Empty for all other paths. */

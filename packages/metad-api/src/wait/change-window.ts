@@ -1,6 +1,5 @@
 import { type Change, parentOf, type Version } from '@metad/kv-store';
-import { networkNameOf } from '@metad/kv-store/internal';
-import { type Entitlement, followsRanges } from '../view/entitlements.ts';
+import { type Entitlement, sharedSourceOf } from '../view/entitlements.ts';
 
 export interface WindowLimits {
   readonly maxWindowChanges: number;
@@ -170,13 +169,11 @@ export class LatestChanges {
     return (this.#ofClient.get(client) ?? 0) > since;
   }
 
-  /**
-   * Like `concernsAddress`, and includes the address ranges of the client's network if its rules and mapping may come from
-   * one.
-   */
+  /** Like `concernsAddress`, and includes what the client shares with others: see `sharedSourceOf`. */
   concernsClient(client: string, entitlement: Entitlement, since: Version): boolean {
     if (this.concernsAddress(client, since)) return true;
-    return followsRanges(entitlement) && (this.#ofNetwork.get(networkNameOf(client)) ?? 0) > since;
+    const source = sharedSourceOf(client, entitlement);
+    return source !== null && (this.#ofNetwork.get(source) ?? 0) > since;
   }
 
   /**

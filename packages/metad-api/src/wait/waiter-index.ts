@@ -1,8 +1,7 @@
 import { parentOf } from '@metad/kv-store';
-import { networkNameOf } from '@metad/kv-store/internal';
 import { type CompactSet, Groups, itemsOf, withItem, withoutItem } from '../compact-set.ts';
-import { type Entitlement, followsRanges } from '../view/entitlements.ts';
-import { type QueryScope, scopeKey, scopeOf } from '../view/scope.ts';
+import type { Entitlement } from '../view/entitlements.ts';
+import { type QueryScope, scopeKey, scopeOf, sharedSourceAt } from '../view/scope.ts';
 
 /** The fields of a waiter (a long poll or a stream that waits for a change) that the index needs. */
 export interface Indexed<W extends object> {
@@ -33,7 +32,7 @@ export class WaiterIndex<W extends Indexed<W>> {
   /** By each of the data paths at or below which a change may concern the group: see `QueryScope.interests`. */
   readonly #byInterest = new Groups<string, WaiterGroup<W>>();
   readonly #byClient = new Groups<string, W>();
-  /** Only the waiters whose rules and mapping may come from an address range. */
+  /** By their `sharedSourceAt`, the waiters that have one. */
   readonly #byNetwork = new Groups<string, W>();
 
   add(waiter: W): void {
@@ -44,7 +43,8 @@ export class WaiterIndex<W extends Indexed<W>> {
     waiter.group = group;
     if (client === null) return;
     this.#byClient.add(client, waiter);
-    if (followsRanges(entitlement)) this.#byNetwork.add(networkNameOf(client), waiter);
+    const source = sharedSourceAt(client, entitlement, path);
+    if (source !== null) this.#byNetwork.add(source, waiter);
   }
 
   delete(waiter: W): void {
@@ -55,7 +55,8 @@ export class WaiterIndex<W extends Indexed<W>> {
     if (group.waiters === null) this.#deleteGroup(group);
     if (client === null) return;
     this.#byClient.delete(client, waiter);
-    if (followsRanges(waiter.entitlement)) this.#byNetwork.delete(networkNameOf(client), waiter);
+    const source = sharedSourceAt(client, waiter.entitlement, waiter.path);
+    if (source !== null) this.#byNetwork.delete(source, waiter);
   }
 
   /**
@@ -85,7 +86,7 @@ export class WaiterIndex<W extends Indexed<W>> {
     return [...this.#byClient.get(client)];
   }
 
-  /** The waiters that a change of the network's ranges may concern. Returns a copy. */
+  /** The waiters that a change of the network's ranges, or of the boot files of profiles, may concern. Returns a copy. */
   ofNetwork(network: string): readonly W[] {
     return [...this.#byNetwork.get(network)];
   }

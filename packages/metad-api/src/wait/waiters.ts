@@ -1,7 +1,12 @@
 import { type Change, type StateView, type Version, version } from '@metad/kv-store';
-import { networkNameOf } from '@metad/kv-store/internal';
 import { QUERY_COST } from '../steps.ts';
-import { type Entitlement, type Entitlements, entitlementAt, NO_ENTITLEMENT } from '../view/entitlements.ts';
+import {
+  type Entitlement,
+  type Entitlements,
+  entitlementAt,
+  NO_ENTITLEMENT,
+  sharedSourceOf,
+} from '../view/entitlements.ts';
 import { guestAccessOf } from '../view/guest-access.ts';
 import { dependsOn } from '../view/scope.ts';
 import type { ChangeFeed } from './change-feed.ts';
@@ -195,7 +200,9 @@ export class Waiters {
       since,
       (change) =>
         change.type !== 'data' &&
-        change.hosts.includes(change.type === 'network' ? networkNameOf(client) : client) &&
+        change.hosts.includes(
+          change.type === 'network' ? (sharedSourceOf(client, entitlement) ?? '') : client,
+        ) &&
         mayAlterAnswer(change.type, query),
     );
   }

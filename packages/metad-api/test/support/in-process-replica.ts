@@ -14,7 +14,14 @@ import {
   type WriteCommand,
   type WriteResult,
 } from '@metad/kv-store';
-import { HOST_TEXTS_LEVEL, MACS_LEVEL, namesMac, type PreviewOptions } from '@metad/kv-store/internal';
+import {
+  HOST_TEXTS_LEVEL,
+  MACS_LEVEL,
+  namesMac,
+  namesProfile,
+  PROFILES_LEVEL,
+  type PreviewOptions,
+} from '@metad/kv-store/internal';
 import { type Entry, logIndex, nodeId, term } from '@metad/raft-core';
 import type {
   BarrierOutcome,
@@ -91,6 +98,7 @@ export class InProcessReplica implements Replica {
     const { featureLevel } = this.#machine;
     return (
       (featureLevel < MACS_LEVEL && operations.some(namesMac)) ||
+      (featureLevel < PROFILES_LEVEL && operations.some(namesProfile)) ||
       (featureLevel < HOST_TEXTS_LEVEL && operations.some((one) => one.type === 'putHost' && one.texts))
     );
   }

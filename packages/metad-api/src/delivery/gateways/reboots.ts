@@ -2,6 +2,7 @@ import type { StateView } from '@metad/kv-store';
 import type { HostRecord } from '@metad/kv-store/internal';
 import { isForOtherAgent } from '../../boot/user-data/other-agents.ts';
 import type { HostVm, RebootState } from '../../client/delivery-vms.ts';
+import { fileReader } from '../../view/boot-files.ts';
 import type { Vm, VmReports } from './vm-reports.ts';
 
 // At each boot, cloud-init checks whether its disk is still that of the same instance. Only its OpenStack source can do
@@ -21,10 +22,11 @@ export interface BootOffer {
 
 export function offerOf(view: StateView, name: string, host: HostRecord): BootOffer {
   const registry = view.registry();
+  const files = registry.bootFiles(name, host.profiles ?? []);
   return {
     instanceId: registry.instanceIdOf(host),
-    hasFiles: registry.files(name).length > 0 || registry.seededInstanceId(host.addresses) !== undefined,
-    userData: () => registry.file(name, 'user-data'),
+    hasFiles: files.length > 0 || registry.seededInstanceId(host.addresses) !== undefined,
+    userData: () => fileReader(registry, files)('user-data'),
   };
 }
 

@@ -1,8 +1,9 @@
 import { isAtOrBelow, ROOT, segmentsOf } from '@metad/kv-store';
 import type { RegistryView } from '@metad/kv-store/internal';
+import { bootPathOf } from '@metad/kv-store/internal';
 import type { Reader } from '../../client/delivery.ts';
 import { MAX_STEP_LEAVES, QUERY_COST, type Steps } from '../../steps.ts';
-import { bootOf, bootPathOf } from '../../view/boot-files.ts';
+import { bootOf } from '../../view/boot-files.ts';
 import { type Entitlement, NO_ENTITLEMENT } from '../../view/entitlements.ts';
 import { Layers } from '../../view/layers.ts';
 import { LeafReader, METADATA_LIMITS } from '../../view/leaf-reader.ts';
@@ -97,8 +98,8 @@ function withFiles(
   entitlements: readonly Entitlement[],
   { registry, name, path }: { readonly registry: RegistryView; readonly name: string; readonly path: string },
 ): readonly Entitlement[] {
-  const mayShow = overlaps(path, bootPathOf(name)) && registry.host(name)?.addresses.length === 0;
-  const boot = mayShow ? bootOf(registry, name, '') : null;
+  const host = overlaps(path, bootPathOf(name)) ? registry.host(name) : undefined;
+  const boot = host?.addresses.length === 0 ? bootOf(registry, { name, host }, '') : null;
   return boot === null
     ? entitlements
     : [...entitlements, NO_ENTITLEMENT].map((entitlement) => ({ ...entitlement, boot }));

@@ -77,7 +77,7 @@ export class PastEntitlements {
     const { view } = this.#scan;
     if (name !== null && host !== null && this.hasConstantEntitlement(machine, client)) {
       // Nearly all hosts take this branch, so it reuses the host record that was already read.
-      const boot = bootOf({ files: () => view.registry().files(name), host: () => host }, name, client);
+      const boot = bootOf(view.registry(), { name, host }, client);
       return this.#compileOrReuse(view.effects().grant(client), boot === null ? {} : { boot });
     }
     if (this.hasConstantEntitlement(machine, client)) return this.#scan.entitlementOf(client);
@@ -174,7 +174,11 @@ export class PastEntitlements {
       else if (change !== undefined) files.set(name, { name, version: versionOf(change.version - 1) });
     }
     const inOrder = [...files.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
-    return bootOf({ files: () => inOrder, host: () => this.hostAt(host, moment) ?? undefined }, host, client);
+    const record = this.hostAt(host, moment);
+    return (
+      record &&
+      bootOf({ files: (owner) => (owner === host ? inOrder : []) }, { name: host, host: record }, client)
+    );
   }
 
   /**

@@ -170,6 +170,7 @@ export async function answerDocument(
   trees: TreeAnswers,
   key: string,
   read: (view: StateView) => Steps<Checked<Document>>,
+  headersAt?: (version: Version) => Readonly<Record<string, string>>,
 ): Promise<Response> {
   const { http, form } = c.var;
   const ask = (view: StateView, version: Version): TreeQuestion => ({
@@ -179,7 +180,13 @@ export async function answerDocument(
     *read() {
       const document = yield* read(view);
       if (document.type === 'problem') return document;
-      return { type: 'made', answer: documentAnswer(document.value, form, { version }) };
+      return {
+        type: 'made',
+        answer: documentAnswer(document.value, form, {
+          version,
+          ...(headersAt && { headers: headersAt(version) }),
+        }),
+      };
     },
   });
   return respond(c, await trees.answer(ask, form, http));

@@ -10,7 +10,7 @@ import { charactersIn } from './changes.ts';
  */
 export function* findEarlierFile(
   view: StateView,
-  { host, name, sha256 }: Readonly<Record<'host' | 'name' | 'sha256', string>>,
+  { owner, name, sha256 }: Readonly<Record<'owner' | 'name' | 'sha256', string>>,
 ): Steps<Checked<Buffer | undefined>> {
   const meter = new StepMeter();
   for (let before: Version | null = null; ; ) {
@@ -19,7 +19,7 @@ export function* findEarlierFile(
     let characters = 0;
     for (const change of entry.changes ?? []) {
       characters += charactersIn(change);
-      if (change.kind !== 'file' || change.path !== `${host}/${name}` || change.before === null) continue;
+      if (change.kind !== 'file' || change.path !== `${owner}/${name}` || change.before === null) continue;
       const bytes = Buffer.from(change.before, 'base64');
       if (!change.isErased && hash('sha256', bytes) === sha256) return ok(bytes);
     }

@@ -1,15 +1,15 @@
 import { type HistoryChange, isAtOrBelow, ROOT, segmentsOf } from '@metad/kv-store';
+import { bootPathOf, fileOwnerOf, profileNameOf } from '@metad/kv-store/internal';
 import { allows, type Identity } from '../../credentials/credential.ts';
 import { readRange } from '../../hosts/range.ts';
 import { clientInAnySpelling, EXPECTED_NETWORK, NETWORK_NAME } from '../../http/client-name.ts';
 import { badRequest, type Checked, ok, type Problem, refuse } from '../../http/problem.ts';
-import { bootPathOf } from '../../view/boot-files.ts';
 import { findReadLack } from '../base/permissions.ts';
 import { notAClient } from '../commands/named-network.ts';
 import type { TreeKinds } from '../commands/tree-commands.ts';
 import type { HistoryScope } from './changes.ts';
 
-export const HISTORY_TREES = ['data', 'mapping', 'rule', 'host', 'range', 'network'] as const;
+export const HISTORY_TREES = ['data', 'mapping', 'rule', 'host', 'range', 'network', 'profile'] as const;
 type Tree = (typeof HISTORY_TREES)[number];
 
 /**
@@ -31,6 +31,7 @@ const TREE_OF: Readonly<Record<HistoryChange['kind'], Tree>> = {
   session: 'host',
   range: 'range',
   network: 'network',
+  profile: 'profile',
 };
 
 /**
@@ -54,10 +55,14 @@ export function readScope(
   if (stored.type === 'problem') return stored;
   return ok({
     key: JSON.stringify([wantedTree, stored.value, identity.scopes]),
-    covers: (change) =>
-      (wantedTree === null || TREE_OF[change.kind] === wantedTree) &&
-      isAtOrBelow(change.path, stored.value) &&
-      mayReadChange(identity, change),
+    covers: (change) => {
+      const profile = change.kind === 'file' ? profileNameOf(fileOwnerOf(change.path)) : null;
+      return (
+        (wantedTree === null || (profile === null ? TREE_OF[change.kind] : 'profile') === wantedTree) &&
+        isAtOrBelow(profile ?? change.path, stored.value) &&
+        mayReadChange(identity, change)
+      );
+    },
   });
 }
 
@@ -67,14 +72,14 @@ export function mayReadChange(
 ): boolean {
   // The history shows only the hash of a boot file. But even that would let the sender guess a password in the file, so
   // the sender must be allowed to read the host's files.
-  if (kind === 'file') return allows(identity, 'read', bootPathOf(path.slice(0, path.indexOf('/'))));
+  if (kind === 'file') return allows(identity, 'read', bootPathOf(fileOwnerOf(path)));
   return kind === 'data' ? allows(identity, 'read', path) : findReadLack(identity, 'rule', ROOT) === null;
 }
 
 /** Returns the stored path or name. The path of rules and of records is `/NAME`. */
 function locate(tree: Tree, path: string, treeKinds: TreeKinds): Checked<string> {
   const name = path.slice(1);
-  if (tree === 'host') return ok(name);
+  if (tree === 'host' || tree === 'profile') return ok(name);
   if (tree === 'range') return readRange(name);
   if (tree === 'network')
     return NETWORK_NAME.test(name)

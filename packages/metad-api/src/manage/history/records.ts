@@ -1,12 +1,18 @@
 import { hash } from 'node:crypto';
-import { addressMembers, type HostRecord, ownNetworksOf, type RecordKind } from '@metad/kv-store/internal';
+import {
+  addressMembers,
+  type HostRecord,
+  ownNetworksOf,
+  type ProfileRecord,
+  type RecordKind,
+} from '@metad/kv-store/internal';
 import { unreachable } from '@metad/raft-core';
 import { identityDocument } from '../../identity/host-identity.ts';
 import { type Document, record, type Scalar } from '../../render/document.ts';
 import { grantDocument, nextDocument } from '../../render/grant-document.ts';
 
 /**
- * Converts the stored text of a record (a host, boot file, session mode, range or network) to its document in the
+ * Converts the stored text of a record (a host, boot file, session mode, range, network or profile) to its document in the
  * history. A boot file may be large or binary, so its document has only a size and a hash.
  */
 export function recordDocument(kind: RecordKind, text: string): Document {
@@ -23,6 +29,10 @@ export function recordDocument(kind: RecordKind, text: string): Document {
       return record(grantDocument(JSON.parse(text)));
     case 'network':
       return record(JSON.parse(text) as Record<string, Scalar | string[]>);
+    case 'profile': {
+      const { tenant }: ProfileRecord = JSON.parse(text);
+      return record(tenant === '' ? {} : { tenant });
+    }
     default:
       return unreachable(kind);
   }
@@ -42,6 +52,7 @@ function hostDocument(host: HostRecord): Document {
     ...(identity && { identity: identityDocument(identity) }),
     ...addressMembers(addresses),
     networks: ownNetworksOf(host),
+    ...(host.profiles && { profiles: host.profiles }),
     ...(parked === null ? {} : grantDocument(parked)),
     ...nextDocument(host, parked),
   });

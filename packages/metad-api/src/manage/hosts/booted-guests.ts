@@ -6,6 +6,7 @@ import type { Vm, VmReports } from '../../delivery/gateways/vm-reports.ts';
 import type { DeliveryTracker } from '../../delivery/peer-queries/delivery-tracker.ts';
 import { isBootFile } from '../../delivery/request-log/reasons.ts';
 import { UUID } from '../../http/gateway-protocol.ts';
+import { readerOf, WrittenFiles } from './written-files.ts';
 
 // Tells the writer of boot files what a guest that already runs will make of them.
 
@@ -28,35 +29,39 @@ export interface BootChange {
 }
 
 export function mayChangeBoot(operation: Operations[number]): boolean {
-  return operation.type === 'putHost' && (operation.files ?? operation.instanceId) !== undefined;
+  return (
+    operation.type === 'putHost' &&
+    (operation.files ?? operation.profiles ?? operation.instanceId) !== undefined
+  );
 }
 
 /** Compares a write with the state before it. */
 export function findBootChanges(view: StateView, operations: Operations): BootChange[] {
-  const writes = new Map<string, Pick<PutHost, 'files' | 'instanceId' | 'macs'>>();
+  const writes = new Map<string, Pick<PutHost, 'instanceId' | 'macs'> & { readonly namesFiles: boolean }>();
   for (const one of operations) {
     if (one.type !== 'putHost') continue;
     const earlier = writes.get(one.name);
-    const { files = earlier?.files, instanceId = earlier?.instanceId, macs = earlier?.macs } = one;
-    if ((files ?? instanceId) !== undefined) writes.set(one.name, { files, instanceId, macs });
+    const { instanceId = earlier?.instanceId, macs = earlier?.macs } = one;
+    const namesFiles = earlier?.namesFiles || (one.files ?? one.profiles) !== undefined;
+    if (namesFiles || instanceId !== undefined) writes.set(one.name, { namesFiles, instanceId, macs });
   }
-  const registry = view.registry();
-  return [...writes].flatMap(([name, { files, instanceId: given, macs }]): BootChange | [] => {
+  const [registry, stored, written] = [view.registry(), new WrittenFiles(), new WrittenFiles(operations)];
+  return [...writes].flatMap(([name, { namesFiles, instanceId: given, macs }]): BootChange | [] => {
+    const files = written.of(registry, name);
     // Without files, there is nothing that a guest could apply.
-    if (files?.length === 0) return [];
+    if (namesFiles && files.length === 0) return [];
     const host = registry.host(name);
     const present = host && offerOf(view, name, host);
-    const [, base64] = files?.find(([file]) => file === 'user-data') ?? [];
-    const userData = () => (base64 === undefined ? undefined : Buffer.from(base64, 'base64'));
+    const userData = () => readerOf(files)('user-data');
     const after = { instanceId: given ?? present?.instanceId ?? '', hasFiles: true, userData };
     if (host === undefined || !present?.hasFiles) {
       const addresses = macs ?? host?.addresses.filter(isMacClient) ?? [];
-      return files && addresses.length > 0 ? { name, addresses, after, before: null } : [];
+      return namesFiles && addresses.length > 0 ? { name, addresses, after, before: null } : [];
     }
+    const before = stored.of(registry, name);
     const keepsFiles =
-      files === undefined ||
-      (files.length === registry.files(name).length &&
-        files.every(([file, content]) => registry.row('file', `${name}/${file}`)?.value === content));
+      files.length === before.length &&
+      files.every(({ name, base64 }, i) => before[i]?.name === name && before[i].base64 === base64);
     if (keepsFiles && after.instanceId === present.instanceId) return [];
     return {
       name,

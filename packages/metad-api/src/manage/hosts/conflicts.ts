@@ -12,6 +12,10 @@ export function noSuchHost(name: string): Problem {
   return { reason: 'notFound', message: `no host is called ${JSON.stringify(name)}` };
 }
 
+export function noSuchProfile(name: string): Problem {
+  return { reason: 'notFound', message: `no profile is called ${JSON.stringify(name)}` };
+}
+
 /**
  * Returns the problem for a write of a host that the state machine has refused. A sender that may not read hosts learns
  * neither the name of an address's owner nor which hosts other networks have.
@@ -59,6 +63,21 @@ export function describeConflict(
       return {
         reason: 'conflict',
         message: `the host ${name} was removed or got other addresses after this version; write it again instead`,
+      };
+    case 'noProfile':
+      return {
+        reason: 'conflict',
+        message: `${noSuchProfile(address).message}, which ${name} would get; ${isUndoing ? 'create it again first' : 'check the name, or create it first'}`,
+      };
+    case 'profileInUse':
+      return {
+        reason: 'conflict',
+        message: `the host ${name} has the profile ${JSON.stringify(address)}; take it from all its hosts first`,
+      };
+    case 'ownProfileKey':
+      return {
+        reason: 'conflict',
+        message: `the host ${name} can't have both profiles and a mapping key "profile", where it reads their data; give that key another name`,
       };
     default:
       return unreachable(cause);

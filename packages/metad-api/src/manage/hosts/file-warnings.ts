@@ -1,28 +1,77 @@
 import type { Operations } from '@metad/kv-store';
-import { isMacClient, type PutHost } from '@metad/kv-store/internal';
+import {
+  bootPathOf,
+  isMacClient,
+  type PutHost,
+  profileNameOf,
+  profilePathOf,
+} from '@metad/kv-store/internal';
 import { warningsOfForeignNics } from '../../boot/network/nics.ts';
-import { bootWarnings } from '../../boot/warnings.ts';
+import { bootWarnings, bootWarningsByFile } from '../../boot/warnings.ts';
 import { allows, type Identity } from '../../credentials/credential.ts';
 import { inTurns, type Steps } from '../../steps.ts';
-import { bootPathOf } from '../../view/boot-files.ts';
+import { fileReader } from '../../view/boot-files.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
+import { readerOf, WrittenFiles } from './written-files.ts';
 
 /** More warnings don't fit into a response header. */
 const MAX_WARNINGS = 30;
 
-type Host = Pick<PutHost, 'name' | 'files' | 'macs'>;
+type Host = Pick<PutHost, 'name' | 'files' | 'macs' | 'profiles'>;
 type Check = (host: Host) => Steps<string[]>;
 
 /**
- * Returns the warnings about the boot files in a write. If it has files of several hosts, each warning names its host.
+ * Returns the warnings about the boot files in a write. For a host, they are about all that it gets, as far as the sender
+ * may read its profiles' files. If the write has files of several owners, each warning names its owner.
  */
-export function warningsOfFiles(operations: Operations, feed: ChangeFeed): Promise<string[]> {
-  const hosts = operations.flatMap((one) => (one.type === 'putHost' && one.files?.length ? one : []));
-  const steps = review(hosts, hosts.length > 1, ({ name, files, macs }) => {
-    const content = new Map(files?.map(([file, base64]) => [file, Buffer.from(base64, 'base64')]));
-    return bootWarnings((file) => content.get(file), { name, macs: macs ?? storedMacs(name, feed) });
+export function warningsOfFiles(
+  operations: Operations,
+  feed: ChangeFeed,
+  sender: Identity,
+): Promise<string[]> {
+  const written = new WrittenFiles(operations);
+  const checkedLists = new Set<string>();
+  const owners = operations.flatMap((one): Host | [] => {
+    if (one.type === 'putProfile')
+      return one.files?.length ? { name: profilePathOf(one.name), files: one.files } : [];
+    return one.type === 'putHost' && (one.files?.length || one.profiles?.length) ? one : [];
+  });
+  const steps = review(owners, owners.length > 1, function* ({ name, files, macs }) {
+    if (profileNameOf(name) !== null)
+      return yield* bootWarnings(
+        readerOf((files ?? []).map(([name, base64]) => ({ name, base64 }))),
+        'profile',
+      );
+    yield;
+    const readable = feed
+      .read((view) => written.of(view.registry(), name))
+      .filter(
+        ({ owner }) => (owner === name && files !== undefined) || allows(sender, 'read', bootPathOf(owner)),
+      );
+    // Hosts that have only the same profiles would repeat each other's warnings.
+    const list = readable.map(({ owner }) => owner).join();
+    if (readable.length === 0 || checkedLists.has(list)) return [];
+    if (!readable.some((file) => file.name.startsWith('network'))) checkedLists.add(list);
+    return yield* warningsOfMerged(readable, readerOf(readable), {
+      name,
+      macs: macs ?? storedMacs(name, feed),
+    });
   });
   return inTurns(steps);
+}
+
+/** The warnings about the boot files that a host gets. One about a profile's file names the profile. */
+export function* warningsOfMerged(
+  files: readonly { readonly name: string; readonly owner: string }[],
+  read: (name: string) => Buffer | undefined,
+  host: { readonly name: string; readonly macs: readonly string[] },
+): Steps<string[]> {
+  return [...(yield* bootWarningsByFile(read, host))].flatMap(([file, texts]) => {
+    const profile = profileNameOf(files.findLast(({ name }) => name === file)?.owner ?? '');
+    return texts.map((text) =>
+      profile === null ? text : `${text} (from the profile ${JSON.stringify(profile)})`,
+    );
+  });
 }
 
 /** Warns of stored network files that lack the MAC addresses in a write, if the sender may read those files. */
@@ -32,15 +81,20 @@ export function warningsOfNewMacs(
   sender: Identity,
 ): Promise<string[]> {
   const hosts = operations.flatMap((one): Host | [] => {
-    if (one.type === 'putHost') return one.macs && !one.files ? one : [];
+    if (one.type === 'putHost') return one.macs && !one.files && !one.profiles ? one : [];
     if ((one.type !== 'bindAddress' && one.type !== 'releaseAddress') || !isMacClient(one.address)) return [];
     const others = storedMacs(one.name, feed).filter((mac) => mac !== one.address);
     return { name: one.name, macs: one.type === 'bindAddress' ? [...others, one.address] : others };
   });
   const steps = review(hosts, operations.length > 1, function* ({ name, macs = [] }) {
     yield;
-    if (!allows(sender, 'read', bootPathOf(name))) return [];
-    return warningsOfForeignNics((file) => feed.read((view) => view.registry().file(name, file)), macs);
+    return feed.read((view) => {
+      const files = view
+        .registry()
+        .bootFiles(name)
+        .filter(({ owner }) => allows(sender, 'read', bootPathOf(owner)));
+      return warningsOfForeignNics(fileReader(view.registry(), files), macs);
+    });
   });
   return inTurns(steps);
 }

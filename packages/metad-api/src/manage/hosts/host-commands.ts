@@ -1,6 +1,6 @@
 import type { ContentCommand } from '@metad/kv-store';
 import { dataPathOf, isMacClient, MAX_HOST_ADDRESSES, type PutHost } from '@metad/kv-store/internal';
-import { BOOT_FILES, HOST_NAME } from '@metad/kv-store/internal/host-model';
+import { BOOT_FILES, HOST_NAME, MAX_HOST_PROFILES, PROFILE_NAME } from '@metad/kv-store/internal/host-model';
 import { z } from 'zod';
 import { readMetaData } from '../../boot/files/meta-data.ts';
 import { HOST_MEMBERS, type HostMemberChanges, mapMembers } from '../../client/host-members.ts';
@@ -45,16 +45,24 @@ const JSON_PART = z.custom<JsonValue>().optional();
  * A list with a maximum length. A longer one is cut before its items are checked, because zod would describe each wrong
  * item.
  */
-function listOf<Item extends z.ZodType>(item: Item, what: string) {
-  const expected = `expected a list of at most ${MAX_HOST_ADDRESSES} ${what}`;
-  const cut = (list: unknown) => (Array.isArray(list) ? list.slice(0, MAX_HOST_ADDRESSES + 1) : list);
-  return z.preprocess(cut, z.array(item, expected).max(MAX_HOST_ADDRESSES, expected));
+function listOf<Item extends z.ZodType>(item: Item, what: string, most = MAX_HOST_ADDRESSES) {
+  const expected = `expected a list of at most ${most} ${what}`;
+  const cut = (list: unknown) => (Array.isArray(list) ? list.slice(0, most + 1) : list);
+  return z.preprocess(cut, z.array(item, expected).max(most, expected));
 }
 
 const FILE = z.union(
   [z.string(), z.strictObject({ base64: z.string() } satisfies ShapeOf<EncodedFile>)],
   'expected a text, or {"base64": "…"}',
 );
+
+export const CLOUD_INIT = z.partialRecord(z.enum(BOOT_FILES), FILE).optional();
+export const PROFILE = z
+  .string()
+  .regex(
+    PROFILE_NAME,
+    'expected the name of a profile: up to 63 letters, digits, ".", "_" and "-", first a letter or digit',
+  );
 
 HOST_IDENTITY.shape satisfies ShapeOf<HostIdentity> & NoExtras<typeof HOST_IDENTITY, HostIdentity>;
 
@@ -82,7 +90,11 @@ const HOST_BODY = z.strictObject({
     )
     .optional(),
   data: JSON_PART,
-  cloudInit: z.partialRecord(z.enum(BOOT_FILES), FILE).optional(),
+  cloudInit: CLOUD_INIT,
+  profiles: listOf(PROFILE, 'profiles', MAX_HOST_PROFILES)
+    .refine((names) => new Set(names).size === names.length, 'a profile occurs twice')
+    .optional()
+    .describe('Replaces its profiles, of which later ones win'),
   ...(mapMembers(({ type }) => MEMBER_SCHEMAS[type].optional()) as ShapeOf<HostMemberChanges>),
   identity: HOST_IDENTITY.nullish(),
   takeOver: z.boolean().optional().describe('Take the addresses from their present owners'),
@@ -119,6 +131,7 @@ const PUT_BODY = HOST_BODY.extend({
   warnings: z.custom(Array.isArray).optional(),
   macWarnings: z.custom(Array.isArray).optional(),
   files: z.custom(Array.isArray, 'send boot files as "cloudInit"').optional(),
+  profileFiles: z.custom().optional(),
   differs: NO_DIFFERENCES,
   macsDiffer: NO_DIFFERENCES,
 } satisfies Record<Exclude<keyof ManagedHost, keyof HostBody>, z.ZodType>);
@@ -191,6 +204,7 @@ export function* putHost(
     session: body.session,
     identity: body.identity && storedIdentity(body.identity),
     ...(texts.length > 0 && { texts }),
+    ...(body.profiles && { profiles: body.profiles }),
     ...boot.value,
   };
   const next = yield* readNext(name, body.next ?? {}, limits, size);
@@ -249,7 +263,7 @@ function readAddresses(
 }
 
 /** Checks the boot files and encodes them in base64. The instance id comes from the body or from the file `meta-data`. */
-function* readBoot(
+export function* readBoot(
   { cloudInit, instanceId: given }: Pick<z.output<typeof HOST_BODY>, 'cloudInit' | 'instanceId'>,
   { maxValueBytes }: LeafLimits,
 ): Steps<Checked<Pick<PutHost, 'files' | 'instanceId'>>> {

@@ -1,6 +1,7 @@
 import type { StateView, Version } from '@metad/kv-store';
 import {
   addressMembers,
+  type BootFileRow,
   firstGrantOf,
   type Grant,
   type HostRecord,
@@ -22,6 +23,7 @@ import { grantDocument, nextDocument } from '../../render/grant-document.ts';
 import type { NoExtras, WideShapeOf } from '../../routing/client-types.ts';
 import type { ShapeOf } from '../../routing/schemas.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../steps.ts';
+import { profileFilesOf } from '../../view/boot-files.ts';
 import { LeafReader } from '../../view/leaf-reader.ts';
 import { GRANT, NAMED_GRANT, NEXT_GRANTS } from '../commands/grant.ts';
 import { noSuchHost } from './conflicts.ts';
@@ -46,6 +48,11 @@ export const HOST = z
     networks: z.array(z.string()).describe('Those of its IP addresses, and those that a write has named'),
     ...GRANT,
     next: NEXT_GRANTS.optional(),
+    profiles: z.array(z.string()).optional().describe('Later ones win'),
+    profileFiles: z
+      .record(z.string(), z.array(z.string()))
+      .optional()
+      .describe('The boot files that come from profiles, each with the names of these. Not in lists'),
     files: z.array(z.string()).describe('The names of its boot files'),
     warnings: z
       .array(z.string())
@@ -91,7 +98,10 @@ export class HostReader {
   }
 
   /** Reads the document of a host. A caller that has already listed and checked the boot files passes them in `boot`. */
-  *host(name: string, boot?: Pick<HostRows, 'files' | 'warnings' | 'macWarnings'>): Steps<Checked<Document>> {
+  *host(
+    name: string,
+    boot?: Pick<HostRows, 'files' | 'bootFiles' | 'warnings' | 'macWarnings'>,
+  ): Steps<Checked<Document>> {
     const registry = this.#view.registry();
     const host = registry.host(name);
     if (host === undefined) return refuse(noSuchHost(name));
@@ -142,7 +152,7 @@ export class HostReader {
 /**
  * Returns the document of a host that this write has registered, and takes its mapping and rules from the command
  * instead of reading them back. Returns null if the command lacks them, if another version has made or changed the
- * record, or if the host has boot files, whose warnings need a full read.
+ * record, or if the host has boot files or profiles, whose warnings need a full read.
  *
  * The other parts come from the state, not from the command. If this write changed nothing, `written` is the version of
  * an earlier write, which may have set parts that this command leaves out.
@@ -151,7 +161,7 @@ export function newHostDocument(view: StateView, put: PutHost, written: Version)
   if (put.mapping === undefined || put.rules === undefined) return null;
   const [{ name }, registry] = [put, view.registry()];
   const host = view.effects().registeredBy(name, written);
-  if (host === null || registry.files(name).length > 0) return null;
+  if (host === null || host.profiles !== undefined || registry.files(name).length > 0) return null;
   return hostDocument(name, host, {
     instanceId: host.instanceId,
     session: registry.session(name),
@@ -170,6 +180,8 @@ interface HostRows {
   readonly firstGrant: Grant | null;
   readonly differs: Map<string, Document>;
   readonly files: readonly { readonly name: string }[];
+  /** With those of its profiles. */
+  readonly bootFiles?: readonly BootFileRow[];
   readonly warnings: readonly string[];
   readonly macWarnings?: readonly string[];
 }
@@ -177,7 +189,7 @@ interface HostRows {
 function hostDocument(
   name: string,
   host: HostRecord,
-  { instanceId, session, firstGrant, differs, files, warnings, macWarnings = [] }: HostRows,
+  { instanceId, session, firstGrant, differs, files, bootFiles = [], warnings, macWarnings = [] }: HostRows,
 ): Document {
   const { id, tenant, identity, addresses } = host;
   const macsDiffer = new Map([...differs].filter(([address]) => isMacClient(address)));
@@ -193,7 +205,9 @@ function hostDocument(
     networks: ownNetworksOf(host),
     ...grantDocument(firstGrant ?? NO_GRANT),
     ...nextDocument(host, differs.size === 0 ? firstGrant : null),
+    ...(host.profiles && { profiles: host.profiles }),
     files: files.map((file) => file.name),
+    ...profileFilesOf(bootFiles),
     ...(warnings.length > 0 && { warnings }),
     ...(macWarnings.length > 0 && { macWarnings }),
     differs: new Map([...differs].filter(([address]) => !macsDiffer.has(address))),

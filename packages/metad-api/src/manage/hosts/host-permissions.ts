@@ -1,15 +1,18 @@
 import { type ContentCommand, ROOT, type StateView } from '@metad/kv-store';
 import {
+  bootPathOf,
+  fileOwnerOf,
   type HostRecord,
   networkNameOf,
   type PutHost,
+  profileNameOf,
+  profilePathOf,
   type RecordKind,
   type RegistryCommand,
 } from '@metad/kv-store/internal';
 import { unreachable } from '@metad/raft-core';
 import { HOST_MEMBERS } from '../../client/host-members.ts';
 import type { Need } from '../../credentials/permission.ts';
-import { bootPathOf } from '../../view/boot-files.ts';
 
 // The scopes that writes of hosts, ranges and the other records need. Each part of a host needs the scope that the same
 // change needs outside of /v1/hosts. A host that may ask for identity tokens needs `admin` as well, which the state
@@ -33,6 +36,11 @@ export function needsOfCommand(view: StateView, command: RegistryCommand): Need[
       return [command.takesOver || command.addsNetwork ? RULES : addressNeed(command.address)];
     case 'releaseAddress':
       return [addressNeed(command.address)];
+    // The boot files of a profile run as root on all its hosts, even on those with an identity.
+    case 'putProfile':
+      return [command.files === undefined ? RULES : ADMIN];
+    case 'deleteProfile':
+      return [view.registry().files(profilePathOf(command.name)).length === 0 ? RULES : ADMIN];
     case 'deleteHost':
     case 'setNextGrant':
     case 'deleteReport':
@@ -57,7 +65,7 @@ function needsOfHost(view: StateView, command: PutHost): Need[] {
   const changesAccess =
     creates ||
     ofMembers.includes(RULES) ||
-    [addresses, macs, networks, mapping, rules].some((part) => part !== undefined);
+    [addresses, macs, networks, mapping, rules, command.profiles].some((part) => part !== undefined);
   return [
     changesAccess ? RULES : { scopes: ['rules', 'write'], path: bootPathOf(name) },
     ...(files === undefined ? [] : [bootNeed(name)]),
@@ -101,7 +109,11 @@ export function needsOfUndo(
     before,
   }: { readonly kind: RecordKind; readonly name: string; readonly before: string | null },
 ): Need[] {
-  if (kind === 'file') return [bootNeed(name.slice(0, name.indexOf('/')))];
+  if (kind === 'file')
+    return [profileNameOf(fileOwnerOf(name)) === null ? bootNeed(fileOwnerOf(name)) : ADMIN];
+  // Undoing the creation of a profile also removes the files that it got later.
+  if (kind === 'profile')
+    return before === null ? needsOfCommand(view, { type: 'deleteProfile', name }) : [RULES];
   if (kind !== 'host') return [kind === 'range' ? RULES : ADMIN];
   const [present, restored]: [HostRecord | undefined, HostRecord | null] = [
     view.registry().host(name),
@@ -117,9 +129,9 @@ export function needsOfUndo(
 }
 
 function needsToRestore(name: string, present: HostRecord, restored: HostRecord): Need[] {
-  const keepsAccess = (['id', 'addresses', 'networks', 'parked', 'next', 'tenant'] as const).every(
-    (part) => JSON.stringify(present[part]) === JSON.stringify(restored[part]),
-  );
+  const keepsAccess = (
+    ['id', 'addresses', 'networks', 'parked', 'next', 'tenant', 'profiles'] as const
+  ).every((part) => JSON.stringify(present[part]) === JSON.stringify(restored[part]));
   // With `followsSeed`, the instance id comes from the branch that the host maps as `cloud-init`, if that has one.
   // Restoring a fixed instance id needs the same scopes as setting it. Switching `followsSeed` may change the id that
   // the guest boots with, so it needs the scope for the boot files.

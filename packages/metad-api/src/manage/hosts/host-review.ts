@@ -1,5 +1,6 @@
 import { type ContentCommand, isAtOrBelow, type StateView } from '@metad/kv-store';
 import {
+  bootPathOf,
   CLIENT_MODE_SETTING,
   isMacClient,
   LOOSE_YAML_LEVEL,
@@ -10,7 +11,7 @@ import { readMetaData } from '../../boot/files/meta-data.ts';
 import { findSessionProblem } from '../../hosts/networks.ts';
 import { type Checked, detailed, ok, type Problem, refuse } from '../../http/problem.ts';
 import { keyCommands, NO_POLICY } from '../../sessions/policy.ts';
-import { bootPathOf } from '../../view/boot-files.ts';
+import { warningsOfForeignProfiles, warningsOfProfile } from '../profiles/profile-review.ts';
 
 interface ReviewedWrite {
   readonly operations: readonly ContentCommand[];
@@ -23,7 +24,7 @@ const NO_NIC = /^(?:.[13579bdf](?::[\da-f]{2}){5}|00(?::00){5})(?:@|$)/;
 
 /** Whether `reviewHosts` has anything to do. */
 export function isReviewed({ type }: { readonly type: string }): boolean {
-  return type === 'putHost' || type === 'bindAddress' || type === 'releaseAddress';
+  return type === 'putHost' || type === 'putProfile' || type === 'bindAddress' || type === 'releaseAddress';
 }
 
 /**
@@ -37,6 +38,9 @@ export function reviewHosts(view: StateView, operations: readonly ContentCommand
   const registry = view.registry();
   const modes = new Map<string, SessionMode | null>();
   const warnings: string[] = [];
+  const profiles = new Map(operations.flatMap((one) => (one.type === 'putProfile' ? [[one.name, one]] : [])));
+  for (const profile of profiles.values())
+    if (warnings.length < MAX_WARNINGS) warnings.push(...warningsOfProfile(view, profile, operations));
   for (const operation of operations) {
     if (
       operation.type !== 'putHost' &&
@@ -68,7 +72,10 @@ export function reviewHosts(view: StateView, operations: readonly ContentCommand
     const yamlProblem = operation.type === 'putHost' ? findLooseYamlProblem(view, operation) : null;
     if (yamlProblem !== null) return refuse(detailed(yamlProblem, { file: 'meta-data' }));
     if (operation.type === 'putHost' && warnings.length < MAX_WARNINGS)
-      warnings.push(...warningsAbout(view, operation, presentAddresses, operations));
+      warnings.push(
+        ...warningsOfForeignProfiles(view, operation, profiles),
+        ...warningsAbout(view, operation, presentAddresses, operations),
+      );
   }
   if (modes.size === 0) return ok({ operations, warnings });
   return ok({ operations: [...keyCommands(NO_POLICY), ...operations], warnings });
@@ -124,7 +131,7 @@ function warningsOfLostMode(
  */
 function* warningsAbout(
   view: StateView,
-  { name, instanceId, files }: PutHost,
+  { name, instanceId, files, profiles }: PutHost,
   addresses: readonly string[],
   operations: readonly ContentCommand[],
 ): Iterable<string> {
@@ -136,7 +143,9 @@ function* warningsAbout(
   )
     yield `another host has the instance id of ${host}; Neutron's proxy finds neither of them`;
   const mappedInstanceId =
-    addresses.length === 0 || (files ?? registry.files(name)).length > 0
+    addresses.length === 0 ||
+    (files ?? registry.files(name)).length > 0 ||
+    registry.bootFiles(name, profiles).some(({ owner }) => owner !== name)
       ? undefined
       : registry.seededInstanceId(addresses);
   if (mappedInstanceId === undefined) return;

@@ -1,5 +1,5 @@
 import type { ContentCommand, StateView } from '@metad/kv-store';
-import { HOSTS_LEVEL, MACS_LEVEL, namesMac } from '@metad/kv-store/internal';
+import { HOSTS_LEVEL, MACS_LEVEL, namesMac, namesProfile, PROFILES_LEVEL } from '@metad/kv-store/internal';
 import { HOST_MEMBERS } from '../../client/host-members.ts';
 import type { Problem } from '../../http/problem.ts';
 
@@ -41,6 +41,8 @@ function sinceAbove(level: number, member: string) {
 /** Returns a problem if a part of a host needs a higher level than this one. */
 export function findLaterPart(operations: readonly ContentCommand[], level: number): Problem | null {
   if (level < MACS_LEVEL && operations.some(namesMac)) return MACS_TOO_LOW;
+  if (level < PROFILES_LEVEL && operations.some(namesProfile))
+    return levelTooLow({ feature: 'a profile', level: PROFILES_LEVEL });
   const texts = operations.flatMap((one) => (one.type === 'putHost' && one.texts) || []);
   const [since] = texts.flatMap(([member]) => sinceAbove(level, member) ?? []);
   return since ? levelTooLow(since) : null;
@@ -55,6 +57,7 @@ export function withoutEmptyLaterParts(
     if (one.type !== 'putHost') return one;
     const macs = level < MACS_LEVEL && one.macs?.length === 0 ? undefined : one.macs;
     const texts = one.texts?.filter(([member, text]) => text !== '' || !sinceAbove(level, member));
-    return { ...one, macs, texts: texts?.length ? texts : undefined };
+    const profiles = level < PROFILES_LEVEL && one.profiles?.length === 0 ? undefined : one.profiles;
+    return { ...one, macs, profiles, texts: texts?.length ? texts : undefined };
   });
 }

@@ -39,6 +39,7 @@ import {
 } from '../commands/tree-commands.ts';
 import { WriteSize } from '../commands/write-size.ts';
 import { addressCommand, putHost, readClient } from '../hosts/host-commands.ts';
+import { putProfile } from '../profiles/profile-commands.ts';
 import { previewOf, refuseConditions, WRITE_HEADERS, WRITE_RESPONSES, write } from '../write/write.ts';
 import { rangeOperation } from './range-routes.ts';
 
@@ -77,7 +78,7 @@ const NAMES = z
 /** An item of `if`. With `version`, the path must be unchanged since that version. */
 const CONDITION = z
   .strictObject({
-    tree: z.enum(['data', 'mapping', 'rule', 'host', 'range']).default('data'),
+    tree: z.enum(['data', 'mapping', 'rule', 'host', 'range', 'profile']).default('data'),
     path: TEXT,
     version: z.int().positive().optional(),
     absent: z.literal(true).optional(),
@@ -134,7 +135,8 @@ export function batchRoute(app: PortApp, treeKinds: TreeKinds, parts: ManagePart
     path: '/v1/batch',
     operationId: 'batch',
     tags: ['batch'],
-    summary: 'Write data, mappings, rules, hosts and ranges together: all operations are applied, or none',
+    summary:
+      'Write data, mappings, rules, hosts, profiles and ranges together: all operations are applied, or none',
     ...needs(['write', 'rules', 'addresses'], { byPath: true }),
     middleware: refuseConditions,
     request: {
@@ -209,10 +211,10 @@ function locate(tree: ConditionItem['tree'], path: string, { treeKinds }: BatchC
     const stored = treeKinds[tree].locate(path);
     return stored === null ? refuse(notAnAddress(segmentsOf(path)[0])) : ok(stored);
   }
-  if (tree === 'host')
+  if (tree === 'host' || tree === 'profile')
     return segmentsOf(path).length === 1
       ? ok(path)
-      : refuse(badRequest(`expected /NAME of a host, not ${path}`));
+      : refuse(badRequest(`expected /NAME of a ${tree}, not ${path}`));
   const name = (tree === 'rule' ? readClient : readRange)(path.slice(1));
   return name.type === 'ok' ? ok(`/${name.value}`) : name;
 }
@@ -230,7 +232,7 @@ function* readOperation(item: OperationItem, context: BatchContext): Steps<Comma
   if (query !== null) {
     return refuse(badRequest('a target must not have a query; use "subs" or "hosts" of the item'));
   }
-  if (isAtOrBelow(path, '/v1/hosts') || isAtOrBelow(path, '/v1/ranges'))
+  if (['/v1/hosts', '/v1/profiles', '/v1/ranges'].some((top) => isAtOrBelow(path, top)))
     return yield* recordOperation(item, path, context);
   if (item.patch !== undefined) return refuse(PATCH_ELSEWHERE);
   if (item.delete === undefined && item.value === undefined) return refuse(NO_VALUE);
@@ -243,18 +245,20 @@ function* readOperation(item: OperationItem, context: BatchContext): Steps<Comma
     return excess === null ? yield* treeOperation(item, kind, below, context.size) : refuse(excess);
   }
   return refuse(
-    badRequest(`${path} is not a path of /v1/data, /v1/mapping or ${RULES_TARGET}, nor of a host or a range`),
+    badRequest(
+      `${path} is not a path of /v1/data, /v1/mapping or ${RULES_TARGET}, nor of a host, a profile or a range`,
+    ),
   );
 }
 
 const PATCH_ELSEWHERE = badRequest('"patch" is only allowed for /v1/hosts/NAME');
 const NO_VALUE = badRequest('"put" and "post" need a "value"');
 
-/** Converts an operation on a host, on an address of a host, or on a range. */
+/** Converts an operation on a host, on an address of a host, on a profile, or on a range. */
 function* recordOperation(item: OperationItem, path: string, context: BatchContext): Steps<Commands> {
   const { value } = item;
   if (countOf(item.post, item.subs, item.hosts) > 0)
-    return refuse(badRequest('hosts and ranges take no "post", "subs" or "hosts"'));
+    return refuse(badRequest('hosts, profiles and ranges take no "post", "subs" or "hosts"'));
   const excess = findPathProblem(path, context);
   if (excess !== null) return refuse(excess);
   const [, route, name, ...rest] = segmentsOf(path);
@@ -269,6 +273,12 @@ function* recordOperation(item: OperationItem, path: string, context: BatchConte
   if (item.delete === undefined && value === undefined) return refuse(NO_VALUE);
   if (route === 'ranges')
     return yield* rangeOperation([name, ...rest].join('/'), value, context, context.size);
+  if (route === 'profiles') {
+    if (name === undefined || rest.length > 0) return refuse(badRequest(`${path} is not a profile`));
+    return value === undefined
+      ? ok({ type: 'deleteProfile', name })
+      : yield* putProfile(name, value, context, context.size);
+  }
   if (name === undefined || !isHost)
     return refuse(badRequest(`${path} is neither a host nor an address of one`));
   if (value === undefined) return ok({ type: 'deleteHost', name });

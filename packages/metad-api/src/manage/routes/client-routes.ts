@@ -1,6 +1,6 @@
 import { createRoute } from '@hono/zod-openapi';
 import { canonicalPath, type Leaf, type StateView } from '@metad/kv-store';
-import { networkNameOf } from '@metad/kv-store/internal';
+import { networkNameOf, PROFILE_KEY } from '@metad/kv-store/internal';
 import { assert, unreachable } from '@metad/raft-core';
 import { z } from 'zod';
 import type { ExplainedBranch, ExplainedLeaf, Explanation, Refusal } from '../../client/documents.ts';
@@ -16,7 +16,8 @@ import type { PortApp } from '../../routing/context.ts';
 import { respond } from '../../routing/respond.ts';
 import { needs, queryOf, REST, response, type ShapeOf } from '../../routing/schemas.ts';
 import type { Steps } from '../../steps.ts';
-import { fileDocument, readBootFile } from '../../view/boot-files.ts';
+import { BY_PROFILE } from '../../view/access.ts';
+import { fileDocument, profileFilesOf, readBootFile } from '../../view/boot-files.ts';
 import { bootAt } from '../../view/cloud-init.ts';
 import { type Entitlement, entitlementAt } from '../../view/entitlements.ts';
 import { LeafReader, METADATA_LIMITS } from '../../view/leaf-reader.ts';
@@ -31,6 +32,7 @@ import {
   pageSize,
   READ_QUERY,
 } from '../base/common.ts';
+import { HOST } from '../hosts/host-documents.ts';
 import { type Branch, explain, type LeafVisibility } from '../read/explanation.ts';
 import { findRefusals } from '../read/refusals.ts';
 
@@ -67,6 +69,7 @@ const EXPLANATION = z
     network: z.string(),
     range: z.string().nullable(),
     bootFiles: z.array(z.string()).optional(),
+    profileFiles: HOST.shape.profileFiles,
     path: z.string(),
     rules: z.int().nullable(),
     mapping: z.int().nullable(),
@@ -211,7 +214,10 @@ function* report(
     host,
     network: networkNameOf(client),
     range,
-    ...(boot && { bootFiles: boot.files.map(({ name }) => name) }),
+    ...(boot && {
+      bootFiles: [...new Set(boot.files.map(({ name }) => name))],
+      ...profileFilesOf(boot.files),
+    }),
     path,
     rules: rules?.length ?? null,
     mapping: entitlement.mapping?.length ?? null,
@@ -278,6 +284,7 @@ function reason(
     return { reason: hasRules ? 'no rule allows it' : 'no target of the mapping contains it' };
   }
   const { path, allows, index } = ruling;
+  if (index === BY_PROFILE) return { target: record({ key: PROFILE_KEY, path }) };
   if (entitlement.hasRules) return { rule: record({ path, mode: allows ? 1 : 0, index }) };
   return { target: record({ key: keyOfTarget(entitlement, index), path }) };
 }

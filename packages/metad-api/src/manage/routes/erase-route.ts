@@ -22,7 +22,9 @@ const BODY = z.strictObject({
   path: z
     .string('expected a path, such as "/nodes/web-1"')
     .startsWith('/', 'expected a path that starts with "/"')
-    .describe('Of the data. A boot file counts as /nodes/HOST/cloud-init/FILE'),
+    .describe(
+      'Of the data. A boot file counts as /nodes/HOST/cloud-init/FILE, or /profiles/NAME/cloud-init/FILE',
+    ),
 } satisfies ShapeOf<EraseBody>);
 
 const ERASE = createRoute({

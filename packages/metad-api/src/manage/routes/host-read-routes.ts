@@ -1,10 +1,15 @@
 import { hash } from 'node:crypto';
 import { createRoute } from '@hono/zod-openapi';
 import { type StateView, segmentsOf, type Version } from '@metad/kv-store';
-import { isMacClient, type RecordPage } from '@metad/kv-store/internal';
+import {
+  bootPathOf,
+  fileOwnersOf,
+  isMacClient,
+  profilePathOf,
+  type RecordPage,
+} from '@metad/kv-store/internal';
 import { z } from 'zod';
 import { warningsOfForeignNics } from '../../boot/network/nics.ts';
-import { bootWarnings } from '../../boot/warnings.ts';
 import type { ManagedHost, UnnamedClient } from '../../client/managed-hosts.ts';
 import type { PageBody } from '../../client/managed-records.ts';
 import { findLack } from '../../credentials/permission.ts';
@@ -28,7 +33,7 @@ import { respond } from '../../routing/respond.ts';
 import { needs, queryOf, response, SWITCH } from '../../routing/schemas.ts';
 import { compareUtf8 } from '../../sort.ts';
 import type { Steps } from '../../steps.ts';
-import { bootPathOf } from '../../view/boot-files.ts';
+import { fileReader } from '../../view/boot-files.ts';
 import {
   answerDocument,
   cursorOf,
@@ -43,6 +48,8 @@ import {
   READ_QUERY,
 } from '../base/common.ts';
 import { findEarlierFile } from '../history/earlier-files.ts';
+import { warningsOfMerged } from '../hosts/file-warnings.ts';
+import { PROFILE } from '../hosts/host-commands.ts';
 import { CLIENT, HOST, HostReader } from '../hosts/host-documents.ts';
 import { findUnchanged } from '../read/conditional-read.ts';
 
@@ -75,6 +82,7 @@ const HOST_QUERY = PAGE_QUERY.extend({
       'expected an address such as 10.0.0.5 or 10.0.0.5@red',
     )
     .optional(),
+  profile: PROFILE.optional(),
   id: z.string().optional(),
   instance_id: z.string().optional(),
 });
@@ -131,21 +139,30 @@ const SHOW = createRoute({
     304: response('Unchanged since the version in If-None-Match'),
   },
 });
-const FILE = createRoute({
-  ...SHOW,
-  path: '/v1/hosts/:name/files/:file',
-  operationId: 'getHostFile',
-  summary: 'Read a boot file as it was stored',
-  ...needs(['read'], { byPath: true }),
-  responses: { 200: response('The bytes', { [BYTES]: z.string().meta({ format: 'binary' }) }) },
-});
 
-const EARLIER_FILE = createRoute({
-  ...FILE,
-  path: '/v1/hosts/:name/files/:file/sha256/:hash',
-  operationId: 'getHostFileByHash',
-  summary: 'Read the content of a boot file that has this hash, now or in the history',
-});
+/** The routes that read the own boot files of a host or a profile. */
+export function fileRoutes(app: PortApp, owner: 'Host' | 'Profile', parts: ManageParts): void {
+  const collection = `${owner.toLowerCase()}s`;
+  const present = createRoute({
+    ...SHOW,
+    path: `/v1/${collection}/:name/files/:file`,
+    operationId: `get${owner}File`,
+    tags: [collection],
+    summary: 'Read a boot file as it was stored',
+    ...needs(['read'], { byPath: true }),
+    responses: { 200: response('The bytes', { [BYTES]: z.string().meta({ format: 'binary' }) }) },
+  });
+  const earlier = createRoute({
+    ...present,
+    path: `${present.path}/sha256/:hash`,
+    operationId: `get${owner}FileByHash`,
+    summary: 'Read the content of a boot file that has this hash, now or in the history',
+  });
+  for (const route of [present, earlier])
+    addRoute(app, route, async (c) =>
+      respond(c, (await ensureReadable(c.var, parts)) ?? (await readFile(parts, c.var, owner))),
+    );
+}
 
 /** The routes that read hosts and their boot files, and `/v1/clients`, which lists the addresses without a host. */
 export function hostReadRoutes(app: PortApp, parts: ManageParts): void {
@@ -166,8 +183,7 @@ export function hostReadRoutes(app: PortApp, parts: ManageParts): void {
   addRoute(app, LIST, (c) => list(c, 'hosts', c.req.valid('query')));
   addRoute(app, LIST_CLIENTS, (c) => list(c, 'clients', c.req.valid('query')));
   addRoute(app, SHOW, (c) => ifReadable(c, async () => respond(c, await showHost(c.var, parts))));
-  for (const route of [FILE, EARLIER_FILE])
-    addRoute(app, route, (c) => ifReadable(c, async () => respond(c, await readFile(parts, c.var))));
+  fileRoutes(app, 'Host', parts);
 }
 
 /** Answers with the host that the path names. */
@@ -178,21 +194,28 @@ export function showHost(
   const name = path.slice(1);
   const { format } = documentForm(form);
   const isRead = http.method === 'GET' || http.method === 'HEAD';
-  // Warnings quote the boot files, so only a sender that may read the files gets them.
-  const mayReadFiles = findLack(identity, { scopes: ['read'], path: bootPathOf(name) }) === null;
   const ask = (view: StateView, version: Version): TreeQuestion => {
-    const row = isRead ? view.registry().row('host', name) : undefined;
-    // `touched` is the version of the host's last change. The host is unchanged unless a change after the client's ETag
+    const registry = view.registry();
+    const profiles = registry.host(name)?.profiles ?? [];
+    // Warnings quote the boot files, so only a sender that may read the files gets them.
+    const readable = fileOwnersOf(name, profiles).filter(
+      (owner) => findLack(identity, { scopes: ['read'], path: bootPathOf(owner) }) === null,
+    );
+    const row = isRead ? registry.row('host', name) : undefined;
+    // `touched` is the version of a record's last change. The host is unchanged unless a change after the client's ETag
     // is at or before that version.
+    const touched = Math.max(
+      row?.touched ?? 0,
+      ...profiles.map((one) => registry.row('profile', one)?.touched ?? 0),
+    );
     const unchanged =
-      row &&
-      findUnchanged(http, feed, { version, format, concerns: (change) => change.version <= row.touched });
+      row && findUnchanged(http, feed, { version, format, concerns: (change) => change.version <= touched });
     return {
-      key: `host ${formKeyOf(form)} ${mayReadFiles} ${name}`,
+      key: `host ${formKeyOf(form)} ${JSON.stringify(readable)} ${name}`,
       form,
       version,
       known: unchanged ?? undefined,
-      read: () => readHost(view, { name, mayReadFiles, form, version }),
+      read: () => readHost(view, { name, readable, form, version }),
     };
   };
   return trees.answer(ask, form, http);
@@ -202,18 +225,20 @@ function* readHost(
   view: StateView,
   {
     name,
-    mayReadFiles,
+    readable,
     form,
     version,
-  }: { name: string; mayReadFiles: boolean; form: Form; version: Version },
+  }: { name: string; readable: readonly string[]; form: Form; version: Version },
 ): Steps<TreeReadOutcome> {
   const registry = view.registry();
   const files = registry.files(name);
   const macs = registry.host(name)?.addresses.filter(isMacClient) ?? [];
-  const file = (one: string) => (mayReadFiles ? registry.file(name, one) : undefined);
-  const warnings = mayReadFiles && files.length > 0 ? yield* bootWarnings(file, { name, macs: [] }) : [];
+  const bootFiles = registry.bootFiles(name);
+  const checked = bootFiles.filter(({ owner }) => readable.includes(owner));
+  const file = fileReader(registry, checked);
+  const warnings = checked.length > 0 ? yield* warningsOfMerged(checked, file, { name, macs: [] }) : [];
   const macWarnings = warningsOfForeignNics(file, macs);
-  const host = yield* new HostReader(view).host(name, { files, warnings, macWarnings });
+  const host = yield* new HostReader(view).host(name, { files, bootFiles, warnings, macWarnings });
   if (host.type === 'problem') return host;
   return { type: 'made', answer: hostAnswer(host.value, form, version) };
 }
@@ -225,15 +250,20 @@ export function hostAnswer(host: Document, form: Form, version: Version): Answer
 async function readFile(
   { feed, scans }: ManageParts,
   { identity, path, http, findWithdrawal }: RequestVariables,
+  kind: 'Host' | 'Profile',
 ): Promise<Result> {
-  const [host = '', , name = '', , sha256] = segmentsOf(path);
-  const lack = findLack(identity, { scopes: ['read'], path: bootPathOf(host) });
+  const [record = '', , name = '', , sha256] = segmentsOf(path);
+  const owner = kind === 'Host' ? record : profilePathOf(record);
+  const lack = findLack(identity, { scopes: ['read'], path: bootPathOf(owner) });
   if (lack !== null) return lack;
-  const present = feed.read((view) => ({ bytes: view.registry().file(host, name), version: view.version() }));
+  const present = feed.read((view) => ({
+    bytes: view.registry().file(owner, name),
+    version: view.version(),
+  }));
   let { bytes } = present;
   if (sha256 !== undefined && (bytes === undefined || hash('sha256', bytes) !== sha256)) {
     if (!SHA256.test(sha256)) return badRequest('expected a hash of 64 hexadecimal digits in lower case');
-    const earlier = await scans.run(http, ({ view }) => findEarlierFile(view, { host, name, sha256 }));
+    const earlier = await scans.run(http, ({ view }) => findEarlierFile(view, { owner, name, sha256 }));
     if (earlier.type === 'problem') return earlier.problem;
     bytes = earlier.value;
   }
@@ -242,7 +272,7 @@ async function readFile(
   if (bytes === undefined)
     return {
       reason: 'notFound',
-      message: `there is no boot file ${JSON.stringify(name)} of a host ${JSON.stringify(host)}${sha256 === undefined ? '' : ' with this hash, now or in the history'}`,
+      message: `there is no boot file ${JSON.stringify(name)} of a ${kind.toLowerCase()} ${JSON.stringify(record)}${sha256 === undefined ? '' : ' with this hash, now or in the history'}`,
     };
   const headers = { 'Cache-Control': 'no-store', 'X-Content-Type-Options': 'nosniff' };
   return {
@@ -296,7 +326,8 @@ function* findHosts(view: StateView, query: Filter, page: RecordPage): Steps<str
   const text = canonicalClient(search) ?? search.replace(/[A-Z]/g, (letter) => letter.toLowerCase());
   // A MAC address without colons may also be a part of a name.
   const texts = [...new Set([text, clientInAnySpelling(search) ?? text])];
-  const hasIndexedFilter = (query.address ?? query.id ?? query.instance_id ?? query.network) !== undefined;
+  const hasIndexedFilter =
+    (query.address ?? query.id ?? query.instance_id ?? query.network ?? query.profile) !== undefined;
   const registry = view.registry();
   const found: string[] = [];
   for (let { after } = page; found.length < page.limit; yield) {
@@ -318,7 +349,7 @@ function* findHosts(view: StateView, query: Filter, page: RecordPage): Steps<str
  */
 function candidates(
   view: StateView,
-  { address, id, instance_id, network }: Filter,
+  { address, id, instance_id, network, profile }: Filter,
   page: RecordPage,
 ): string[] {
   const registry = view.registry();
@@ -328,17 +359,19 @@ function candidates(
   }
   if (id !== undefined) return registry.hostsBy('id', id, page);
   if (instance_id !== undefined) return registry.hostsBy('instance', instance_id, page);
+  if (profile !== undefined) return registry.hostsBy('user', profile, page);
   return network === undefined ? registry.names('host', page) : registry.hostsBy('member', network, page);
 }
 
-function matches(view: StateView, name: string, { id, instance_id, network }: Filter): boolean {
-  if ((id ?? instance_id ?? network) === undefined) return true;
+function matches(view: StateView, name: string, { id, instance_id, network, profile }: Filter): boolean {
+  if ((id ?? instance_id ?? network ?? profile) === undefined) return true;
   const registry = view.registry();
   const host = registry.host(name);
   return (
     host !== undefined &&
     (id ?? host.id) === host.id &&
     (instance_id === undefined || instance_id === registry.instanceIdOf(host)) &&
+    (profile === undefined || host.profiles?.includes(profile) === true) &&
     (network === undefined || host.networks.includes(network))
   );
 }

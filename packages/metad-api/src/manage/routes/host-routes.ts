@@ -17,7 +17,7 @@ import { findReadLack } from '../base/permissions.ts';
 import { WriteSize } from '../commands/write-size.ts';
 import { addressCommand, HOST_INPUT, putHost } from '../hosts/host-commands.ts';
 import { HOST, newHostDocument } from '../hosts/host-documents.ts';
-import { CONDITIONAL_HEADERS, conditionsAt, propose, WRITE_RESPONSES } from '../write/write.ts';
+import { CONDITIONAL_HEADERS, conditionsOfRecord, propose, WRITE_RESPONSES } from '../write/write.ts';
 import { hostAnswer, hostReadRoutes, showHost } from './host-read-routes.ts';
 
 const request = { query: WRITE_QUERY, headers: CONDITIONAL_HEADERS };
@@ -124,23 +124,10 @@ async function change(
   parts: ManageParts,
 ): Promise<Result> {
   if (operations.type === 'problem') return operations.problem;
-  const conditions = conditionsAt(c.req.valid('header' as never), {
-    tree: 'host',
-    path: `/${namesIn(c).host}`,
-  });
+  const record = { tree: 'host', name: namesIn(c).host, operations: operations.value } as const;
+  const conditions = conditionsOfRecord(c.req.valid('header' as never), record);
   if (conditions.type === 'problem') return conditions.problem;
-  // If the write changes the host's data, `If-Match` must hold for the data too. Otherwise one of two parallel edits of
-  // the data would be lost, although both had the host's ETag.
-  const dataConditions = operations.value.some((one) => 'tree' in one)
-    ? conditions.value.flatMap((one) =>
-        one.type === 'unchangedSince' ? { ...one, tree: 'hostData' as const } : [],
-      )
-    : [];
-  return await propose(
-    c,
-    { operations: operations.value, preconditions: [...conditions.value, ...dataConditions] },
-    parts,
-  );
+  return await propose(c, { operations: operations.value, preconditions: conditions.value }, parts);
 }
 
 /**

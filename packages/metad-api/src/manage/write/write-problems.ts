@@ -1,5 +1,5 @@
 import { isUndo, type Obstacle, type Operations, type Precondition, type Version } from '@metad/kv-store';
-import { dataPathOf } from '@metad/kv-store/internal';
+import { dataPathOfCondition } from '@metad/kv-store/internal';
 import { assert, unreachable } from '@metad/raft-core';
 import { advised, atItem, type Problem, unknownOutcome } from '../../http/problem.ts';
 import type { ProposeOutcome } from '../../replica.ts';
@@ -94,8 +94,8 @@ function describeFailed(
 /** Describes a condition that did not hold at the version `now`. */
 function describeFailure(condition: Precondition, now: Version): string {
   const { tree, path } = condition;
-  if (tree === 'hostData')
-    return `${dataPathOf(path.slice(1))} has changed after the version in If-Match, or its last change is unknown`;
+  if (tree === 'hostData' || tree === 'profileData')
+    return `${dataPathOfCondition(condition)} has changed after the version in If-Match, or its last change is unknown`;
   const name = nameOfChanged({
     kind: tree,
     name: tree === 'data' || tree === 'mapping' ? path : path.slice(1),

@@ -8,6 +8,7 @@ import type { Warning } from '../base/warning-list.ts';
 import { type BootChange, warningsOfBootedGuests } from '../hosts/booted-guests.ts';
 import { warningsOfFiles, warningsOfNewMacs } from '../hosts/file-warnings.ts';
 import { hasHandover } from '../isolation/new-machines.ts';
+import { warningsOfNewTenants } from '../profiles/profile-review.ts';
 import { warningsOf } from './warnings.ts';
 
 /** The remarks in the response to a write or its preview. */
@@ -49,10 +50,11 @@ export async function reviewWrite(
     warnings: [
       ...(mayReadRules || isolation.length === 0 ? isolation : [SHOWS_MORE]),
       ...write.warnings,
+      ...(await warningsOfNewTenants(operations, feed)),
       ...(await warningsOfNewMacs(operations, feed, write.identity)),
       ...(await warningsOfBootedGuests(write.bootChanges, mayReadRules, parts)),
       ...warningsOf(operations),
-      ...(await warningsOfFiles(operations, feed)),
+      ...(await warningsOfFiles(operations, feed, write.identity)),
     ],
     isUndoBlocked: hasHandover(access) && feed.read((view) => view.featureLevel()) < NEXT_GRANTS_LEVEL,
   };

@@ -324,13 +324,33 @@ export function conditionsAt(
   return ok(conditions);
 }
 
+/**
+ * Like `conditionsAt`, for a host or a profile. If the write changes its data, `If-Match` must hold for the data too.
+ * Otherwise one of two parallel edits of the data would be lost, although both had the record's ETag.
+ */
+export function conditionsOfRecord(
+  headers: z.output<typeof CONDITIONAL_HEADERS>,
+  {
+    tree,
+    name,
+    operations,
+  }: { readonly tree: 'host' | 'profile'; readonly name: string; readonly operations: Operations },
+): Checked<Precondition[]> {
+  const conditions = conditionsAt(headers, { tree, path: `/${name}` });
+  if (conditions.type === 'problem' || !operations.some((one) => 'tree' in one)) return conditions;
+  const ofData = conditions.value.flatMap((one) =>
+    one.type === 'unchangedSince' ? { ...one, tree: `${tree}Data` as const } : [],
+  );
+  return ok([...conditions.value, ...ofData]);
+}
+
 /** Refuses conditions where they are not supported. Ignoring them could overwrite changes that the client wants to keep. */
 export const refuseConditions: MiddlewareHandler<PortEnv> = async (c, next) => {
   if ((c.req.header('if-match') ?? c.req.header('if-none-match')) === undefined) return await next();
   return respond(
     c,
     badRequest(
-      'If-Match and If-None-Match are only supported for data, mappings, rules, hosts, ranges and networks',
+      'If-Match and If-None-Match are only supported for data, mappings, rules, hosts, profiles, ranges and networks',
     ),
   );
 };

@@ -1,4 +1,5 @@
 import { SESSION_MODES } from '@metad/kv-store/internal';
+import { MAX_HOST_PROFILES, PROFILE_NAME } from '@metad/kv-store/internal/host-model';
 import type { HostIdentity, ManagedHost, ManagedRange, NetworkSettings } from '@metad/metad-api/client';
 import { HOST_IDENTITY, MEMBER_SCHEMAS, NETWORK_NAME, readSeconds } from '@metad/metad-api/internal';
 import {
@@ -26,6 +27,7 @@ export const OTHER_FIELDS = {
     'macsDiffer',
     'next',
     'files',
+    'profileFiles',
     'warnings',
     'macWarnings',
   ],
@@ -76,6 +78,7 @@ const MEMBERS = mapMembers(({ type }) => (type === 'session' ? SESSION : MEMBER_
 
 export const HOST_SETTINGS = {
   networks: listOf(z.string().regex(NETWORK_NAME, 'expected the name of a network'), 256),
+  profiles: listOf(z.string().regex(PROFILE_NAME, 'expected the name of a profile'), MAX_HOST_PROFILES),
   ...MEMBERS,
   identity: orNull(IDENTITY),
 } satisfies Schemas<ManagedHost, 'host'>;

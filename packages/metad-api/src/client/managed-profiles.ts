@@ -1,0 +1,64 @@
+import { isString } from './answer.ts';
+import { isList, isRecord, type JsonValue } from './documents.ts';
+import type { ManageCalls, WriteResult } from './manage-call.ts';
+import {
+  type BootFile,
+  encodeFiles,
+  type HostBody,
+  type HostPatch,
+  ManagedFileOwners,
+} from './managed-hosts.ts';
+import type { TreeWriteOptions } from './managed-tree.ts';
+
+/** Boot files, and the data at `/profiles/NAME`, that many hosts share. */
+export interface ManagedProfile {
+  readonly name: string;
+  readonly tenant?: string;
+  readonly files: readonly BootFile[];
+  /** The number of hosts that have it. `hosts.list({ profile })` names them. */
+  readonly hosts: number;
+  /** What guests would ignore or fail on in the boot files. Lists of profiles don't have it. */
+  readonly warnings?: readonly string[];
+}
+
+/** A change of a profile. An omitted part stays, and a given one is replaced whole. */
+export interface ProfileSettings {
+  /** Needs the scope `admin`. */
+  readonly cloudInit?: HostPatch['cloudInit'];
+  /** Replaces `/profiles/NAME`. */
+  readonly data?: JsonValue | undefined;
+  /** Giving the profile to a host of another tenant warns. Empty for none. */
+  readonly tenant?: string | undefined;
+}
+
+/** `ProfileSettings` as a request body. */
+export type ProfileBody = Omit<ProfileSettings, 'cloudInit'> & Pick<HostBody, 'cloudInit'>;
+
+/** `manage.profiles`. Writes need feature level 7. A profile that a host has can't be deleted. */
+export class ManagedProfiles extends ManagedFileOwners<ManagedProfile, ProfileSettings> {
+  constructor(calls: ManageCalls) {
+    super(calls, { name: 'profiles', isItem: isProfile });
+  }
+
+  /** Creates a profile, or changes the given parts of one, in one write. */
+  override async put(
+    name: string,
+    settings: ProfileSettings,
+    { onlyIf, ...options }: TreeWriteOptions = {},
+  ): Promise<WriteResult> {
+    const body: ProfileBody = {
+      ...settings,
+      cloudInit: settings.cloudInit && encodeFiles(settings.cloudInit),
+    };
+    return this.calls.write({ method: 'PUT', target: this.target(name), body, condition: onlyIf }, options);
+  }
+}
+
+function isProfile(profile: unknown): profile is ManagedProfile {
+  return (
+    isRecord(profile) &&
+    isString(profile.name) &&
+    isList(profile.files, isString) &&
+    typeof profile.hosts === 'number'
+  );
+}

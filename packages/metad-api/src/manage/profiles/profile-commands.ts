@@ -1,0 +1,75 @@
+import type { ContentCommand } from '@metad/kv-store';
+import { profilePathOf } from '@metad/kv-store/internal';
+import { z } from 'zod';
+import { readMetaData } from '../../boot/files/meta-data.ts';
+import type { ManagedProfile, ProfileBody } from '../../client/managed-profiles.ts';
+import { MEMBER_SCHEMAS } from '../../hosts/member-schemas.ts';
+import { badRequest, type Checked, detailed, ok, type Problem, refuse } from '../../http/problem.ts';
+import type { Untyped, WideShapeOf } from '../../routing/client-types.ts';
+import { checkDocument, findOtherName } from '../../routing/invalid.ts';
+import type { JsonValue } from '../../routing/json-body.ts';
+import type { Steps } from '../../steps.ts';
+import { dataTree } from '../commands/data-tree.ts';
+import { type LeafLimits, writeTree } from '../commands/tree-commands.ts';
+import type { WriteSize } from '../commands/write-size.ts';
+import { CLOUD_INIT, HOST_INPUT, PROFILE, readBoot } from '../hosts/host-commands.ts';
+
+// Checks the body of `PUT /v1/profiles/NAME`, and converts it to commands. Batches use this too.
+
+/** The body as the OpenAPI document describes it. */
+export const PROFILE_INPUT = z
+  .strictObject({
+    cloudInit: HOST_INPUT.shape.cloudInit,
+    data: z.unknown().optional().describe('Replaces /profiles/NAME'),
+    tenant: z
+      .string()
+      .optional()
+      .describe('Giving the profile to a host of another tenant warns; empty for none'),
+  } satisfies WideShapeOf<Untyped<ProfileBody, 'cloudInit'>>)
+  .meta({ id: 'ProfileInput' });
+
+/** A profile that was read can be written back: the fields that only the server sets are ignored. */
+const BODY = z.strictObject({
+  cloudInit: CLOUD_INIT,
+  data: z.custom<JsonValue>().optional(),
+  tenant: MEMBER_SCHEMAS.text.optional(),
+  name: z.string().optional(),
+  hosts: z.int().optional(),
+  warnings: z.custom(Array.isArray).optional(),
+  files: z.custom(Array.isArray, 'send boot files as "cloudInit"').optional(),
+} satisfies Record<keyof ProfileBody | keyof ManagedProfile, z.ZodType>);
+
+/** With one of these keys in a shared `meta-data`, all guests would be the same machine. */
+const KEYS_OF_ONE_HOST = ['instance-id', 'local-hostname', 'hostname'];
+
+export function* putProfile(
+  name: string,
+  document: JsonValue,
+  limits: LeafLimits,
+  size: WriteSize,
+): Steps<Checked<ContentCommand[]>> {
+  const [wrong] = PROFILE.safeParse(name).error?.issues ?? [];
+  if (wrong !== undefined) return refuse(badRequest(`${JSON.stringify(name)}: ${wrong.message}`));
+  const body = checkDocument(document, BODY);
+  if (body.type === 'problem') return body;
+  const { cloudInit, data, tenant } = body.value;
+  const boot = yield* readBoot({ cloudInit, instanceId: undefined }, limits);
+  if (boot.type === 'problem') return boot;
+  const { files } = boot.value;
+  const [, metaData] = files?.find(([file]) => file === 'meta-data') ?? [];
+  const problem = findOtherName('name', body.value.name, name) ?? findKeyOfOneHost(metaData ?? '');
+  if (problem !== null) return refuse(problem);
+  const profile: ContentCommand = { type: 'putProfile', name, files, tenant };
+  if (data === undefined) return ok([profile]);
+  const written = { path: profilePathOf(name), document: data ?? {} };
+  const replaced = yield* writeTree(dataTree(limits), 'replace', written, size);
+  return replaced.type === 'ok' ? ok([profile, replaced.value]) : replaced;
+}
+
+function findKeyOfOneHost(base64: string): Problem | null {
+  const read = readMetaData(Buffer.from(base64, 'base64'));
+  const key = read.type === 'ok' ? KEYS_OF_ONE_HOST.find((one) => read.value.fields.has(one)) : undefined;
+  if (key === undefined) return null;
+  const message = `meta-data of a profile can't have ${key}, because each host has its own; remove that line`;
+  return detailed(badRequest(message), { file: 'meta-data' });
+}
