@@ -1,20 +1,20 @@
 import { createPrivateKey, type KeyObject, randomBytes, X509Certificate } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, rmSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join, relative } from 'node:path';
 import { nodeId } from '@metad/raft-core';
 import { issueAuthority, issueNode, issueServer } from '../../../common/certificates/issue.ts';
-import type { Credentials } from '../../../common/certificates/sign.ts';
 import { writeDurably } from '../../../common/files/text-file.ts';
 import { readUserText } from '../../../common/files/user-file.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { CommandError, conflict } from '../framework/command-error.ts';
 import { AUTHORITY_DAYS, hostAddress } from '../setup/cert.ts';
-import { filesOf, readAuthority } from '../setup/cert-files.ts';
+import { readAuthority } from '../setup/cert-files.ts';
 import {
   type ClusterRecord,
   type Holder,
   isInvited,
+  RECORD_FILE,
   type RecordedNode,
   writeRecord,
 } from '../setup/cluster-record.ts';
@@ -23,8 +23,6 @@ import { formatNodeFile, MAX_NODE_FILE_BYTES, type NodeFile, readNodeFile } from
 import { movedSettings, settingsOf, withSettings } from './node-settings.ts';
 
 const TOKENS = ['cluster-token', 'manage-token'] as const;
-/** The files that a command may replace before it has checked the machines. */
-const REPLACED = /^(cluster\.json$|setup-|node-|learner-)/;
 /** A certificate that ends sooner is not put on a machine. */
 const MIN_REST_MS = 30 * 86_400_000;
 
@@ -35,6 +33,8 @@ const MIN_REST_MS = 30 * 86_400_000;
 export class KeyDirectory {
   /** Absolute. */
   readonly path: string;
+  /** During {@link tentatively}: the former text of each file that it has written. Null if there was none. */
+  #former: Map<string, string | null> | undefined;
 
   constructor(path: string) {
     this.path = path;
@@ -74,6 +74,7 @@ export class KeyDirectory {
   /** Writes the record, and the members' addresses in their files. */
   save(record: ClusterRecord): void {
     this.#writing(() => mkdirSync(this.path, { recursive: true, mode: 0o700 }));
+    this.#pathToChange(RECORD_FILE);
     writeRecord(this.path, record);
     for (const node of record.cluster === undefined ? [] : record.nodes) {
       if (!existsSync(this.fileOf(node))) continue;
@@ -84,21 +85,26 @@ export class KeyDirectory {
     }
   }
 
-  /** Runs the checks of a command, which need keys and files. If they fail, the directory is as it was. */
+  /** Runs the checks of a command, which need keys and files. If they fail, it undoes their changes, and no others. */
   async tentatively<T>(check: () => Promise<T>): Promise<T> {
-    const before = existsSync(this.path) ? readdirSync(this.path) : null;
-    const texts = (before ?? [])
-      .filter((name) => REPLACED.test(name))
-      .map((name) => [name, this.read(name)] as const);
+    const existed = existsSync(this.path);
+    this.#former = new Map();
     try {
       return await check();
     } catch (error) {
-      for (const [name, text] of texts)
-        if (!this.has(name) || this.read(name) !== text) this.write(name, text);
-      const made = before === null ? [''] : readdirSync(this.path).filter((name) => !before.includes(name));
-      for (const name of made) rmSync(join(this.path, name), { recursive: true, force: true });
+      for (const [name, text] of [...this.#former].reverse())
+        if (text === null) rmSync(join(this.path, name), { force: true });
+        else if (!this.has(name) || this.read(name) !== text) this.write(name, text);
+      if (!existed) unlessFailed(() => rmdirSync(this.path));
       throw error;
+    } finally {
+      this.#former = undefined;
     }
+  }
+
+  #pathToChange(name: string): string {
+    if (this.#former?.has(name) === false) this.#former.set(name, this.has(name) ? this.read(name) : null);
+    return join(this.path, name);
   }
 
   /**
@@ -150,9 +156,10 @@ export class KeyDirectory {
 
   /** Makes the authority and the tokens of a new cluster. */
   async makeSharedKeys(): Promise<void> {
-    await this.#makePair('ca', () => issueAuthority({ name: 'metad CA', days: AUTHORITY_DAYS }));
+    if (!this.has('ca.crt')) await this.#makeAuthority();
+    this.#writing(() => rmSync(this.#pathToChange('ca.new'), { force: true }));
     for (const name of TOKENS)
-      writeIfMissing(join(this.path, name), `${randomBytes(32).toString('hex')}\n`, PRIVATE);
+      writeIfMissing(this.#pathToChange(name), `${randomBytes(32).toString('hex')}\n`, PRIVATE);
   }
 
   /**
@@ -161,9 +168,7 @@ export class KeyDirectory {
    */
   async makeNodeFile(node: RecordedNode, record: ClusterRecord, listen?: string): Promise<NodeFile> {
     const name = `node-${node.id}`;
-    await this.#makePair(name, () =>
-      issueNode(readAuthority(this.path), { id: nodeId(node.id), addresses: [node.address] }),
-    );
+    if (!this.has(`${name}.crt`)) await this.certify(node);
     this.#expectAddress(`${name}.crt`, node);
     const path = this.fileOf(node);
     const { cluster } = record;
@@ -178,29 +183,16 @@ export class KeyDirectory {
     return file;
   }
 
-  /**
-   * Makes a certificate and its key, unless the certificate exists. Both go into one file first, so that a crash leaves no
-   * key without its certificate.
-   */
-  async #makePair(name: string, issue: () => Promise<Credentials>): Promise<void> {
-    const files = filesOf(this.path, name);
-    const both = join(this.path, `${name}.new`);
-    if (!existsSync(files.certificate)) {
-      if (existsSync(files.key) && !existsSync(both))
-        throw new CommandError(
-          `${files.certificate} is missing beside its key; put it back, or move the key away`,
-        );
-      const made = await issue();
-      writeIfMissing(
-        both,
-        `${made.key.export({ type: 'pkcs8', format: 'pem' })}${made.certificate}`,
-        PRIVATE,
-      );
-      const [key = '', certificate = ''] = this.read(`${name}.new`).split(/(?=-----BEGIN CERTIFICATE)/);
-      writeIfMissing(files.key, key, PRIVATE);
-      writeIfMissing(files.certificate, certificate, { mode: 0o644 });
-    }
-    this.#writing(() => rmSync(both, { force: true }));
+  /** The key and the certificate go into one file first, so that a crash leaves no key without its certificate. */
+  async #makeAuthority(): Promise<void> {
+    if (this.has('ca.key') && !this.has('ca.new'))
+      throw new CommandError(`${this.authorityFile} is missing beside its key; put it back, or move the key away`);
+    const made = await issueAuthority({ name: 'metad CA', days: AUTHORITY_DAYS });
+    const both = `${made.key.export({ type: 'pkcs8', format: 'pem' })}${made.certificate}`;
+    writeIfMissing(this.#pathToChange('ca.new'), both, PRIVATE);
+    const [key = '', certificate = ''] = this.read('ca.new').split(/(?=-----BEGIN CERTIFICATE)/);
+    writeIfMissing(this.#pathToChange('ca.key'), key, PRIVATE);
+    writeIfMissing(this.#pathToChange('ca.crt'), certificate, { mode: 0o644 });
   }
 
   #expectAddress(name: string, { id, address }: RecordedNode): void {
@@ -223,7 +215,7 @@ export class KeyDirectory {
 
   /** Replaces a file, which only this user can read. */
   write(name: string, text: string): void {
-    this.#writing(() => writeDurably(join(this.path, name), text));
+    this.#writing(() => writeDurably(this.#pathToChange(name), text));
   }
 
   /** The path of the directory or of a file in it, for a message: relative, if it is below the working directory. */

@@ -97,12 +97,12 @@ export function refuseDuringRestore(record: ClusterRecord | null): void {
   );
 }
 
-const NAME = 'cluster.json';
+export const RECORD_FILE = 'cluster.json';
 const MAX_BYTES = 1024 * 1024;
 
 /** Returns null if `init` has not used the directory. Throws a CommandError. */
 export function readRecord(dir: string): ClusterRecord | null {
-  const file = join(dir, NAME);
+  const file = join(dir, RECORD_FILE);
   if (!existsSync(file)) return null;
   try {
     return RECORD.parse(JSON.parse(readUserText(file, MAX_BYTES)));
@@ -114,7 +114,7 @@ export function readRecord(dir: string): ClusterRecord | null {
 }
 
 export function writeRecord(dir: string, record: ClusterRecord): void {
-  const file = join(dir, NAME);
+  const file = join(dir, RECORD_FILE);
   try {
     writeDurably(file, `${JSON.stringify(record, null, 2)}\n`);
   } catch (error) {

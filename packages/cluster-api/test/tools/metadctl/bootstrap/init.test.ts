@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import { parseConfigFile } from '../../../../src/server/config/file.ts';
+import { KeyDirectory } from '../../../../src/tools/metadctl/bootstrap/key-directory.ts';
 import { readNodeFile, readWholeNodeFile } from '../../../../src/tools/metadctl/bootstrap/node-file.ts';
 import { runCommandLine } from '../../../../src/tools/metadctl/command-line.ts';
 
@@ -118,6 +119,29 @@ test('init uses an authority that exists, and refuses a certificate for another 
   expect(existsSync(at('node-1.crt'))).toBe(false);
   await run('init 192.0.2.1 192.0.2.77');
   expect(new X509Certificate(read('node-1.crt')).issuer).toBe('CN=Ours');
+});
+
+test.each([
+  ['a new directory', false],
+  ['the directory of a cluster', true],
+])('a refusal in %s undoes its own files, and keeps those that a user wrote meanwhile', async (_, exists) => {
+  if (exists) await run('init 192.0.2.1 192.0.2.2');
+  const files = () => Object.fromEntries(readdirSync(at('')).map((name) => [name, read(name)]));
+  const before = exists ? files() : {};
+  const ofUser = { 'notes.txt': 'mine', 'node-2.crt': 'renewed', 'node-9.key': 'new' };
+  const keys = new KeyDirectory(at(''));
+  const [moved, added] = [{ id: 1, address: '192.0.2.11' }, { id: 3, address: '192.0.2.3' }];
+  const record = { nodes: [moved, added] };
+  const refused = keys.tentatively(async () => {
+    keys.save(record);
+    await keys.makeSharedKeys();
+    await keys.certify(moved);
+    for (const node of record.nodes) await keys.makeNodeFile(node, record);
+    for (const [name, text] of Object.entries(ofUser)) writeFileSync(at(name), text);
+    throw new Error('refused');
+  });
+  await expect(refused).rejects.toThrow('refused');
+  expect(files()).toEqual({ ...before, ...ofUser });
 });
 
 test.each([
