@@ -1,5 +1,7 @@
 // Everything that the tools may import from the server. Otherwise they reach a node only through its HTTP APIs.
 
+// The `cluster` commands read certificates as a node would.
+export { isSignedBy, readCertificates } from './certificates/chain.ts';
 // metadctl and a node give the same advice about an expired certificate.
 export { expiredNodeAdvice } from './certificates/refusal-causes.ts';
 // `setup` reads a node's settings as the node would.

@@ -1,4 +1,12 @@
+import type { X509Certificate } from 'node:crypto';
+import { isIP } from 'node:net';
 import type { NodeId } from '@metad/raft-core';
+
+/** Whether a certificate is valid for an IP address or a host name. */
+export function namesHost(certificate: X509Certificate, host: string): boolean {
+  const address = host.replace(/%.*/, '');
+  return (isIP(address) ? certificate.checkIP(address) : certificate.checkHost(host)) !== undefined;
+}
 
 /** The URI in the certificate of a member. Peers check it: an address says nothing about which node listens there. */
 export function nodeUri(id: NodeId): string {

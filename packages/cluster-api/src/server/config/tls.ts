@@ -1,7 +1,6 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { isIP } from 'node:net';
-import { nodeUri, urisOf } from '../../common/certificates/names.ts';
+import { namesHost, nodeUri, urisOf } from '../../common/certificates/names.ts';
 import { reasonOf } from '../../common/process/reason.ts';
 import { parseAddress } from '../../common/values/address.ts';
 import { expiryOf, findChain, readCertificates } from '../certificates/chain.ts';
@@ -98,10 +97,7 @@ export function readTls(check: SettingsCheck, hasClusterToken: boolean): TlsConf
 }
 
 export function hasCertificateFor(host: string, { mode, certificate }: PortTls): boolean {
-  if (mode === 'off' || certificate === null) return false;
-  const leaf = new X509Certificate(certificate.cert);
-  const address = host.replace(/%.*/, '');
-  return (isIP(address) ? leaf.checkIP(address) : leaf.checkHost(host)) !== undefined;
+  return mode !== 'off' && certificate !== null && namesHost(new X509Certificate(certificate.cert), host);
 }
 
 const DAY_MS = 86_400_000;

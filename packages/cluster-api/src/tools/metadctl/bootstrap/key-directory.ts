@@ -4,9 +4,11 @@ import { isIP } from 'node:net';
 import { join, relative } from 'node:path';
 import { nodeId } from '@metad/raft-core';
 import { issueAuthority, issueNode, issueServer } from '../../../common/certificates/issue.ts';
+import { namesHost } from '../../../common/certificates/names.ts';
 import { writeDurably } from '../../../common/files/text-file.ts';
 import { readUserText } from '../../../common/files/user-file.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
+import { isSignedBy, readCertificates } from '../../../server/for-tools.ts';
 import { CommandError, conflict } from '../framework/command-error.ts';
 import { AUTHORITY_DAYS, hostAddress } from '../setup/cert.ts';
 import { readAuthority } from '../setup/cert-files.ts';
@@ -117,8 +119,9 @@ export class KeyDirectory {
     const isGood =
       key !== undefined &&
       present?.checkPrivateKey(key) &&
-      covers(present, holder.address) &&
-      this.#isTrusted(present) &&
+      namesHost(present, holder.address) &&
+      // After a rotation of the CA, a certificate may be of the old one.
+      this.authorities().some((authority) => isSignedBy(present, authority)) &&
       present.validToDate.getTime() > Date.now() + MIN_REST_MS;
     if (renewal !== undefined || !isGood) {
       const names = present?.subjectAltName?.match(/(?<=(?:^|, )(?:DNS|IP Address):)[\w.:*-]+/g) ?? [];
@@ -142,12 +145,9 @@ export class KeyDirectory {
     return unlessFailed(() => new X509Certificate(this.read(`${nameOf(holder)}.crt`)));
   }
 
-  /** After a rotation of the CA, a certificate may be of the old one. */
-  #isTrusted(certificate: X509Certificate): boolean {
-    const authorities = this.read('ca.crt').match(
-      /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g,
-    );
-    return authorities?.some((pem) => certificate.verify(new X509Certificate(pem).publicKey)) ?? false;
+  /** The first is the one that signs. */
+  authorities(): readonly X509Certificate[] {
+    return readCertificates(this.read('ca.crt')).certificates;
   }
 
   #keyOf(name: string): KeyObject | undefined {
@@ -202,7 +202,7 @@ export class KeyDirectory {
     } catch (error) {
       throw new CommandError(`cannot use ${join(this.path, name)}: ${reasonOf(error)}`);
     }
-    if (covers(certificate, address)) return;
+    if (namesHost(certificate, address)) return;
     throw conflict(
       `${join(this.path, name)} is not for ${address}; to replace it, run ` +
         `metadctl cert node --dir ${this.path} --id ${id} --address ${address} --force`,
@@ -239,10 +239,6 @@ export class KeyDirectory {
 
 function nameOf(holder: Holder): string {
   return isInvited(holder) ? `learner-${holder.address}` : `node-${holder.id}`;
-}
-
-function covers(certificate: X509Certificate, address: string): boolean {
-  return Boolean(isIP(address) === 0 ? certificate.checkHost(address) : certificate.checkIP(address));
 }
 
 function unlessFailed<T>(read: () => T): T | undefined {

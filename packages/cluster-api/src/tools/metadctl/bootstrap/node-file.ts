@@ -1,7 +1,9 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
+import { join } from 'node:path';
 import { dump, load, YAMLException } from 'js-yaml';
 import { z } from 'zod';
 import { nameOfFile, readUserText } from '../../../common/files/user-file.ts';
+import { readTokenFile } from '../../../server/for-tools.ts';
 import { CommandError } from '../framework/command-error.ts';
 
 // The one file that a machine needs to become a node. `init` writes it, and `setup` installs it.
@@ -55,6 +57,12 @@ export function readWholeNodeFile(path: string): NodeFile {
   throw new CommandError(
     `${nameOfFile(path)} is cut off or damaged: it lacks the key of the node's certificate. Copy it again`,
   );
+}
+
+/** Whether the file `cluster-token` of a directory has a token of `text`. Each has two during a rotation. */
+export function sharesClusterToken(directory: string, text = ''): boolean {
+  const tokens = readTokenFile(join(directory, 'cluster-token'));
+  return typeof tokens !== 'string' && text.split(/\s+/).some((token) => tokens.includes(token));
 }
 
 function hasKeyOfCertificate({ files }: NodeFile): boolean {

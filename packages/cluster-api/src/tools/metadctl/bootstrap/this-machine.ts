@@ -6,11 +6,10 @@ import { readIdentity } from '@metad/kv-store';
 import { readUserText } from '../../../common/files/user-file.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { formatAddress, type ListenAddress, parseAddress } from '../../../common/values/address.ts';
-import { readTokenFile } from '../../../server/for-tools.ts';
 import { CommandError, conflict, EXIT } from '../framework/command-error.ts';
 import { waitUntil } from '../framework/progress.ts';
 import { writeIfMissing } from './new-file.ts';
-import { MAX_NODE_FILE_BYTES, type NodeFile } from './node-file.ts';
+import { MAX_NODE_FILE_BYTES, type NodeFile, sharesClusterToken } from './node-file.ts';
 import {
   DATA_DIR,
   idIn,
@@ -58,7 +57,7 @@ export async function expectOwnAddress(host: string): Promise<void> {
 export async function checkMachine(file: NodeFile, signal: AbortSignal, name: string): Promise<void> {
   const wanted = settingsIn(file.settings, `"settings" of ${name}`);
   const present = presentSettings();
-  if (!hasClusterToken(file)) refuseOtherNode(file, wanted);
+  if (!sharesClusterToken(SETTINGS_DIR, file.files['cluster-token'])) refuseOtherNode(file, wanted);
   else if (present !== null && idIn(present) !== idIn(wanted))
     throw conflict(
       `this machine is node ${idIn(present)} of the cluster, but the file is for node ${idIn(wanted)}`,
@@ -120,15 +119,6 @@ const DEFAULT_ADDRESSES = {
 /** Null if it is invalid, which `metad --check` then explains. */
 function addressIn(settings: Settings, name: keyof typeof DEFAULT_ADDRESSES): ListenAddress | null {
   return parseAddress(String(settings.get(name) ?? DEFAULT_ADDRESSES[name]));
-}
-
-/** A file has two tokens during a rotation. */
-function hasClusterToken({ files }: NodeFile): boolean {
-  const present = readTokenFile(join(SETTINGS_DIR, 'cluster-token'));
-  return (
-    typeof present !== 'string' &&
-    present.some((token) => files['cluster-token']?.split(/\s+/).includes(token))
-  );
 }
 
 function refuseOtherNode(file: NodeFile, wanted: Settings): void {

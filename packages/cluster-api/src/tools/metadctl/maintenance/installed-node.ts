@@ -1,6 +1,9 @@
 import { isIP } from 'node:net';
+import { isWildcard } from '../../../common/values/address.ts';
+import { readCertificates } from '../../../server/for-tools.ts';
 import { printable } from '../../shared/text.ts';
 import { type Machine, word } from '../bootstrap/machine.ts';
+import { sharesClusterToken } from '../bootstrap/node-file.ts';
 import {
   DATA_DIR,
   hostOf,
@@ -28,11 +31,12 @@ export class InstalledNode {
   readonly settings: Settings;
   readonly dataDir: string;
   /** The address for which a learner has got its key. Unlike its settings, that is nothing it can make up. */
-  learnerAddress: string | undefined;
+  readonly learnerAddress: string | undefined;
 
-  constructor(machine: Machine, text: string) {
+  constructor(machine: Machine, text: string, learnerAddress?: string) {
     this.machine = machine;
     this.text = text;
+    this.learnerAddress = learnerAddress;
     this.settings = settingsIn(text, `${machine.address}: ${SETTINGS_FILE}`);
     this.dataDir = this.#path('data_dir', DATA_DIR);
   }
@@ -42,7 +46,12 @@ export class InstalledNode {
     const machine = await cluster.machineAt(address);
     const node = new InstalledNode(machine, await machine.read(SETTINGS_FILE));
     if (isSample(node.settings)) return null;
-    if (await node.#hasKeysOf(cluster)) return node;
+    if (node.isLearner) {
+      // A learner has no token, so its key says whose it is.
+      const key = await machine.read(`${SETTINGS_DIR}/learner.key`);
+      for (const [known, one] of cluster.keys.learnerKeys())
+        if (one === key) return new InstalledNode(machine, node.text, known);
+    } else if (await node.#hasKeysOf(cluster)) return node;
     throw conflict(
       `${address} has a node that does not use the token and the CA in ${cluster.keys.shown()}. If you don't need it, stop it, and move ${SETTINGS_DIR} and ${node.dataDir} away`,
     );
@@ -78,7 +87,7 @@ export class InstalledNode {
   /** Throws a CommandError if the node could not listen with these settings. */
   async expectAddressOf(text: string): Promise<void> {
     const host = hostOf(settingsIn(text, SETTINGS_FILE), 'listen_manage') ?? '';
-    if (isIP(host) === 0 || /^[0.:]+$/.test(host) || (await this.hasAddress(host))) return;
+    if (isIP(host) === 0 || isWildcard({ host, port: 0 }) || (await this.hasAddress(host))) return;
     throw new CommandError(`${this.machine.address}: this machine does not have that address`);
   }
 
@@ -121,23 +130,12 @@ export class InstalledNode {
     if (folder !== '') print(`${this.machine.address}: kept the old data in ${printable(folder)}`);
   }
 
-  /** A learner has no token. A file has two tokens during a rotation. */
   async #hasKeysOf({ keys }: KnownCluster): Promise<boolean> {
-    if (this.isLearner) {
-      const key = await this.machine.read(`${SETTINGS_DIR}/learner.key`);
-      this.learnerAddress = [...keys.learnerKeys()].find(([, one]) => one === key)?.[0];
-      return this.learnerAddress !== undefined;
-    }
     const tokens = await this.machine.read(this.#path('cluster_token_file', `${SETTINGS_DIR}/cluster-token`));
-    const own = keys.read('cluster-token').match(/\S+/g) ?? [];
+    const trusted = readCertificates(await this.machine.read(this.#path('tls_ca'))).certificates;
     // With keys from before a rotation of the CA, it would get a certificate that no node trusts.
-    const authority =
-      keys
-        .read('ca.crt')
-        .replace(/\s/g, '')
-        .match(/BEGINCERTIFICATE-+[^-]+/)?.[0] ?? '';
-    const trusted = (await this.machine.read(this.#path('tls_ca'))).replace(/\s/g, '');
-    return trusted.includes(authority) && own.some((token) => tokens.split(/\s+/).includes(token));
+    const [authority] = keys.authorities();
+    return sharesClusterToken(keys.path, tokens) && trusted.some(({ raw }) => authority?.raw.equals(raw));
   }
 
   #path(setting: string, otherwise?: string): string {
