@@ -16,6 +16,9 @@ const BEGIN = '-- metadctl --';
 /** The commands of a script, which stops at the first that fails. The user's shell parses it first, so it has no single quote. */
 export type Script = readonly string[];
 
+type Ownership = readonly [owner: `${string}:${string}`, mode: string];
+export const NODE_SECRET: Ownership = ['metad:metad', '600'];
+
 /** A machine on which metadctl runs scripts as root. They need only the programs of Debian, so they suit every release. */
 export class Machine {
   readonly address: string;
@@ -62,12 +65,8 @@ export class Machine {
     return text && `${text}\n`;
   }
 
-  /** Replaces a file of the user metad, whole or not at all. `check` may refuse the new one, which is `$new`. */
-  async write(path: string, text: string, check: Script = []): Promise<void> {
-    // A node must not be able to change its own settings, or those of the backups.
-    const [owner, mode] = path.endsWith('.yaml')
-      ? ['root:metad', 640]
-      : [path.endsWith('.env') ? 'root:root' : 'metad:metad', path.endsWith('.crt') ? 644 : 600];
+  /** Replaces a file, whole or not at all. `check` may refuse the new one, which is `$new`. */
+  async write(path: string, text: string, [owner, mode]: Ownership, check: Script = []): Promise<void> {
     await this.run(
       [
         `new=${word(path)}.new`,
@@ -94,7 +93,8 @@ export class Machine {
         'cd $dir',
         'cat > metad.deb',
         `echo "${hash('sha256', bytes)}  metad.deb" | sha256sum --check --quiet`,
-        'dpkg-deb --fsys-tarfile metad.deb > /dev/null 2>&1 || { echo "--package is cut off or damaged" >&2; exit 1; }',
+        // It takes seconds to unpack, so that only serves to explain a failure.
+        'trap "[ \\$? = 0 ] || dpkg-deb --fsys-tarfile metad.deb > /dev/null 2>&1 || echo --package is cut off or damaged >&2; rm -r $dir" EXIT',
         'name=$(dpkg-deb --field metad.deb Package)',
         '[ "$name" = metad ] || { echo "--package is $name, not metad; pass metad_VERSION_ARCH.deb" >&2; exit 1; }',
         ...script,

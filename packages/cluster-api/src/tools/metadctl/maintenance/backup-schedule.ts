@@ -6,7 +6,7 @@ import { isUrl } from '../backup-targets/backup-target.ts';
 import { encrypterFor } from '../backups/age-encryption.ts';
 import { backUp } from '../backups/backup-to-file.ts';
 import { connectionTo } from '../bootstrap/form-cluster.ts';
-import { type Machine, word } from '../bootstrap/machine.ts';
+import { type Machine, NODE_SECRET, word } from '../bootstrap/machine.ts';
 import { endpointOf, SETTINGS_DIR } from '../bootstrap/node-settings.ts';
 import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
 import { withConnection } from '../framework/manage-command.ts';
@@ -21,6 +21,8 @@ import type { KnownCluster } from './known-cluster.ts';
 export type Schedule = Readonly<Record<string, string>>;
 
 const ENV = 'backup.env';
+/** A node must not be able to read or change the settings of the backups. */
+const ROOT_SECRET = ['root:root', '600'] as const;
 const TOKEN = 'backup-token';
 export const KEY = 'backup.key';
 const OF_BUCKET = /^(AWS_(?!PROFILE|DEFAULT_PROFILE|PAGER)\w+|(HTTPS?|NO)_PROXY)$/i;
@@ -128,13 +130,13 @@ export async function installSchedule(
     const folder = isUrl(schedule.TARGET ?? '') ? null : word(schedule.TARGET ?? '');
     if (folder !== null)
       await machine.run([`[ -e ${folder} ] || install -d -o metad -g metad -m 700 ${folder}`]);
-    await machine.write(`${SETTINGS_DIR}/${TOKEN}`, token);
+    await machine.write(`${SETTINGS_DIR}/${TOKEN}`, token, NODE_SECRET);
     const connection = {
       METADCTL_ENDPOINTS: endpointOf(node),
       METADCTL_CA: `${SETTINGS_DIR}/ca.crt`,
       METADCTL_TOKEN_FILE: `${SETTINGS_DIR}/${TOKEN}`,
     };
-    await machine.write(`${SETTINGS_DIR}/${ENV}`, format({ ...schedule, ...connection }));
+    await machine.write(`${SETTINGS_DIR}/${ENV}`, format({ ...schedule, ...connection }), ROOT_SECRET);
     await machine.run([
       'systemctl start metad-backup.timer',
       'systemctl start metad-backup 2> /dev/null || { echo "the backup has failed:"; journalctl -q -o cat -n 3 -t metad-backup; exit 1; }',
@@ -164,11 +166,8 @@ const BACK_UP_NOW = [
 export async function moveSchedule(node: RecordedNode, machine: Machine): Promise<void> {
   const path = `${SETTINGS_DIR}/${ENV}`;
   const text = await machine.read(path);
-  if (text !== '')
-    await machine.write(
-      path,
-      text.replace(/^METADCTL_ENDPOINTS=.*/m, `METADCTL_ENDPOINTS='${endpointOf(node)}'`),
-    );
+  const moved = text.replace(/^METADCTL_ENDPOINTS=.*/m, `METADCTL_ENDPOINTS='${endpointOf(node)}'`);
+  if (text !== '') await machine.write(path, moved, ROOT_SECRET);
 }
 
 /** A restored cluster has no credentials. */

@@ -2,7 +2,7 @@ import { isIP } from 'node:net';
 import { isWildcard } from '../../../common/values/address.ts';
 import { readCertificates } from '../../../server/for-tools.ts';
 import { printable } from '../../shared/text.ts';
-import { type Machine, word } from '../bootstrap/machine.ts';
+import { type Machine, NODE_SECRET, word } from '../bootstrap/machine.ts';
 import { sharesClusterToken } from '../bootstrap/node-file.ts';
 import {
   DATA_DIR,
@@ -95,16 +95,15 @@ export class InstalledNode {
   async writeCertificate(holder: Holder, { keys }: KnownCluster): Promise<void> {
     const { certificate, key } = keys.pairOf(holder);
     const prefix = this.isLearner ? 'tls_manage' : 'tls';
-    await this.machine.write(this.#path(`${prefix}_key`), key);
-    await this.machine.write(this.#path(`${prefix}_cert`), certificate);
+    await this.machine.write(this.#path(`${prefix}_key`), key, NODE_SECRET);
+    await this.machine.write(this.#path(`${prefix}_cert`), certificate, ['metad:metad', '644']);
   }
 
-  /** They take effect at the next start. */
+  /** They take effect at the next start. A node must not be able to change them. */
   async writeSettings(text: string): Promise<void> {
     if (text === this.text) return;
-    await this.machine.write(SETTINGS_FILE, text, [
-      'runuser -u metad -- metad --config $new --check > /dev/null',
-    ]);
+    const check = 'runuser -u metad -- metad --config $new --check > /dev/null';
+    await this.machine.write(SETTINGS_FILE, text, ['root:metad', '640'], [check]);
   }
 
   /**

@@ -1,6 +1,6 @@
 import type { Invitation } from '@metad/metad-api/client';
 import { shellWord } from '../../shared/text.ts';
-import type { Machine } from '../bootstrap/machine.ts';
+import { type Machine, NODE_SECRET } from '../bootstrap/machine.ts';
 import { endpointOf, learnerSettingsOf, SETTINGS_DIR } from '../bootstrap/node-settings.ts';
 import { MemberChanges } from '../cluster/member-changes.ts';
 import { conflict } from '../framework/command-error.ts';
@@ -36,7 +36,7 @@ export async function addLearner(address: string, flags: LearnerFlags, cluster: 
     ...learners?.find((one) => one.address === address),
     ...flags,
   };
-  await setUpLearner({ address, reports, tokens }, cluster);
+  await setUpLearner({ address, reports, tokens }, await InstalledNode.find(address, cluster), cluster);
   const endpoint = endpointOf({ address });
   for (const machine of hypervisors) {
     await machine.run([`metad-gateway prefer "${endpoint}"`]);
@@ -61,10 +61,9 @@ export function recordOf(
 }
 
 /** Makes a machine an invited learner with these rights. One that is that already keeps its data. */
-export async function setUpLearner(wanted: RecordedLearner, cluster: KnownCluster): Promise<void> {
+export async function setUpLearner(wanted: RecordedLearner, present: InstalledNode | null, cluster: KnownCluster): Promise<void> {
   const { keys } = cluster;
   const { address, reports, tokens } = wanted;
-  const present = await InstalledNode.find(address, cluster);
   if (present?.isLearner === false || cluster.record.nodes.some((node) => node.address === address))
     throw conflict(
       `${address} has the keys of a voter, which a learner must not have; choose another machine`,
@@ -106,7 +105,7 @@ export async function setUpLearner(wanted: RecordedLearner, cluster: KnownCluste
       const made = await client.cluster.invite({ uses: 1, removeAfter: null, reports, tokens }, { signal });
       // Before the machine can join with it, so that the next run finds it.
       await save(made);
-      await machine.write(`${SETTINGS_DIR}/invitation`, `${made.invitation}\n`);
+      await machine.write(`${SETTINGS_DIR}/invitation`, `${made.invitation}\n`, NODE_SECRET);
       return made;
     });
   await save(invitation);

@@ -89,7 +89,7 @@ export async function move(addresses: readonly string[], cluster: KnownCluster):
   }
   if (moved.length > 0) await tellHypervisors(canFollow ? ' that was off, or has fixed_nodes' : '', cluster);
   for (const learner of learners) {
-    await setUpLearner(learner, cluster);
+    await setUpLearner(learner, installed.get(learner.address) ?? null, cluster);
     tellToPrefer(learner.address, cluster);
   }
   // Its restart must wait, because it may be the only node that the gateways reach.

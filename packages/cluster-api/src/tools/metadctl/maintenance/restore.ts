@@ -122,7 +122,7 @@ async function begin(
   // `setup` would refuse a new machine that has the folder already.
   if (installed.get(first.address) === null) await steps.shift()?.();
 
-  const { machine, dataDir } = await InstalledNode.expect(first.address, cluster);
+  const { machine, dataDir } = installed.get(first.address) ?? (await InstalledNode.expect(first.address, cluster));
   // Release 0.6.0 lacks this flag, so it is passed only if it matters.
   const isAhead = Math.floor(floor / VERSION_STEP) > Math.floor(manifest.version / VERSION_STEP);
   const flags = `--id ${first.id} --advertise_cluster "${clusterAddressOf(first)}" ${isAhead ? `--after_version ${floor}` : ''}`;
@@ -176,7 +176,7 @@ async function formRestoredCluster(installed: Installed, cluster: KnownCluster):
   const setAside = (node: InstalledNode) =>
     node.setDataAside(isNew(node) ? () => undefined : cluster.options.print);
 
-  const founder = await InstalledNode.expect(first.address, cluster);
+  const founder = installed.get(first.address) ?? (await InstalledNode.expect(first.address, cluster));
   const { machine, dataDir } = founder;
   const staged = word(`${dataDir}/restoring-${id}`);
   if (await machine.test(`[ -d ${staged} ]`)) {
@@ -194,7 +194,7 @@ async function formRestoredCluster(installed: Installed, cluster: KnownCluster):
   await tellHypervisors(', unless a voter has kept its address', cluster);
 
   for (const { address } of others) {
-    const node = await InstalledNode.expect(address, cluster);
+    const node = installed.get(address) ?? (await InstalledNode.expect(address, cluster));
     if (!emptied.includes(node.id)) {
       await setAside(node);
       emptied.push(node.id);
@@ -229,7 +229,7 @@ async function finish(schedule: Schedule | null, cluster: KnownCluster): Promise
   }
   for (const learner of cluster.record.learners ?? [])
     await cluster.attempt(
-      InstalledNode.expect(learner.address, cluster).then(() => setUpLearner(learner, cluster)),
+      InstalledNode.expect(learner.address, cluster).then((node) => setUpLearner(learner, node, cluster)),
       `the learner at ${learner.address} may serve old data; stop it, or run metadctl cluster add-learner ${learner.address}`,
     );
   const advice = 'scheduled backups do not work; run metadctl cluster schedule-backups';
