@@ -34,7 +34,7 @@ async function metric(id: number, name: string): Promise<number> {
 async function expectDifferent(id: number): Promise<void> {
   const reason = new RegExp(
     `this node is quarantined, because this node has applied other entries up to index \\d+ than node \\d and node \\d: ` +
-      `its digest is [0-9a-f]{64}, and theirs is [0-9a-f]{64}. Stop it and rebuild it: remove it with metadctl member remove ${id}`,
+      `its digest is [0-9a-f]{64}, and theirs is [0-9a-f]{64}. Stop it and rebuild it: .*metadctl cluster replace ${id}. Otherwise remove it with metadctl member remove ${id}`,
   );
   await waitUntil(() => reason.test(cluster.process(id).log), `node ${id} to detect the difference`);
   await waitUntil(
@@ -63,7 +63,7 @@ function copyDisk(id: number): () => void {
 }
 
 const SET_BACK =
-  /quarantined, because its disk was set back in time, .* had entry \d+ and was in term \d+, and node \d remembers entry \d+ and term \d+. Stop it and rebuild it: remove it with metadctl member remove \d; .*A lost majority/;
+  /quarantined, because its disk was set back in time, .* had entry \d+ and was in term \d+, and node \d remembers entry \d+ and term \d+. Stop it and rebuild it: .*remove it with metadctl member remove \d; .*A lost majority/;
 
 async function expectSetBack(id: number): Promise<void> {
   await waitUntil(
@@ -115,7 +115,7 @@ describe('a node that has applied other entries than the others', () => {
     expect(code).toBe(0);
     const again = cluster.launch(odd);
     expect((await again.exited).code).toBe(1);
-    const refusal = /the data directory .* is quarantined, because .*rebuild it: remove it/;
+    const refusal = /the data directory .* is quarantined, because .*rebuild it: .*remove it/;
     expect(again.log).toMatch(refusal);
     expect(await metadctlFailure('verify', cluster.node(odd).dataDir)).toMatch(refusal);
 

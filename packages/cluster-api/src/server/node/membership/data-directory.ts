@@ -31,7 +31,7 @@ export const QUARANTINE_FILE = 'quarantined.txt';
 export function quarantineMessage(node: NodeId, reason: string, { isInvited = false } = {}): string {
   const advice = isInvited
     ? `remove it with metadctl member remove ${node}, and start it with a new, empty data directory and an invitation that has a use left`
-    : `${replaceAdvice(node)}. For a voter with packages, metadctl cluster replace ${node} does all that`;
+    : replaceAdvice(node);
   return `quarantined, because ${reason}. Stop it and rebuild it: ${advice}`;
 }
 

@@ -17,7 +17,7 @@ export const NAME_ALL_MOVED_ADVICE = '(name all nodes that have moved in one com
 
 /** For a member whose data directory is lost or was replaced. */
 export function replaceAdvice(node: NodeId): string {
-  return `remove it with metadctl member remove ${node}; once that is done, ${addAdvice(node)}`;
+  return `for a voter with packages, run metadctl cluster replace ${node}. Otherwise remove it with metadctl member remove ${node}; once that is done, ${addAdvice(node)}`;
 }
 
 /** For a node that was removed. It can keep its data directory, unless its id belongs to another node now. */
