@@ -115,6 +115,7 @@ test('all machines are lost, and one command restores the cluster at other addre
     'metad-gateway use https://10.0.0.4:9611,https://10.0.0.5:9611,https://10.0.0.2:9611',
   );
   expect(output).toMatch(/stopped the old node 1\n.*could not stop the old node 3 at 10\.0\.0\.3/);
+  expect(output).toContain('add them on each new machine too');
   expect(site.record.cluster).toBe(cluster);
   await site.expectWorking(['10.0.0.2', '10.0.0.4', '10.0.0.5']);
   expect(await lab.ok('10.0.0.2', 'metadctl verify /var/lib/metad/old-*')).toContain('is intact');

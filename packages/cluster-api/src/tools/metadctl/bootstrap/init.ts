@@ -23,7 +23,7 @@ import { KeyDirectory } from './key-directory.ts';
 import { Machine } from './machine.ts';
 import { MachineInstaller } from './machine-installer.ts';
 import type { NodeFile } from './node-file.ts';
-import { clusterAddressOf, endpointOf } from './node-settings.ts';
+import { clusterAddressOf, endpointOf, OWN_SETTINGS_ADVICE } from './node-settings.ts';
 
 // `metadctl init`. It keeps no list of finished steps: each step looks at what exists and does the rest, so a second run
 // completes an interrupted one. The order lets it fail early. It reaches all machines before it writes a file, and checks
@@ -112,6 +112,7 @@ async function addNodes(addresses: readonly string[], job: Job): Promise<void> {
     `\nThe context ${context.name} has the new nodes. Gateways learn them by themselves.\n` +
       `Only one with fixed_nodes, or of release 0.6.0, needs them in its file: ${plan.nodes.map(endpointOf).join(', ')}`,
   );
+  options.print(OWN_SETTINGS_ADVICE);
   if (keys.has('backup.env'))
     options.print('To let them take backups too, run metadctl cluster schedule-backups.');
 }

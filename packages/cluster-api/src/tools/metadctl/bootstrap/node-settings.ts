@@ -44,6 +44,8 @@ function foundersOf(record: ClusterRecord): string {
     .join();
 }
 
+export const OWN_SETTINGS_ADVICE = `If you have added settings to ${SETTINGS_FILE}, add them on each new machine too.`;
+
 const HEADER = '# Settings of this node. `metad --help` lists all of them.\n';
 
 /** The text of metad.yaml. If the cluster exists, the node waits to be added. */

@@ -1,6 +1,6 @@
 import { withNodesAt } from '../bootstrap/cluster-plan.ts';
 import { waitForNodes } from '../bootstrap/form-cluster.ts';
-import { clusterAddressOf, endpointOf } from '../bootstrap/node-settings.ts';
+import { clusterAddressOf, endpointOf, OWN_SETTINGS_ADVICE } from '../bootstrap/node-settings.ts';
 import { MemberChanges } from '../cluster/member-changes.ts';
 import { CommandError, conflict, EXIT } from '../framework/command-error.ts';
 import type { RecordedNode } from '../setup/cluster-record.ts';
@@ -65,6 +65,7 @@ export async function replace(
   await cluster.save();
   await cluster.waitUntilHealthy([node]);
   if (schedule !== null) await installSchedule(schedule, [node], cluster);
+  if (present === null) cluster.print(OWN_SETTINGS_ADVICE);
   if (!isSame)
     cluster.print(
       `If ${old.address} still runs, stop it. Give Prometheus, and gateways with fixed_nodes, the new address.`,

@@ -6,7 +6,7 @@ import { printable } from '../../shared/text.ts';
 import { findMember, updated, withMembers, withNodesAt } from '../bootstrap/cluster-plan.ts';
 import { waitForNodes } from '../bootstrap/form-cluster.ts';
 import { word } from '../bootstrap/machine.ts';
-import { clusterAddressOf, endpointOf } from '../bootstrap/node-settings.ts';
+import { clusterAddressOf, endpointOf, OWN_SETTINGS_ADVICE } from '../bootstrap/node-settings.ts';
 import { MemberChanges } from '../cluster/member-changes.ts';
 import { CommandError, conflict, EXIT } from '../framework/command-error.ts';
 import { type ClusterRecord, type RecordedNode, votersOf } from '../setup/cluster-record.ts';
@@ -83,6 +83,7 @@ export async function restore(
       await begin({ source, file, manifest, floor }, { before, installed }, cluster);
     });
   await formRestoredCluster(installed, cluster);
+  if ([...installed.values()].includes(null)) cluster.print(OWN_SETTINGS_ADVICE);
   await finish(schedule, cluster);
 }
 
