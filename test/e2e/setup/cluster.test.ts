@@ -103,7 +103,7 @@ test('all machines are lost, and one command restores the cluster at other addre
   expect(await site.files(...THREE)).toBe(files);
   await lab.ok('10.0.0.3', 'touch /etc/asks-for-password');
 
-  await site.run(`${restore} --checksum ${checksum}`, { CRASH_AT: 'after cluster.json .*emptied' });
+  await lab.crash(OPERATOR, `${restore} --checksum ${checksum}`, /after cluster.json .*emptied/);
   const { cluster } = site.record;
   expect(await site.run('metadctl cluster renew')).toEqual(refusal(/a restore is not finished/));
   expect((await site.run('metadctl check health')).output).toContain('a restore is not finished');

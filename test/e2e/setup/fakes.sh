@@ -5,10 +5,10 @@ name=${0##*/}
 echo "$MACHINE $name $*" >> "$LAB/commands"
 
 is_active() { [ -e /etc/metad.pid ] && kill -0 "$(cat /etc/metad.pid)" 2> /dev/null; }
-# Like a job of systemd, it goes on when its caller is killed.
+# Like a job of systemd, it goes on when its caller is killed. The file goes, because another process may get the id.
 end() {
   is_active || return 0
-  setsid --wait sh -c 'kill -$0 $1; while kill -0 $1 2> /dev/null; do sleep 0.05; done' "$1" "$(cat /etc/metad.pid)"
+  setsid --wait sh -c 'kill -$0 $1; while kill -0 $1 2> /dev/null; do sleep 0.05; done; rm -f /etc/metad.pid' "$1" "$(cat /etc/metad.pid)"
 }
 
 case $name in

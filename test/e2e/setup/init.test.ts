@@ -22,8 +22,8 @@ test(
   async () => {
     const lab = await Lab.open('10.0.0.1');
     const init = `${INIT} --ssh admin --package metad.deb`;
-    const killed = await lab.run(OPERATOR, init, { CRASH_AT: 'after cluster.json founded_on' });
-    expect(killed.output.match(/\S+(?=: installed the package)/g)).toEqual(['10.0.0.2', '10.0.0.3']);
+    const killed = await lab.crash(OPERATOR, init, /after cluster.json founded_on/);
+    expect(killed.match(/\S+(?=: installed the package)/g)).toEqual(['10.0.0.2', '10.0.0.3']);
     expect(await lab.ok(OPERATOR, INIT)).toMatch(
       /with 3 voters\n+Console: https:\/\/10\.0\.0\.1:9611\/console\/\n/,
     );

@@ -84,7 +84,8 @@ test.for(seeds(isLong ? 3 : 1))(
       await site.write();
       const command = `metadctl cluster ${await prepare[act]()} --ssh admin`;
       const seconds = 0.5 + (SECONDS[act] * roll(1000)) / 1000;
-      const killed = `timeout ${roll(2) === 0 ? '--foreground' : ''} -s KILL ${seconds} ${command}`;
+      // Otherwise a command that ends just as its time is up would have the exit code of timeout.
+      const killed = `timeout --preserve-status ${roll(2) === 0 ? '--foreground' : ''} -s KILL ${seconds} ${command}`;
       const first = await site.run(`${killed} > first.log 2>&1; code=$?; cat first.log; exit $code`);
       expect([0, 137], `${killed}\n${first.output}`).toContain(first.code);
       const second = await site.run(command);

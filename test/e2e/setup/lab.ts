@@ -2,7 +2,7 @@ import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { PACKAGE_VERSION } from '../../../packages/cluster-api/src/common/process/program.ts';
 import type { Ran } from '../../harness/metadctl.ts';
@@ -20,8 +20,14 @@ const MACHINES = ['10.0.0.1', '10.0.0.2', '10.0.0.3', '10.0.0.4', '10.0.0.5', '1
 const FAKES =
   'on ssh sudo runuser dpkg dpkg-deb dpkg-query apt-get systemctl journalctl metad-gateway metad metadctl';
 
-/** Only 10.0.0.1 is on an interface that leads anywhere. The shell stays, and reaps the nodes. */
+/**
+ * Only 10.0.0.1 is on an interface that leads anywhere. The shell stays, and reaps the nodes.
+ *
+ * A lab has its own process ids, so it needs its own host name. metadctl removes the temporary backups of its host whose
+ * process it does not find, and so would remove those that another test is using.
+ */
 const NETWORK = `
+  hostname $0
   ip link set lo up
   ip link add br0 type veth peer name other
   ip address add 10.0.0.1/24 dev br0
@@ -41,8 +47,8 @@ export class Lab {
   #oldRelease = '';
 
   private constructor() {
-    const namespaces = ['--net', '--pid', '--fork', '--kill-child', '--mount-proc'];
-    this.#holder = spawn('unshare', [...namespaces, 'bash', '--norc', '-ec', NETWORK], {
+    const namespaces = ['--net', '--uts', '--pid', '--fork', '--kill-child', '--mount-proc'];
+    this.#holder = spawn('unshare', [...namespaces, 'bash', '--norc', '-ec', NETWORK, basename(this.#folder)], {
       env: { PATH: `${process.env.PATH}:/usr/sbin` },
       stdio: ['pipe', 'pipe', 'inherit'],
     });
@@ -58,7 +64,7 @@ export class Lab {
       rmSync(lab.#folder, { recursive: true });
     });
     await Promise.race([once(lab.#holder.stdout ?? lab.#holder, 'data'), closed]);
-    for (const name of ['bin', 'share']) mkdirSync(lab.path(name));
+    for (const name of ['bin', 'share', 'tmp']) mkdirSync(lab.path(name));
     for (const name of FAKES.split(' '))
       symlinkSync(join(import.meta.dirname, 'fakes.sh'), lab.path('bin', name));
     writeFileSync(lab.path('crashes'), '');
@@ -98,12 +104,14 @@ export class Lab {
     const namespaces = `/proc/${this.#holder.pid}/ns`;
     const enter = [
       `--net=${namespaces}/net`,
+      `--uts=${namespaces}/uts`,
       `--mount=${namespaces}/mnt`,
       `--pid=${namespaces}/pid_for_children`,
     ];
     const own = {
       PATH: `${this.path('bin')}:${process.env.PATH}`,
       METADCTL_CONFIG: '',
+      TMPDIR: this.path('tmp'),
       LAB: this.#folder,
       SOURCE: ROOT,
       OLD_RELEASE: this.#oldRelease,
@@ -125,6 +133,14 @@ export class Lab {
   async ok(machine: string, script: string): Promise<string> {
     const { code, output } = await this.run(machine, script);
     if (code !== 0) throw new Error(`${script} ended with ${code}: ${output}`);
+    return output;
+  }
+
+  /** Kills metadctl at the first step that matches: see crash.mjs. Returns the output. Throws it if the script ends otherwise. */
+  async crash(machine: string, script: string, step: RegExp): Promise<string> {
+    const before = this.read('crashes');
+    const { code, output } = await this.run(machine, script, { CRASH_AT: step.source });
+    if (this.read('crashes') === before) throw new Error(`${script} was not killed, but ended with ${code}: ${output}`);
     return output;
   }
 

@@ -43,8 +43,8 @@ export class Site {
     return this.lab.ok(this.machine, script);
   }
 
-  run(script: string, env?: NodeJS.ProcessEnv) {
-    return this.lab.run(this.machine, script, env);
+  run(script: string) {
+    return this.lab.run(this.machine, script);
   }
 
   get keys(): string {
@@ -69,7 +69,7 @@ export class Site {
 
   /** Destroys a machine with its disks. */
   async lose(address: string): Promise<void> {
-    await this.lab.ok(address, '[ ! -e /etc/metad.pid ] || systemctl kill');
+    await this.lab.ok(address, 'systemctl kill');
     this.lab.reinstall(this.machineOf(address));
   }
 
