@@ -25,7 +25,7 @@ export interface RunOptions {
   readonly maxOutput?: number;
 }
 
-/** Runs a program without a shell. Throws a CommandError only if it can't be started. */
+/** Runs a program without a shell. Throws a CommandError only if it can't be started, or its input can't be read. */
 export async function run(
   program: string,
   args: readonly string[],
@@ -46,6 +46,7 @@ export async function run(
   else child.stdin.end(input);
   try {
     await once(child, 'close');
+    if (input instanceof Readable && input.errored) throw input.errored;
   } catch (error) {
     throw new CommandError(`cannot run ${program}: ${reasonOf(error)}`);
   }
