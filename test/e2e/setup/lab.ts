@@ -48,10 +48,14 @@ export class Lab {
 
   private constructor() {
     const namespaces = ['--net', '--uts', '--pid', '--fork', '--kill-child', '--mount-proc'];
-    this.#holder = spawn('unshare', [...namespaces, 'bash', '--norc', '-ec', NETWORK, basename(this.#folder)], {
-      env: { PATH: `${process.env.PATH}:/usr/sbin` },
-      stdio: ['pipe', 'pipe', 'inherit'],
-    });
+    this.#holder = spawn(
+      'unshare',
+      [...namespaces, 'bash', '--norc', '-ec', NETWORK, basename(this.#folder)],
+      {
+        env: { PATH: `${process.env.PATH}:/usr/sbin` },
+        stdio: ['pipe', 'pipe', 'inherit'],
+      },
+    );
   }
 
   /** The machines `installed` have the package. */
@@ -140,7 +144,8 @@ export class Lab {
   async crash(machine: string, script: string, step: RegExp): Promise<string> {
     const before = this.read('crashes');
     const { code, output } = await this.run(machine, script, { CRASH_AT: step.source });
-    if (this.read('crashes') === before) throw new Error(`${script} was not killed, but ended with ${code}: ${output}`);
+    if (this.read('crashes') === before)
+      throw new Error(`${script} was not killed, but ended with ${code}: ${output}`);
     return output;
   }
 

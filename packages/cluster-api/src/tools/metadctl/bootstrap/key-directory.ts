@@ -186,7 +186,9 @@ export class KeyDirectory {
   /** The key and the certificate go into one file first, so that a crash leaves no key without its certificate. */
   async #makeAuthority(): Promise<void> {
     if (this.has('ca.key') && !this.has('ca.new'))
-      throw new CommandError(`${this.authorityFile} is missing beside its key; put it back, or move the key away`);
+      throw new CommandError(
+        `${this.authorityFile} is missing beside its key; put it back, or move the key away`,
+      );
     const made = await issueAuthority({ name: 'metad CA', days: AUTHORITY_DAYS });
     const both = `${made.key.export({ type: 'pkcs8', format: 'pem' })}${made.certificate}`;
     writeIfMissing(this.#pathToChange('ca.new'), both, PRIVATE);

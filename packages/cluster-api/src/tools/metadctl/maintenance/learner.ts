@@ -61,7 +61,11 @@ export function recordOf(
 }
 
 /** Makes a machine an invited learner with these rights. One that is that already keeps its data. */
-export async function setUpLearner(wanted: RecordedLearner, present: InstalledNode | null, cluster: KnownCluster): Promise<void> {
+export async function setUpLearner(
+  wanted: RecordedLearner,
+  present: InstalledNode | null,
+  cluster: KnownCluster,
+): Promise<void> {
   const { keys } = cluster;
   const { address, reports, tokens } = wanted;
   if (present?.isLearner === false || cluster.record.nodes.some((node) => node.address === address))

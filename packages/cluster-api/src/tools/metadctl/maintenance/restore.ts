@@ -123,7 +123,8 @@ async function begin(
   // `setup` would refuse a new machine that has the folder already.
   if (installed.get(first.address) === null) await steps.shift()?.();
 
-  const { machine, dataDir } = installed.get(first.address) ?? (await InstalledNode.expect(first.address, cluster));
+  const { machine, dataDir } =
+    installed.get(first.address) ?? (await InstalledNode.expect(first.address, cluster));
   // Release 0.6.0 lacks this flag, so it is passed only if it matters.
   const isAhead = Math.floor(floor / VERSION_STEP) > Math.floor(manifest.version / VERSION_STEP);
   const flags = `--id ${first.id} --advertise_cluster "${clusterAddressOf(first)}" ${isAhead ? `--after_version ${floor}` : ''}`;

@@ -93,7 +93,11 @@ describe('a refusal says what to do', () => {
     [400, { 'x-metad-run': undefined }, /x-metad-run/],
     [409, { 'x-metad-to': undefined }, /x-metad-to/],
     [409, { 'x-metad-to': '3' }, /this is node 2, not node 3: correct the address of node 3/],
-    [409, { 'x-metad-to-instance': 'other' }, /cluster replace 2\. .* member remove 2; .* metadctl member add 2 /],
+    [
+      409,
+      { 'x-metad-to-instance': 'other' },
+      /cluster replace 2\. .* member remove 2; .* metadctl member add 2 /,
+    ],
     [
       409,
       { 'x-metad-to-instance': 'other', 'x-metad-to-membership': undefined },

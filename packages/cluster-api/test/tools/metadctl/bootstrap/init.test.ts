@@ -130,7 +130,10 @@ test.each([
   const before = exists ? files() : {};
   const ofUser = { 'notes.txt': 'mine', 'node-2.crt': 'renewed', 'node-9.key': 'new' };
   const keys = new KeyDirectory(at(''));
-  const [moved, added] = [{ id: 1, address: '192.0.2.11' }, { id: 3, address: '192.0.2.3' }];
+  const [moved, added] = [
+    { id: 1, address: '192.0.2.11' },
+    { id: 3, address: '192.0.2.3' },
+  ];
   const record = { nodes: [moved, added] };
   const refused = keys.tentatively(async () => {
     keys.save(record);
