@@ -12,6 +12,8 @@ import (
 	"metad/integrations/gateway/relay"
 )
 
+// This file connects the gateway to the relay, which forwards the guests' requests to the cluster.
+
 // NewRelay makes a relay from the gateway's file. It fails if the node URLs, the CA or the key are invalid.
 func NewRelay(c *config.Config, log *slog.Logger) (*relay.Relay, error) {
 	// systemd sets STATE_DIRECTORY.
@@ -20,7 +22,7 @@ func NewRelay(c *config.Config, log *slog.Logger) (*relay.Relay, error) {
 		CA: []byte(c.CA), Key: []byte(c.Key), Log: log})
 }
 
-// report gives the gateway's current condition to the relay, which sends it to the nodes.
+// report gives the relay the current VMs and warnings, which it sends to the nodes.
 func (g *gateway) report() {
 	if g.topology == nil {
 		return

@@ -34,12 +34,12 @@ var ErrNotRunning = errors.New("the gateway is not running; see `systemctl statu
 func (g *gateway) listen(ctx context.Context) (stop func(), err error) {
 	path := filepath.Join(g.Folders.Run, controlSocket)
 	commands := http.NewServeMux()
-	commands.HandleFunc("GET /status", func(w http.ResponseWriter, r *http.Request) { g.answerStatus(w, r, false) })
-	commands.HandleFunc("POST /sync", func(w http.ResponseWriter, r *http.Request) { g.answerStatus(w, r, true) })
-	commands.HandleFunc("PUT /config", g.takeLists)
+	commands.HandleFunc("GET /status", func(w http.ResponseWriter, r *http.Request) { g.handleStatus(w, r, false) })
+	commands.HandleFunc("POST /sync", func(w http.ResponseWriter, r *http.Request) { g.handleStatus(w, r, true) })
+	commands.HandleFunc("PUT /config", g.handleNodeLists)
 	var inFolder background.Task[error]
 	ctx, stopCommands := context.WithCancel(ctx)
-	inFolder.Run(g.discovery.Patience, func(error) error { return serveInFolder(ctx, path, commands) })
+	inFolder.Run(g.discovery.FolderTimeout, func(error) error { return serveInFolder(ctx, path, commands) })
 	if inFolder.Last != nil {
 		stopCommands()
 		return nil, inFolder.Last
@@ -51,13 +51,13 @@ func (g *gateway) listen(ctx context.Context) (stop func(), err error) {
 	if g.config.MetricsListen == "" {
 		return stopCommands, nil
 	}
-	listener, err := (&net.ListenConfig{Control: bindFreely}).Listen(ctx, "tcp", g.config.MetricsListen)
+	listener, err := (&net.ListenConfig{Control: setFreebind}).Listen(ctx, "tcp", g.config.MetricsListen)
 	if err != nil {
 		stopCommands()
 		return nil, fmt.Errorf("metrics_listen: %w", err)
 	}
 	metrics := http.NewServeMux()
-	metrics.HandleFunc("GET /metrics", g.answerMetrics)
+	metrics.HandleFunc("GET /metrics", g.handleMetrics)
 	stopMetrics := serveHTTP(ctx, listener, metrics)
 	return func() { stopCommands(); stopMetrics() }, nil
 }
@@ -100,8 +100,8 @@ func keepIfRoot(conn net.Conn) (isRoot bool) {
 	return isRoot
 }
 
-// bindFreely lets the gateway start before the machine has its addresses.
-func bindFreely(_, _ string, socket syscall.RawConn) (err error) {
+// setFreebind lets the gateway start before the machine has its addresses.
+func setFreebind(_, _ string, socket syscall.RawConn) (err error) {
 	controlErr := socket.Control(func(fd uintptr) { err = unix.SetsockoptInt(int(fd), unix.IPPROTO_IP, unix.IP_FREEBIND, 1) })
 	return errors.Join(controlErr, err)
 }
@@ -113,12 +113,12 @@ func serveHTTP(ctx context.Context, listener net.Listener, handler http.Handler)
 	return func() { server.Close(); listener.Close() }
 }
 
-func (g *gateway) answerStatus(w http.ResponseWriter, r *http.Request, syncFirst bool) {
+func (g *gateway) handleStatus(w http.ResponseWriter, r *http.Request, syncFirst bool) {
 	var status Status
 	isRunning := g.call(r.Context(), func() {
 		if syncFirst {
 			g.isStale = true
-			g.failure.log(g.Log, g.sync())
+			g.syncErrors.log(g.Log, g.sync())
 		}
 		status = g.status()
 	})

@@ -1,5 +1,11 @@
-// Package gateway is the program metad-gateway: it serves each VM of a hypervisor under the name of its NIC.
-// DESIGN.md explains the parts.
+// Package gateway is the program metad-gateway. It runs on a hypervisor, answers its VMs at 169.254.169.254, and forwards their
+// requests to the nodes of a metad cluster. It identifies a VM by its tap device, not by its IP address.
+//
+// The package uses these terms, which DESIGN.md explains further:
+//   - A wire is the private veth pair that carries the metadata traffic of one tap.
+//   - A port is a served NIC: its wire, and the HTTP server at the end of it.
+//   - The relay forwards the ports' requests to the nodes.
+//   - The guard is a set of nftables rules that keeps the metadata addresses off the bridges.
 package gateway
 
 import (
@@ -22,8 +28,8 @@ const (
 	maxPollInterval = 2 * time.Second
 )
 
-// filePatience is how long a loop waits for a folder. After that, it continues with the files that it last read.
-const filePatience = time.Second
+// fileTimeout is how long a loop waits for a folder. After that, it continues with the files that it last read.
+const fileTimeout = time.Second
 
 // Options holds everything that a gateway needs besides its file.
 type Options struct {
@@ -46,9 +52,9 @@ type gateway struct {
 	// When a device last changed.
 	changedAt time.Time
 	// Whether devices may have changed since `topology` was read.
-	isStale                        bool
-	calls                          chan func()
-	failure, fileFailure, exposure lastFailure
+	isStale                             bool
+	calls                               chan func()
+	syncErrors, fileErrors, guardErrors throttledLog
 }
 
 // Run serves until the context ends. It then removes everything but the guard.
@@ -84,7 +90,7 @@ func Run(ctx context.Context, c *config.Config, nodes *relay.Relay, options Opti
 	}
 	g.Log.Info("the gateway is ready", "name", c.Name, "ports", len(g.ports.open), "withstands_flush", g.guard.State().WithstandsFlush)
 	options.Ready()
-	g.discovery.Patience = filePatience
+	g.discovery.FolderTimeout = fileTimeout
 	g.loop(ctx)
 	return nil
 }
@@ -99,14 +105,14 @@ func (g *gateway) loop(ctx context.Context) {
 			call()
 			continue
 		case <-g.guard.rulesChanged:
-			g.failure.log(g.Log, g.guard.sync(g.topology.Foreign(g.config.Networks)))
+			g.syncErrors.log(g.Log, g.guard.sync(g.topology.Exempt(g.config.Networks)))
 			g.report()
 			continue
 		case <-g.guard.linksChanged:
 			g.isStale, g.changedAt = true, time.Now()
 		case <-poll.C:
 		}
-		g.failure.log(g.Log, g.sync())
+		g.syncErrors.log(g.Log, g.sync())
 		poll.Reset(min(max(time.Since(g.changedAt)/10, minPollInterval), maxPollInterval))
 	}
 }
@@ -123,13 +129,13 @@ func (g *gateway) sync() error {
 		g.topology, g.isStale = t, false
 		g.ports.closeBroken(t)
 	}
-	guardErr := g.guard.sync(g.topology.Foreign(g.config.Networks))
+	guardErr := g.guard.sync(g.topology.Exempt(g.config.Networks))
 	nics := g.discovery.Find(g.topology, time.Now())
 	saveErr := g.discovery.Save(g.topology)
 	serveErr := g.ports.serve(nics)
 	// These two errors are only logged. Returning them would make the gateway's start fail.
-	g.fileFailure.log(g.Log, errors.Join(g.discovery.Hang(), saveErr))
-	g.exposure.log(g.Log, g.guard.check(g.ports.open))
+	g.fileErrors.log(g.Log, errors.Join(g.discovery.HangError(), saveErr))
+	g.guardErrors.log(g.Log, g.guard.check(g.ports.open))
 	return errors.Join(guardErr, serveErr)
 }
 
@@ -145,15 +151,15 @@ func (g *gateway) call(ctx context.Context, function func()) bool {
 	}
 }
 
-// lastFailure logs a repeated error at most once a minute.
-type lastFailure struct {
+// throttledLog logs a repeated error at most once a minute.
+type throttledLog struct {
 	text string
 	at   time.Time
 }
 
-func (f *lastFailure) log(log *slog.Logger, err error) {
+func (f *throttledLog) log(log *slog.Logger, err error) {
 	if err != nil && (err.Error() != f.text || time.Since(f.at) > time.Minute) {
-		*f = lastFailure{err.Error(), time.Now()}
+		*f = throttledLog{err.Error(), time.Now()}
 		log.Error("will try again", "error", err)
 	}
 }

@@ -14,24 +14,27 @@ import (
 	"metad/integrations/gateway/topology"
 )
 
+// This file keeps the guard up to date: the nftables rules that drop metadata traffic on the bridges, so that no guest can pose
+// as the metadata service. Both `metad-gateway run` and `metad-gateway guard` use it.
+
 // A served tap may be unguarded for this long before that is an error. The gateway and the guard's process see a change of a
 // device at slightly different moments.
-const exposureDelay = 2 * time.Second
+const unguardedGrace = 2 * time.Second
 
 // guard combines the guard's tables with the kernel events after which they must be synced.
 type guard struct {
 	*datapath.Guard
 	log                        *slog.Logger
 	linksChanged, rulesChanged <-chan struct{}
-	// When a served tap was first seen unguarded, and whether that has lasted for exposureDelay.
-	exposedSince time.Time
-	isExposed    bool
+	// When a served tap was first seen unguarded, and whether that has lasted for unguardedGrace.
+	unguardedSince time.Time
+	isUnguarded    bool
 }
 
 // State reports the guard as not installed if it leaves a served tap unguarded.
 func (g *guard) State() datapath.GuardState {
 	state := g.Guard.State()
-	state.Installed = state.Installed && !g.isExposed
+	state.Installed = state.Installed && !g.isUnguarded
 	return state
 }
 
@@ -45,11 +48,11 @@ func (g *guard) check(open map[int]*port) error {
 		}
 	}
 	if taps == nil {
-		g.exposedSince = time.Time{}
-	} else if g.exposedSince.IsZero() {
-		g.exposedSince = time.Now()
+		g.unguardedSince = time.Time{}
+	} else if g.unguardedSince.IsZero() {
+		g.unguardedSince = time.Now()
 	}
-	if g.isExposed = taps != nil && time.Since(g.exposedSince) >= exposureDelay; !g.isExposed {
+	if g.isUnguarded = taps != nil && time.Since(g.unguardedSince) >= unguardedGrace; !g.isUnguarded {
 		return nil
 	}
 	return fmt.Errorf("the guard leaves %s alone; restart metad-gateway-guard and metad-gateway", slices.Min(taps))
@@ -67,8 +70,8 @@ func newGuard(ctx context.Context, log *slog.Logger) (g *guard, err error) {
 	return g, err
 }
 
-func (g *guard) sync(foreign topology.Foreign) error {
-	restored, err := g.Sync(foreign)
+func (g *guard) sync(exempt topology.Exempt) error {
+	restored, err := g.Sync(exempt)
 	if restored {
 		g.log.Warn("another program removed an nftables table metad-gateway; it is back in place")
 	}
@@ -103,26 +106,26 @@ func RunGuard(ctx context.Context, path string, options Options) error {
 	}
 	defer g.Close()
 	var (
-		file    background.Task[guardFile]
-		t       *topology.Topology
-		failure lastFailure
+		file     background.Task[guardFile]
+		t        *topology.Topology
+		errorLog throttledLog
 	)
 	sync := func() (err error) {
-		file.Run(filePatience, func(last guardFile) guardFile { return last.reload(path) })
-		if file.Hangs() {
+		file.Run(fileTimeout, func(last guardFile) guardFile { return last.reload(path) })
+		if file.IsStuck() {
 			file.Last.err = fmt.Errorf("the file system hangs in %s", path)
 		}
-		failure.log(options.Log, file.Last.err)
+		errorLog.log(options.Log, file.Last.err)
 		// Without a valid file, we don't know which bridges have guests. So guard all ports.
 		if file.Last.config == nil {
-			return g.sync(topology.Foreign{})
+			return g.sync(topology.Exempt{})
 		}
 		if t == nil {
 			if t, err = topology.Read(); err != nil {
-				return errors.Join(err, g.sync(topology.Foreign{}))
+				return errors.Join(err, g.sync(topology.Exempt{}))
 			}
 		}
-		return g.sync(t.Foreign(file.Last.config.Networks))
+		return g.sync(t.Exempt(file.Last.config.Networks))
 	}
 	if err := sync(); err != nil {
 		return err
@@ -138,6 +141,6 @@ func RunGuard(ctx context.Context, path string, options Options) error {
 		case <-g.rulesChanged:
 		case <-poll:
 		}
-		failure.log(options.Log, sync())
+		errorLog.log(options.Log, sync())
 	}
 }

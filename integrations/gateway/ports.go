@@ -20,7 +20,8 @@ const (
 	warningDelay = 5 * time.Second
 )
 
-// ports holds a wire and a relay port for each served NIC. The maps of open and failed ports use the tap's index.
+// ports holds, for each served NIC, its wire (a veth pair from the tap) and the relay's HTTP server on that wire. The maps of
+// open and failed ports use the tap's index.
 type ports struct {
 	wires *datapath.Wires
 	relay *relay.Relay
@@ -70,7 +71,7 @@ func (p *ports) serve(nics []discovery.NIC) error {
 		}
 		if failure.err != nil {
 			failures[nic.Index] = failure
-			nics[i].Refuse("%v", failure.err)
+			nics[i].MarkUnserved("%v", failure.err)
 		}
 	}
 	p.nics, p.failures = nics, failures

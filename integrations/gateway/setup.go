@@ -36,7 +36,7 @@ func Setup(ctx context.Context, c *config.Config, nodes *relay.Relay, options Se
 		return err
 	}
 	for _, network := range c.Networks {
-		fmt.Fprintf(out, "The network %s is on %s.\n", network.Name, network.Place())
+		fmt.Fprintf(out, "The network %s is on %s.\n", network.Name, network.BridgeSpec())
 	}
 	if err := checkNodes(ctx, c, nodes, out); err != nil {
 		return err
@@ -46,17 +46,17 @@ func Setup(ctx context.Context, c *config.Config, nodes *relay.Relay, options Se
 	for _, nic := range finder.Find(t, time.Now()) {
 		ports = append(ports, Port{NIC: nic})
 	}
-	if err := finder.Hang(); err != nil {
+	if err := finder.HangError(); err != nil {
 		return fmt.Errorf("can't list the running VMs: %w", err)
 	}
 	if err := addHosts(ctx, nodes, ports); err != nil {
 		return fmt.Errorf("can't look up the hosts of the running VMs: %w", err)
 	}
-	losers := printPlan(out, ports)
+	withoutMetadata := printPlan(out, ports)
 	found := warnings(t, c.Networks)
 	// A missing or damaged file has nothing to keep.
 	if installed, err := config.Load(config.DefaultPath); err == nil {
-		found = append(found, succeed(c, installed)...)
+		found = append(found, carryOverSettings(c, installed)...)
 	}
 	for _, warning := range found {
 		fmt.Fprintf(out, "Warning: %s.\n", warning)
@@ -65,7 +65,9 @@ func Setup(ctx context.Context, c *config.Config, nodes *relay.Relay, options Se
 		fmt.Fprintln(out, "This was a dry run. Nothing has changed.")
 		return nil
 	}
-	replacesRecipe := slices.ContainsFunc(losers, func(port Port) bool {
+	// The recipe is the older setup with HAProxy. The gateway blocks it, so VMs that only the recipe serves would lose their
+	// metadata.
+	replacesRecipe := slices.ContainsFunc(withoutMetadata, func(port Port) bool {
 		return slices.ContainsFunc(c.Networks, func(n config.Network) bool { return n.Name == port.Network && hasRecipe(t, n) })
 	})
 	if replacesRecipe && !options.Force {
@@ -78,9 +80,9 @@ func Setup(ctx context.Context, c *config.Config, nodes *relay.Relay, options Se
 	return nil
 }
 
-// succeed prepares c to replace the installed file. `metadctl gateway add` does not know the operator's edits, so succeed
-// carries metrics_listen over. It returns a warning for each other setting or network that would be lost.
-func succeed(c, installed *config.Config) (losses []string) {
+// carryOverSettings prepares c to replace the installed file. `metadctl gateway add` does not know the operator's edits, so this
+// function carries metrics_listen over. It returns a warning for each other setting or network that would be lost.
+func carryOverSettings(c, installed *config.Config) (losses []string) {
 	c.MetricsListen = cmp.Or(c.MetricsListen, installed.MetricsListen)
 	lacks := func(what string) { losses = append(losses, "the new file lacks "+what+", which the installed one has") }
 	for _, node := range installed.Nodes {
@@ -98,7 +100,7 @@ func succeed(c, installed *config.Config) (losses []string) {
 	}
 	for _, network := range installed.Networks {
 		if !slices.Contains(c.Networks, network) {
-			lacks("the network " + network.Name + " on " + cmp.Or(network.Place(), "no bridge"))
+			lacks("the network " + network.Name + " on " + cmp.Or(network.BridgeSpec(), "no bridge"))
 		}
 	}
 	return losses
@@ -112,36 +114,37 @@ func chooseBridges(c *config.Config, t *topology.Topology, option string) error 
 			bridges = append(bridges, link.Name)
 		}
 	}
-	choice := "this machine has no Linux bridge"
+	hint := "this machine has no Linux bridge"
 	if len(bridges) > 0 {
-		choice = "this machine has " + strings.Join(bridges, ", ")
+		hint = "this machine has " + strings.Join(bridges, ", ")
 	}
-	var open []*config.Network
+	var unassigned []*config.Network
 	for i := range c.Networks {
 		if c.Networks[i].Bridge == "" {
-			open = append(open, &c.Networks[i])
+			unassigned = append(unassigned, &c.Networks[i])
 		}
 	}
 	switch {
-	case len(open) > 1:
-		return fmt.Errorf("%s and %s have no bridge; add `bridge:` to each network in the file (%s)", open[0].Name, open[1].Name, choice)
-	case len(open) == 1 && option != "":
-		open[0].Bridge = option
-	case len(open) == 1 && len(bridges) == 1:
-		open[0].Bridge = bridges[0]
-	case len(open) == 1:
-		return fmt.Errorf("the file names no bridge for %s; pass --bridge (%s)", open[0].Name, choice)
+	case len(unassigned) > 1:
+		return fmt.Errorf("%s and %s have no bridge; add `bridge:` to each network in the file (%s)", unassigned[0].Name, unassigned[1].Name, hint)
+	case len(unassigned) == 1 && option != "":
+		unassigned[0].Bridge = option
+	case len(unassigned) == 1 && len(bridges) == 1:
+		unassigned[0].Bridge = bridges[0]
+	case len(unassigned) == 1:
+		return fmt.Errorf("the file names no bridge for %s; pass --bridge (%s)", unassigned[0].Name, hint)
 	case option != "" && !slices.ContainsFunc(c.Networks, func(n config.Network) bool { return n.Bridge == option }):
 		return fmt.Errorf("--bridge %s: each network in the file has its bridge already; edit the file to change one", option)
 	}
 	for _, network := range c.Networks {
 		if !slices.Contains(bridges, network.Bridge) {
-			return fmt.Errorf("%q of the network %s is not a Linux bridge (%s)", network.Bridge, network.Name, choice)
+			return fmt.Errorf("%q of the network %s is not a Linux bridge (%s)", network.Bridge, network.Name, hint)
 		}
 	}
 	return c.Check()
 }
 
+// checkNodes prints the state of each node. It fails unless a node accepts the gateway's key for all its networks.
 func checkNodes(ctx context.Context, c *config.Config, nodes *relay.Relay, out io.Writer) error {
 	for _, node := range nodes.Check(ctx) {
 		printRow(out, "The node "+describeNode(node)+".")
@@ -159,7 +162,7 @@ func checkNodes(ctx context.Context, c *config.Config, nodes *relay.Relay, out i
 }
 
 // printPlan prints what the gateway would do with each NIC. It returns the NICs in its networks that would get no metadata.
-func printPlan(out io.Writer, ports []Port) (losers []Port) {
+func printPlan(out io.Writer, ports []Port) (withoutMetadata []Port) {
 	fmt.Fprintln(out)
 	printPorts(out, ports, "WITH THE GATEWAY", func(port Port) string {
 		if port.Host == "" {
@@ -170,13 +173,13 @@ func printPlan(out io.Writer, ports []Port) (losers []Port) {
 	fmt.Fprintln(out)
 	for _, port := range ports {
 		if port.Network != "" && port.Host == "" {
-			losers = append(losers, port)
+			withoutMetadata = append(withoutMetadata, port)
 		}
 	}
-	if len(losers) > 0 {
-		fmt.Fprintf(out, "Running NICs that get no metadata: %d. Behind a gateway, a host is known by its NIC, not by its IP address.\n", len(losers))
+	if len(withoutMetadata) > 0 {
+		fmt.Fprintf(out, "Running NICs that get no metadata: %d. Behind a gateway, a host is known by its NIC, not by its IP address.\n", len(withoutMetadata))
 	}
-	return losers
+	return withoutMetadata
 }
 
 func install(c *config.Config) error {
@@ -222,5 +225,5 @@ func Uninstall(folders discovery.Folders) error {
 	for _, link := range t.Links {
 		err = errors.Join(err, link.SetGuarded(false))
 	}
-	return errors.Join(err, discovery.Forget(folders.Run))
+	return errors.Join(err, discovery.RemoveRunFiles(folders.Run))
 }

@@ -48,17 +48,17 @@ func TestANewFileKeepsTheMetricsAndNamesWhatItLacks(t *testing.T) {
 	lan, red := config.Network{Name: "lan", Bridge: "br0"}, config.Network{Name: "red", Bridge: "br1", VLAN: 20}
 	installed := &config.Config{Nodes: []string{"a", "b"}, Networks: []config.Network{lan, red}, MetricsListen: ":9612"}
 	next := &config.Config{Nodes: []string{"a", "c"}, FixedNodes: true, Networks: []config.Network{lan}}
-	losses := succeed(next, installed)
+	losses := carryOverSettings(next, installed)
 	if next.MetricsListen != ":9612" || len(losses) != 2 ||
 		!strings.Contains(losses[0], "the node b,") || !strings.Contains(losses[1], "the network red on br1:20,") {
 		t.Fatalf("got %q, %q", next.MetricsListen, losses)
 	}
-	if got := fmt.Sprint(succeed(&config.Config{}, &config.Config{Nodes: []string{"a"}, Prefer: []string{"p"}, FixedNodes: true})); got !=
+	if got := fmt.Sprint(carryOverSettings(&config.Config{}, &config.Config{Nodes: []string{"a"}, Prefer: []string{"p"}, FixedNodes: true})); got !=
 		"[the new file lacks the preferred node p, which the installed one has the new file lacks fixed_nodes, which the installed one has]" {
 		t.Fatalf("got %q", got)
 	}
 	next.MetricsListen = ":9613"
-	if succeed(next, installed); next.MetricsListen != ":9613" {
+	if carryOverSettings(next, installed); next.MetricsListen != ":9613" {
 		t.Fatalf("got %q", next.MetricsListen)
 	}
 }

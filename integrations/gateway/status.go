@@ -20,10 +20,12 @@ import (
 	"metad/integrations/gateway/topology"
 )
 
+// This file has the output of `metad-gateway status`, and the metrics of the ports and the guard.
+
 // Limits for looking up the hosts of all ports at the nodes.
 const (
-	parallelQuestions = 8
-	questionsTimeout  = 5 * time.Second
+	parallelLookups = 8
+	lookupsTimeout  = 5 * time.Second
 )
 
 // Status is the output of `status -o json`.
@@ -72,13 +74,13 @@ func (g *gateway) status() Status {
 
 // addHosts asks the nodes for the host of each served port. It returns one of the errors.
 func addHosts(ctx context.Context, nodes *relay.Relay, ports []Port) error {
-	ctx, cancel := context.WithTimeout(ctx, questionsTimeout)
+	ctx, cancel := context.WithTimeout(ctx, lookupsTimeout)
 	defer cancel()
 	failures := make([]error, len(ports))
 	var group sync.WaitGroup
-	for first := range parallelQuestions {
+	for first := range parallelLookups {
 		group.Go(func() {
-			for i := first; i < len(ports); i += parallelQuestions {
+			for i := first; i < len(ports); i += parallelLookups {
 				if nic := relayNIC(ports[i].NIC); ports[i].State == discovery.Served {
 					var answer relay.Status
 					if answer, failures[i] = nodes.Ask(ctx, &nic); failures[i] == nil {
@@ -92,16 +94,16 @@ func addHosts(ctx context.Context, nodes *relay.Relay, ports []Port) error {
 	return cmp.Or(failures...)
 }
 
-// warnings are those about this machine. `status` shows them, and the nodes get them.
+// warnings returns the problems of this machine, for `status` and for the report to the nodes.
 func (g *gateway) warnings(networks []config.Network) []string {
 	found := warnings(g.topology, networks)
-	if err := g.discovery.Hang(); err != nil {
+	if err := g.discovery.HangError(); err != nil {
 		found = append(found, err.Error())
 	}
 	return found
 }
 
-// warnings names what is probably a mistake in the machine's setup.
+// warnings lists the likely mistakes in the setup of the bridges.
 func warnings(t *topology.Topology, networks []config.Network) []string {
 	found := []string{}
 	for _, network := range networks {
@@ -125,7 +127,7 @@ func warnings(t *topology.Topology, networks []config.Network) []string {
 // port.
 func hasRecipe(t *topology.Topology, network config.Network) bool {
 	port, _ := t.ByName("md-" + network.Bridge)
-	return t.PlaceOf(port).Is(network.Bridge, network.VLAN)
+	return t.SegmentOf(port).Is(network.Bridge, network.VLAN)
 }
 
 // Print writes the status for a terminal.
@@ -139,7 +141,7 @@ func (s Status) Print(w io.Writer, now time.Time) {
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	printRow(table, "gateway:", fmt.Sprintf("%s, key %.12s, version %s", s.Name, s.Key, s.Version))
 	for _, network := range s.Networks {
-		printRow(table, "network:", network.Name+" on "+cmp.Or(network.Place(), "no bridge"))
+		printRow(table, "network:", network.Name+" on "+cmp.Or(network.BridgeSpec(), "no bridge"))
 	}
 	for _, node := range s.Nodes {
 		printRow(table, "node:", describeNode(node))
@@ -196,7 +198,7 @@ func printRow(w io.Writer, cells ...string) {
 	fmt.Fprintln(w, strings.Join(cells, "\t"))
 }
 
-func (g *gateway) answerMetrics(w http.ResponseWriter, r *http.Request) {
+func (g *gateway) handleMetrics(w http.ResponseWriter, r *http.Request) {
 	var (
 		guard   datapath.GuardState
 		dropped uint64
@@ -206,7 +208,7 @@ func (g *gateway) answerMetrics(w http.ResponseWriter, r *http.Request) {
 		guard = g.guard.State()
 		var err error
 		dropped, err = g.ports.wires.DroppedFrames()
-		g.failure.log(g.Log, err)
+		g.syncErrors.log(g.Log, err)
 		for _, nic := range g.ports.nics {
 			counts[nic.State]++
 		}

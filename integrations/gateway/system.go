@@ -12,6 +12,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// This file has the gateway's dealings with systemd and with Linux capabilities.
+
 const (
 	gatewayUnit = "metad-gateway.service"
 	guardUnit   = "metad-gateway-guard.service"

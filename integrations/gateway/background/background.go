@@ -21,10 +21,10 @@ type Task[T any] struct {
 	took time.Duration
 }
 
-// Run starts the work, and waits at most `patience` for its result. If earlier work is still running, Run starts nothing. If
-// the last work took longer than `patience`, Run does not wait, so that a slow folder does not delay each turn of a loop.
-func (t *Task[T]) Run(patience time.Duration, work func(last T) T) {
-	if t.Hangs() {
+// Run starts the work, and waits at most `timeout` for its result. If earlier work is still running, Run starts nothing. If
+// the last work took longer than `timeout`, Run does not wait, so that a slow folder does not delay each turn of a loop.
+func (t *Task[T]) Run(timeout time.Duration, work func(last T) T) {
+	if t.IsStuck() {
 		select {
 		case t.Last = <-t.running:
 		default:
@@ -32,8 +32,8 @@ func (t *Task[T]) Run(patience time.Duration, work func(last T) T) {
 		}
 	}
 	result := make(chan T, 1)
-	if t.took > patience {
-		patience = 0
+	if t.took > timeout {
+		timeout = 0
 	}
 	go func(last T, began time.Time) {
 		next := work(last)
@@ -43,13 +43,13 @@ func (t *Task[T]) Run(patience time.Duration, work func(last T) T) {
 	select {
 	case t.Last = <-result:
 		t.running = nil
-	case <-time.After(patience):
+	case <-time.After(timeout):
 		t.running = result
 	}
 }
 
-// Hangs tells whether the work was still running when the last Run returned.
-func (t *Task[T]) Hangs() bool {
+// IsStuck tells whether the work was still running when the last Run returned.
+func (t *Task[T]) IsStuck() bool {
 	return t.running != nil
 }
 

@@ -41,12 +41,12 @@ func (l *Log) Write(line []byte) (int, error) {
 	return len(line), nil
 }
 
-// Flush waits until the queued lines are written, or until `patience` has passed.
-func (l *Log) Flush(patience time.Duration) {
+// Flush waits until the queued lines are written, or until `timeout` has passed.
+func (l *Log) Flush(timeout time.Duration) {
 	done := make(chan struct{})
 	go func() { l.jobs <- func() { close(done) } }()
 	select {
 	case <-done:
-	case <-time.After(patience):
+	case <-time.After(timeout):
 	}
 }

@@ -77,7 +77,7 @@ func Parse(text []byte) (*Config, error) {
 	decoder := yaml.NewDecoder(bytes.NewReader(text))
 	decoder.SetStrict(true)
 	if err := decoder.Decode(&c); err != nil && err != io.EOF {
-		return nil, withoutContent(err)
+		return nil, redactYAMLError(err)
 	}
 	var next any
 	if err := decoder.Decode(&next); err != io.EOF && (err != nil || next != nil) {
@@ -88,8 +88,8 @@ func Parse(text []byte) (*Config, error) {
 
 var lineNumber = regexp.MustCompile(`^yaml: (?:unmarshal errors:\s+)?(line \d+: )?`)
 
-// withoutContent replaces an error of the YAML library, which quotes the file. A wrong file may be a token or a key.
-func withoutContent(err error) error {
+// redactYAMLError replaces an error of the YAML library, which quotes the file. A wrong file may be a token or a key.
+func redactYAMLError(err error) error {
 	reason := "this is not valid YAML"
 	if mistakes, ok := errors.AsType[*yaml.TypeError](err); ok {
 		switch first := mistakes.Errors[0]; {
@@ -150,14 +150,14 @@ func (n Network) check(earlier []Network) error {
 	}
 	for _, other := range earlier {
 		if n.Bridge != "" && other.Bridge == n.Bridge && other.VLAN == n.VLAN {
-			return fmt.Errorf("%s is listed twice, for %s and for %s", n.Place(), other.Name, n.Name)
+			return fmt.Errorf("%s is listed twice, for %s and for %s", n.BridgeSpec(), other.Name, n.Name)
 		}
 	}
 	return nil
 }
 
-// Place is the bridge as `metadctl gateway add` spells it: br0, or br0:20.
-func (n Network) Place() string {
+// BridgeSpec returns the bridge and the VLAN as `metadctl gateway add` spells them: br0, or br0:20.
+func (n Network) BridgeSpec() string {
 	if n.VLAN == 0 {
 		return n.Bridge
 	}
@@ -172,8 +172,8 @@ func (c *Config) TextWith(old []byte, list string, urls []string) ([]byte, error
 	if len(urls) > 0 {
 		line, _ = yaml.Marshal(map[string][]string{list: urls})
 	}
-	place := regexp.MustCompile(`(?m)^` + list + `:.*\n(?:[ \]-].*\n)*|\z`).FindIndex(old)
-	text := fmt.Appendf(nil, "%s%s%s", old[:place[0]], line, old[place[1]:])
+	span := regexp.MustCompile(`(?m)^` + list + `:.*\n(?:[ \]-].*\n)*|\z`).FindIndex(old)
+	text := fmt.Appendf(nil, "%s%s%s", old[:span[0]], line, old[span[1]:])
 	if edited, err := Parse(text); err == nil && reflect.DeepEqual(edited, c) {
 		return text, nil
 	}

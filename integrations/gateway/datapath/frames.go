@@ -29,6 +29,7 @@ var (
 	type8021AD = []byte{0x88, 0xa8}
 )
 
+// The header fields that the rules match, each by its offset and length in bytes.
 var (
 	// In a frame with a VLAN tag, this is the type of the tag.
 	etherType = nft.Ethernet(12, 2)

@@ -18,15 +18,15 @@ var (
 	guardChains = map[nft.Table][]chain{guardTable: bridgeChains(), routerTable: routerChains()}
 )
 
-// The nftables sets that hold topology.Foreign.Ports and topology.Foreign.Trunks.
+// The nftables sets that hold topology.Exempt.Ports and topology.Exempt.Trunks.
 const (
-	foreignSet = "foreign_ports"
-	trunkSet   = "foreign_without_tag"
+	exemptSet = "foreign_ports"
+	trunkSet  = "foreign_without_tag"
 )
 
 // Guard maintains the nftables tables that drop frames to or from a metadata address. The tables outlive the process.
 //
-// The tables list the exempt ("foreign") ports, and guard all others. So a port that appears while no process runs is guarded,
+// The tables list the exempt ports, and guard all others. So a port that appears while no process runs is guarded,
 // on every kernel. Matching a bridge by name would need an optional kernel module, and could not tell VLANs apart.
 //
 // Two processes may each have a Guard. If the kernel lets a process own a table, the first process maintains the tables, and
@@ -36,7 +36,7 @@ type Guard struct {
 	flags uint32
 	// The tables and ports that this Guard has written.
 	written map[nft.Table]bool
-	foreign topology.Foreign
+	exempt  topology.Exempt
 }
 
 // NewGuard opens a netlink socket. The tables are installed by Sync.
@@ -51,12 +51,12 @@ func (g *Guard) Close() error {
 }
 
 // Sync makes the tables complete and current. It reports whether somebody had removed or emptied one.
-func (g *Guard) Sync(foreign topology.Foreign) (restored bool, failure error) {
+func (g *Guard) Sync(exempt topology.Exempt) (restored bool, failure error) {
 	for _, table := range []nft.Table{guardTable, routerTable} {
-		wasRestored, err := g.sync(table, foreign)
+		wasRestored, err := g.sync(table, exempt)
 		if errors.Is(err, unix.EEXIST) || errors.Is(err, unix.ENOENT) || errors.Is(err, unix.EPERM) {
 			// The other process, or a flush, changed the table after we read its state. Try once more.
-			wasRestored, err = g.sync(table, foreign)
+			wasRestored, err = g.sync(table, exempt)
 		}
 		if err != nil {
 			return false, fmt.Errorf("can't install the guard's nftables tables %s: %w", table.Name, err)
@@ -76,7 +76,7 @@ func (g *Guard) isComplete(table nft.Table) bool {
 	return err == nil && rules >= 0
 }
 
-func (g *Guard) sync(table nft.Table, foreign topology.Foreign) (restored bool, err error) {
+func (g *Guard) sync(table nft.Table, exempt topology.Exempt) (restored bool, err error) {
 	ownership, err := g.conn.Ownership(table)
 	if err != nil || ownership == nft.Theirs {
 		return false, err
@@ -85,29 +85,29 @@ func (g *Guard) sync(table nft.Table, foreign topology.Foreign) (restored bool, 
 	// Nobody else can change a table that we own. If the kernel has no owned tables (flags is 0), the table counts as intact
 	// if this Guard has written it, and no rule is missing.
 	if intact := ownership == nft.Ours || ownership == nft.Unowned && g.flags == 0 && restored && g.isComplete(table); !intact {
-		return restored, g.replace(table, ownership != nft.Missing, foreign)
+		return restored, g.replace(table, ownership != nft.Missing, exempt)
 	}
-	if table != guardTable || slices.Equal(foreign.Ports, g.foreign.Ports) && slices.Equal(foreign.Trunks, g.foreign.Trunks) {
+	if table != guardTable || slices.Equal(exempt.Ports, g.exempt.Ports) && slices.Equal(exempt.Trunks, g.exempt.Trunks) {
 		return false, nil
 	}
-	return false, g.commit(&nft.Batch{Table: table}, foreign)
+	return false, g.commit(&nft.Batch{Table: table}, exempt)
 }
 
-// commit applies the batch. For the bridge table, it also writes the sets of foreign ports.
-func (g *Guard) commit(batch *nft.Batch, foreign topology.Foreign) error {
+// commit applies the batch. For the bridge table, it also writes the sets of exempt ports.
+func (g *Guard) commit(batch *nft.Batch, exempt topology.Exempt) error {
 	if batch.Table != guardTable {
 		return g.conn.Commit(batch)
 	}
-	batch.ReplaceIndexes(foreignSet, foreign.Ports)
-	batch.ReplaceIndexes(trunkSet, foreign.Trunks)
+	batch.ReplaceIndexes(exemptSet, exempt.Ports)
+	batch.ReplaceIndexes(trunkSet, exempt.Trunks)
 	err := g.conn.Commit(batch)
 	if err == nil {
-		g.foreign = foreign
+		g.exempt = exempt
 	}
 	return err
 }
 
-func (g *Guard) replace(table nft.Table, exists bool, foreign topology.Foreign) error {
+func (g *Guard) replace(table nft.Table, exists bool, exempt topology.Exempt) error {
 	batch := &nft.Batch{Table: table}
 	if exists {
 		batch.DeleteTable()
@@ -115,17 +115,17 @@ func (g *Guard) replace(table nft.Table, exists bool, foreign topology.Foreign) 
 	batch.CreateTable(g.flags)
 	batch.AddCounter(droppedCounter)
 	if table == guardTable {
-		batch.AddSet(foreignSet, nft.IndexKey)
+		batch.AddSet(exemptSet, nft.IndexKey)
 		batch.AddSet(trunkSet, nft.IndexKey)
 	}
 	for _, chain := range guardChains[table] {
 		batch.AddChain(chain.name, chain.hook, chain.rules...)
 	}
-	err := g.commit(batch, foreign)
+	err := g.commit(batch, exempt)
 	if g.flags != 0 && (errors.Is(err, unix.EOPNOTSUPP) || errors.Is(err, unix.EINVAL)) {
 		// This kernel lacks the flag Persist, so it would delete an owned table when the process exits. Use an unowned table.
 		g.flags = 0
-		return g.replace(table, exists, foreign)
+		return g.replace(table, exists, exempt)
 	}
 	if err == nil {
 		g.written[table] = true
@@ -156,7 +156,7 @@ func (g *Guard) State() GuardState {
 // Unguarded returns the ports whose untagged frames the table leaves alone. The other process may have written them.
 func (g *Guard) Unguarded() []int {
 	// Errors are ignored here, because State reports a damaged table.
-	ports, _ := g.conn.Indexes(guardTable, foreignSet)
+	ports, _ := g.conn.Indexes(guardTable, exemptSet)
 	trunks, _ := g.conn.Indexes(guardTable, trunkSet)
 	return append(ports, trunks...)
 }

@@ -31,9 +31,9 @@ func guardsInNamespace(t *testing.T) (first, second *Guard) {
 	return open(), open()
 }
 
-func expectSync(t *testing.T, g *Guard, wantRestored bool, foreign ...int) {
+func expectSync(t *testing.T, g *Guard, wantRestored bool, exempt ...int) {
 	t.Helper()
-	if restored, err := g.Sync(topology.Foreign{Ports: foreign}); err != nil || restored != wantRestored || !g.State().Installed {
+	if restored, err := g.Sync(topology.Exempt{Ports: exempt}); err != nil || restored != wantRestored || !g.State().Installed {
 		t.Fatalf("restored: %v, %v, %+v", restored, err, g.State())
 	}
 }

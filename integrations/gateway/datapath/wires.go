@@ -38,8 +38,9 @@ const (
 
 var wireTable = nft.Table{Family: unix.NFPROTO_NETDEV, Name: "metad-gateway"}
 
-// Wires makes and removes the wires of all taps. The process owns their nftables table: `nft flush ruleset` skips it, and the
-// kernel deletes it when the process exits. Wires is not safe for concurrent use.
+// Wires makes and removes the wires of all taps. A wire is a veth pair, with nftables rules that divert the tap's metadata
+// traffic into it. The process owns their table: `nft flush ruleset` skips it, and the kernel deletes it when the process exits.
+// Wires is not safe for concurrent use.
 type Wires struct {
 	conn      *nft.Conn
 	namespace *namespace
@@ -152,19 +153,21 @@ const (
 // followSender adds a map from the guest's IP addresses to the MAC addresses that it sends from, and returns the rules that
 // use it. So a response goes to the sender of the request, and the guest need not answer ARP or neighbour discovery. A rule
 // can't change a map entry, so `forget` deletes the entry once in each senderInterval, and `learn` adds it again.
-func followSender(batch *nft.Batch, name string, key nft.Key, source, destination nft.Field) (forget, learn, address nft.Rule) {
+func followSender(batch *nft.Batch, name string, key nft.Key, source, destination nft.Field) (forget, learn, setMAC nft.Rule) {
 	batch.AddDynamicSet(name+checked, key, maxSenders, senderInterval)
 	batch.AddSenderMap(name+senders, key, maxSenders, sourceTimeout)
 	return nft.All(source.NotIn(name+checked), source.Remember(name+checked), source.ForgetSender(name+senders)),
 		source.RememberSender(name + senders), nft.SetDestination(destination.Mapped(name + senders))
 }
 
+// chains returns the wire's rules. fromGuest picks out the tap's metadata traffic, admit limits it and passes it into the veth,
+// and toGuest sends the responses back to the tap.
 func (w *Wire) chains(tapIndex int, tapName string) *nft.Batch {
 	batch := &nft.Batch{Table: wireTable}
 	batch.AddDynamicSet(w.Name+ipv4Sources, nft.IPv4Key, maxSourceAddresses, sourceTimeout)
 	batch.AddDynamicSet(w.Name+ipv6Sources, nft.IPv6Key, maxSourceAddresses, sourceTimeout)
-	forget4, learn4, address4 := followSender(batch, w.Name+ipv4Sources, nft.IPv4Key, ipv4Source, ipv4Destination)
-	forget6, learn6, address6 := followSender(batch, w.Name+ipv6Sources, nft.IPv6Key, ipv6Source, ipv6Destination)
+	forget4, learn4, setMAC4 := followSender(batch, w.Name+ipv4Sources, nft.IPv4Key, ipv4Source, ipv4Destination)
+	forget6, learn6, setMAC6 := followSender(batch, w.Name+ipv6Sources, nft.IPv6Key, ipv6Source, ipv6Destination)
 
 	// A frame with a VLAN tag matches none of these. It belongs to another network, and is left to the guard.
 	ipv4, arp, ipv6 := etherType.Is(typeIPv4...), etherType.Is(typeARP...), etherType.Is(typeIPv6...)
@@ -190,7 +193,7 @@ func (w *Wire) chains(tapIndex int, tapName string) *nft.Batch {
 		// Match a solicitation by its target, because other addresses share its multicast group.
 		nft.All(ipv6, isSolicitation, neighbourTarget.Is(metadataIPv6...), divert))
 	batch.AddChain(w.Name+toGuest, ingress(w.Name),
-		nft.All(ipv4, address4), nft.All(ipv6, ipv6NextHeader.Is(unix.IPPROTO_TCP), address6), nft.Forward(tapIndex))
+		nft.All(ipv4, setMAC4), nft.All(ipv6, ipv6NextHeader.Is(unix.IPPROTO_TCP), setMAC6), nft.Forward(tapIndex))
 	return batch
 }
 
@@ -220,7 +223,7 @@ func (w *Wires) Close(wire *Wire) error {
 
 func (w *Wires) discard(wire *Wire) error {
 	w.hasClosed = true
-	return unlessGone(topology.SetGroup(wire.Index, closedGroup))
+	return ignoreENODEV(topology.SetGroup(wire.Index, closedGroup))
 }
 
 // Sweep deletes the devices of closed wires. That takes tens of milliseconds, so call it after opening new wires.
@@ -242,10 +245,10 @@ func deleteGroup(group uint32) error {
 	request.AddData(nl.NewIfInfomsg(unix.AF_UNSPEC))
 	request.AddData(nl.NewRtAttr(unix.IFLA_GROUP, nl.Uint32Attr(group)))
 	_, err := request.Execute(unix.NETLINK_ROUTE, 0)
-	return unlessGone(err)
+	return ignoreENODEV(err)
 }
 
-func unlessGone(err error) error {
+func ignoreENODEV(err error) error {
 	if errors.Is(err, unix.ENODEV) {
 		return nil
 	}

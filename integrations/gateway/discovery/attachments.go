@@ -55,6 +55,7 @@ func parseAttachment(text []byte) (attachment Attachment, err error) {
 	return attachment, nil
 }
 
+// identify fills in the NIC from the attachment of its tap. It returns false if there is none.
 func (a attachments) identify(nic *NIC, t *topology.Topology, networks []config.Network) bool {
 	attachment := a[attachmentFile(nic.Index)].value
 	// Compare the name too: a device that moves in from another namespace can have the index of a deleted tap.
@@ -65,16 +66,16 @@ func (a attachments) identify(nic *NIC, t *topology.Topology, networks []config.
 	switch {
 	case attachment.Network == "" || attachment.Network == nic.Network:
 	case nic.Network != "":
-		nic.Refuse("it is attached to %s, but its bridge is in %s", attachment.Network, nic.Network)
+		nic.MarkUnserved("it is attached to %s, but its bridge is in %s", attachment.Network, nic.Network)
 	default:
 		nic.Network, nic.NeedsGroup = attachment.Network, true
 		link, _ := t.ByIndex(nic.Index)
 		if !slices.ContainsFunc(networks, func(n config.Network) bool { return n.Name == nic.Network }) {
-			nic.Refuse("the gateway has no network %s", nic.Network)
+			nic.MarkUnserved("the gateway has no network %s", nic.Network)
 		} else if master, exists := t.ByIndex(link.Master); exists && master.Kind != "bridge" && master.Kind != "vrf" {
-			nic.Refuse("the guard can't protect it on %s; put it on a Linux bridge, or on none", master.Name)
+			nic.MarkUnserved("the guard can't protect it on %s; put it on a Linux bridge, or on none", master.Name)
 		} else if link.Group != 0 && link.Group != topology.GuardedGroup {
-			nic.Refuse("the guard can't protect it in the device group %d; run `ip link set %s group default`", link.Group, link.Name)
+			nic.MarkUnserved("the guard can't protect it in the device group %d; run `ip link set %s group default`", link.Group, link.Name)
 		}
 	}
 	return true
@@ -84,7 +85,7 @@ func (a attachments) identify(nic *NIC, t *topology.Topology, networks []config.
 func (a attachments) explainRename(nic *NIC) bool {
 	before := a[attachmentFile(nic.Index)].value.Tap
 	if before != "" {
-		nic.Refuse("it was attached as %s; after a rename, run `metad-gateway attach` again", before)
+		nic.MarkUnserved("it was attached as %s; after a rename, run `metad-gateway attach` again", before)
 	}
 	return before != ""
 }
@@ -113,7 +114,7 @@ func (a attachments) prune(folder string, t *topology.Topology) (err error) {
 	return nil
 }
 
-// Forget removes all attachments, and the file that records which tap holds each NIC name.
-func Forget(runFolder string) error {
+// RemoveRunFiles removes all attachments, and the file that records which tap holds each NIC name.
+func RemoveRunFiles(runFolder string) error {
 	return errors.Join(os.RemoveAll(attachmentFolder(runFolder)), os.RemoveAll(filepath.Join(runFolder, holdersFile)))
 }

@@ -50,8 +50,8 @@ func (n NIC) Name() string {
 	return n.MAC + "@" + n.Network
 }
 
-// Refuse makes the NIC unserved.
-func (n *NIC) Refuse(format string, args ...any) {
+// MarkUnserved makes the NIC unserved.
+func (n *NIC) MarkUnserved(format string, args ...any) {
 	n.State, n.Reason = Unserved, fmt.Sprintf(format, args...)
 }
 
@@ -68,15 +68,15 @@ var DefaultFolders = Folders{Libvirt: "/run/libvirt/qemu", Proxmox: "/etc/pve/no
 // Discovery finds the NICs of running VMs. While a folder hangs, it uses the files that it last read from that folder. It is
 // not safe for concurrent use.
 type Discovery struct {
-	// Patience is how long one call waits for one folder.
-	Patience time.Duration
-	networks []config.Network
-	folders  Folders
-	libvirt  background.Task[libvirt]
-	proxmox  background.Task[proxmox]
-	attached background.Task[attachments]
-	saved    background.Task[savedHolders]
-	holders  holders
+	// FolderTimeout is how long one call waits for one folder.
+	FolderTimeout time.Duration
+	networks      []config.Network
+	folders       Folders
+	libvirt       background.Task[libvirt]
+	proxmox       background.Task[proxmox]
+	attached      background.Task[attachments]
+	saved         background.Task[savedHolders]
+	holders       holders
 }
 
 type savedHolders struct {
@@ -86,27 +86,27 @@ type savedHolders struct {
 
 // New loads the decisions that Save has stored. It writes no file.
 func New(networks []config.Network, folders Folders) *Discovery {
-	d := &Discovery{Patience: 3 * time.Second, networks: networks, folders: folders}
-	d.saved.Run(d.Patience, func(savedHolders) savedHolders { return savedHolders{holders: loadHolders(folders.Run)} })
+	d := &Discovery{FolderTimeout: 3 * time.Second, networks: networks, folders: folders}
+	d.saved.Run(d.FolderTimeout, func(savedHolders) savedHolders { return savedHolders{holders: loadHolders(folders.Run)} })
 	d.holders = d.saved.Last.holders
 	return d
 }
 
 func (d *Discovery) read(t *topology.Topology, now time.Time) {
-	d.libvirt.Run(d.Patience, func(last libvirt) libvirt {
+	d.libvirt.Run(d.FolderTimeout, func(last libvirt) libvirt {
 		return libvirt{last.domains.refresh(d.folders.Libvirt, ".xml", parseDomain), t}
 	})
-	d.proxmox.Run(d.Patience, func(last proxmox) proxmox { return last.refresh(d.folders.Proxmox, t, now) })
-	d.attached.Run(d.Patience, func(last attachments) attachments {
+	d.proxmox.Run(d.FolderTimeout, func(last proxmox) proxmox { return last.refresh(d.folders.Proxmox, t, now) })
+	d.attached.Run(d.FolderTimeout, func(last attachments) attachments {
 		return attachments(files[Attachment](last).refresh(attachmentFolder(d.folders.Run), ".json", parseAttachment))
 	})
 }
 
-// Hang returns an error that names the folders whose file system hangs, or nil.
-func (d *Discovery) Hang() error {
+// HangError returns an error that names the folders whose file system hangs, or nil.
+func (d *Discovery) HangError() error {
 	var hung []string
 	for folder, hangs := range map[string]bool{
-		d.folders.Libvirt: d.libvirt.Hangs(), d.folders.Proxmox: d.proxmox.Hangs(), d.folders.Run: d.attached.Hangs() || d.saved.Hangs(),
+		d.folders.Libvirt: d.libvirt.IsStuck(), d.folders.Proxmox: d.proxmox.IsStuck(), d.folders.Run: d.attached.IsStuck() || d.saved.IsStuck(),
 	} {
 		if hangs {
 			hung = append(hung, folder)
@@ -121,39 +121,39 @@ func (d *Discovery) Hang() error {
 // Find lists the NICs of all running VMs. No two served ones have the same name.
 func (d *Discovery) Find(t *topology.Topology, now time.Time) []NIC {
 	d.read(t, now)
-	byTap, withoutTap := d.libvirt.Last.claims()
-	hang := d.Hang()
+	byTap, withoutTap := d.libvirt.Last.nics()
+	hang := d.HangError()
 	var nics []NIC
 	for _, link := range t.Links {
-		place := t.PlaceOf(link)
-		nic := NIC{Index: link.Index, Tap: link.Name, Network: place.Network(d.networks), State: Served}
+		segment := t.SegmentOf(link)
+		nic := NIC{Index: link.Index, Tap: link.Name, Network: segment.Network(d.networks), State: Served}
 		switch {
 		case d.attached.Last.identify(&nic, t, d.networks):
 		case identifyByLibvirt(&nic, link, byTap[link.Index]):
-		case d.proxmox.Last.identify(&nic, place):
+		case d.proxmox.Last.identify(&nic, segment):
 		case d.attached.Last.explainRename(&nic):
 			nics = append(nics, nic)
 			continue
 		case hang != nil && (nic.Source != "" || link.Kind == "tuntap" && nic.Network != ""):
-			nic.Refuse("%v", hang)
+			nic.MarkUnserved("%v", hang)
 		case link.Kind == "tuntap" && nic.Network != "":
-			nic.Refuse("neither libvirt nor Proxmox names this tap; for another hypervisor, use `metad-gateway attach`")
+			nic.MarkUnserved("neither libvirt nor Proxmox names this tap; for another hypervisor, use `metad-gateway attach`")
 		default:
 			continue
 		}
 		if nic.Network == "" {
-			explainPlace(&nic, link, place)
+			explainNoNetwork(&nic, link, segment)
 		}
 		nics = append(nics, nic)
 	}
-	d.holders = d.holders.refuseDuplicates(nics, hang != nil)
+	d.holders = d.holders.markDuplicates(nics, hang != nil)
 	return append(nics, withoutTap...)
 }
 
 // Save stores which tap holds each NIC name, for the next process. It also deletes the attachments of devices that are gone.
 func (d *Discovery) Save(t *topology.Topology) error {
 	current, attached := d.holders, d.attached.Last
-	d.saved.Run(d.Patience, func(last savedHolders) savedHolders {
+	d.saved.Run(d.FolderTimeout, func(last savedHolders) savedHolders {
 		if !maps.Equal(current, last.holders) {
 			if last.err = writeJSON(filepath.Join(d.folders.Run, holdersFile), current); last.err != nil {
 				return last
@@ -164,18 +164,18 @@ func (d *Discovery) Save(t *topology.Topology) error {
 	return d.saved.Last.err
 }
 
-func explainPlace(nic *NIC, link topology.Link, place topology.Place) {
+func explainNoNetwork(nic *NIC, link topology.Link, segment topology.Segment) {
 	switch {
 	case link.Kind == "macvtap":
-		nic.Refuse("a macvtap NIC can't be served; put it on a Linux bridge")
-	case place.Bridge.Kind == "openvswitch":
-		nic.Refuse("it is on Open vSwitch; put it on a Linux bridge")
-	case place.Bridge.Kind != "bridge":
-		nic.Refuse("it is on no bridge")
-	case place.Bridge.VLANAware && place.VLAN == 0:
-		nic.State, nic.Reason = Ignored, fmt.Sprintf("%s takes only tagged frames from it", place.Bridge.Name)
+		nic.MarkUnserved("a macvtap NIC can't be served; put it on a Linux bridge")
+	case segment.Bridge.Kind == "openvswitch":
+		nic.MarkUnserved("it is on Open vSwitch; put it on a Linux bridge")
+	case segment.Bridge.Kind != "bridge":
+		nic.MarkUnserved("it is on no bridge")
+	case segment.Bridge.VLANAware && segment.VLAN == 0:
+		nic.State, nic.Reason = Ignored, fmt.Sprintf("%s takes only tagged frames from it", segment.Bridge.Name)
 	default:
-		nic.State, nic.Reason = Ignored, fmt.Sprintf("the gateway has no network on %s", place)
+		nic.State, nic.Reason = Ignored, fmt.Sprintf("the gateway has no network on %s", segment)
 	}
 }
 

@@ -23,19 +23,19 @@ func loadHolders(runFolder string) (h holders) {
 	return h
 }
 
-// refuseDuplicates marks a NIC as unserved if another tap holds its name, and returns the new holders. The NICs must be sorted
+// markDuplicates marks a NIC as unserved if another tap holds its name, and returns the new holders. The NICs must be sorted
 // by index. A holder keeps its name until it is deleted or gets another name, even while it is not served, as during a move
 // between bridges. Otherwise a clone of its VM could take the name.
-func (h holders) refuseDuplicates(nics []NIC, isIncomplete bool) holders {
+func (h holders) markDuplicates(nics []NIC, isIncomplete bool) holders {
 	byIndex, next := make(map[int]NIC, len(nics)), holders{}
 	for _, nic := range nics {
 		byIndex[nic.Index] = nic
 	}
 	for name, index := range h {
 		nic, exists := byIndex[index]
-		isAway := nic.State != Served && strings.HasPrefix(name, nic.MAC+"@")
-		isUnread := nic.MAC == "" && (isIncomplete || nic.Source != "" && nic.State == Unserved)
-		if exists && (nic.Name() == name || isAway || isUnread) {
+		isUnservedForNow := nic.State != Served && strings.HasPrefix(name, nic.MAC+"@")
+		isUnidentified := nic.MAC == "" && (isIncomplete || nic.Source != "" && nic.State == Unserved)
+		if exists && (nic.Name() == name || isUnservedForNow || isUnidentified) {
 			next[name] = index
 		}
 	}
@@ -46,7 +46,7 @@ func (h holders) refuseDuplicates(nics []NIC, isIncomplete bool) holders {
 		if holder, isTaken := next[nic.Name()]; !isTaken {
 			next[nic.Name()] = nic.Index
 		} else if holder != nic.Index {
-			nics[i].Refuse("%s had this MAC address in %s first", byIndex[holder].Tap, nic.Network)
+			nics[i].MarkUnserved("%s had this MAC address in %s first", byIndex[holder].Tap, nic.Network)
 		}
 	}
 	return next

@@ -80,8 +80,8 @@ type domainInterface struct {
 	} `xml:"target"`
 }
 
-// claim is a domain's statement that a tap is one of its NICs.
-type claim struct {
+// domainNIC is a NIC as a domain's status file describes it.
+type domainNIC struct {
 	vm, mac string
 	smbios  SMBIOS
 	// Whether libvirt has made the tap. The tap then has the NIC's MAC address, with another first byte.
@@ -95,14 +95,14 @@ func parseDomain(text []byte) (d domain, err error) {
 	return d, nil
 }
 
-// claims returns the claims of the running domains, by the index of the tap. It also returns the NICs that have no usable tap.
-func (l libvirt) claims() (byTap map[int][]claim, withoutTap []NIC) {
-	byTap = map[int][]claim{}
+// nics returns the NICs of the running domains, by the index of their tap. It also returns those that have no usable tap.
+func (l libvirt) nics() (byTap map[int][]domainNIC, withoutTap []NIC) {
+	byTap = map[int][]domainNIC{}
 	for _, name := range slices.Sorted(maps.Keys(l.domains)) {
 		file := l.domains[name]
 		if file.err != nil && file.value.Name == "" {
 			nic := NIC{VM: strings.TrimSuffix(name, ".xml"), Source: "libvirt"}
-			nic.Refuse("can't read libvirt's status file: %v", file.err)
+			nic.MarkUnserved("can't read libvirt's status file: %v", file.err)
 			withoutTap = append(withoutTap, nic)
 		}
 		// The file of a VM that has died remains until libvirt's daemon notices, and a new VM can get its tap's name.
@@ -116,33 +116,34 @@ func (l libvirt) claims() (byTap map[int][]claim, withoutTap []NIC) {
 			}
 			if i.Target.Device != "" && kind != "vhostuser" {
 				tap, _ := l.devices.ByName(i.Target.Device)
-				byTap[tap.Index] = append(byTap[tap.Index], claim{file.value.Name, i.MAC.Address, file.value.smbios(), i.Target.Managed != "no"})
+				byTap[tap.Index] = append(byTap[tap.Index], domainNIC{file.value.Name, i.MAC.Address, file.value.smbios(), i.Target.Managed != "no"})
 				continue
 			}
 			nic := NIC{VM: file.value.Name, Source: "libvirt"}
 			nic.MAC, _ = ParseMAC(i.MAC.Address)
-			nic.Refuse("a NIC of the type %s has no tap", kind)
+			nic.MarkUnserved("a NIC of the type %s has no tap", kind)
 			withoutTap = append(withoutTap, nic)
 		}
 	}
 	return byTap, withoutTap
 }
 
-func identifyByLibvirt(nic *NIC, link topology.Link, claims []claim) bool {
-	if len(claims) == 0 {
+// identifyByLibvirt fills in the NIC from the domain that names its tap. It returns false if no domain does.
+func identifyByLibvirt(nic *NIC, link topology.Link, candidates []domainNIC) bool {
+	if len(candidates) == 0 {
 		return false
 	}
 	nic.Source = "libvirt"
-	if len(claims) > 1 {
-		nic.Refuse("both %s and %s name this tap", claims[0].vm, claims[1].vm)
+	if len(candidates) > 1 {
+		nic.MarkUnserved("both %s and %s name this tap", candidates[0].vm, candidates[1].vm)
 		return true
 	}
-	mac, err := ParseMAC(claims[0].mac)
-	nic.VM, nic.MAC, nic.SMBIOS = claims[0].vm, mac, claims[0].smbios
+	mac, err := ParseMAC(candidates[0].mac)
+	nic.VM, nic.MAC, nic.SMBIOS = candidates[0].vm, mac, candidates[0].smbios
 	if err != nil {
-		nic.Refuse("%v", err)
-	} else if claims[0].isManaged && !strings.HasSuffix(link.MAC, mac[2:]) {
-		nic.Refuse("libvirt has not made this tap for this NIC: the tap's own address is %s", link.MAC)
+		nic.MarkUnserved("%v", err)
+	} else if candidates[0].isManaged && !strings.HasSuffix(link.MAC, mac[2:]) {
+		nic.MarkUnserved("libvirt has not made this tap for this NIC: the tap's own address is %s", link.MAC)
 	}
 	return true
 }

@@ -19,6 +19,9 @@ import (
 	"metad/integrations/gateway/topology"
 )
 
+// This file identifies the taps of Proxmox VE. A tap's name has the id of its VM, and that VM's configuration file has the MAC
+// address.
+
 // Proxmox changes a NIC first, and the VM's configuration file afterwards. So after a tap appears or moves, each refresh reads
 // its file, for this long. Later the file is read only once in this interval, because each read is a request to Proxmox's
 // cluster file system.
@@ -33,7 +36,7 @@ var proxmoxBase64 = regexp.MustCompile(`(?i)^base64=(1|on|yes|true)$`)
 type proxmox map[int]proxmoxTap
 
 type proxmoxTap struct {
-	name, place       string
+	name, segment     string
 	changedAt, readAt time.Time
 	nic               proxmoxNIC
 	err               error
@@ -57,8 +60,8 @@ func (known proxmox) refresh(folder string, t *topology.Topology, now time.Time)
 		if tap.name != link.Name {
 			tap = proxmoxTap{name: link.Name}
 		}
-		if place := t.PlaceOf(link).String(); tap.changedAt.IsZero() || tap.place != place {
-			tap.place, tap.changedAt = place, now
+		if segment := t.SegmentOf(link).String(); tap.changedAt.IsZero() || tap.segment != segment {
+			tap.segment, tap.changedAt = segment, now
 		}
 		if tap.err != nil || now.Sub(tap.changedAt) < proxmoxSettleTime || now.Sub(tap.readAt) >= proxmoxSettleTime {
 			// Keep the known NIC if the read fails: /etc/pve is unavailable during a restart of pve-cluster.
@@ -74,7 +77,7 @@ func (known proxmox) refresh(folder string, t *topology.Topology, now time.Time)
 
 // identify fills in the NIC from Proxmox's files. It returns false if the device is not Proxmox's, or its file is not read
 // yet.
-func (known proxmox) identify(nic *NIC, place topology.Place) bool {
+func (known proxmox) identify(nic *NIC, segment topology.Segment) bool {
 	parts := proxmoxPort.FindStringSubmatch(nic.Tap)
 	if parts == nil {
 		return false
@@ -89,13 +92,13 @@ func (known proxmox) identify(nic *NIC, place topology.Place) bool {
 		return false
 	}
 	if tap.err != nil {
-		nic.Refuse("%v", tap.err)
+		nic.MarkUnserved("%v", tap.err)
 		return true
 	}
 	nic.VM, nic.MAC, nic.SMBIOS = tap.nic.vm, tap.nic.mac, tap.nic.smbios
 	// While Proxmox moves a port into a VLAN, the port is briefly in the bridge's default VLAN. It must not be served there.
-	if !place.Is(tap.nic.bridge, tap.nic.tag) {
-		nic.Refuse("it is on %s, but Proxmox has it on %s", place, config.Network{Bridge: tap.nic.bridge, VLAN: tap.nic.tag}.Place())
+	if !segment.Is(tap.nic.bridge, tap.nic.tag) {
+		nic.MarkUnserved("it is on %s, but Proxmox has it on %s", segment, config.Network{Bridge: tap.nic.bridge, VLAN: tap.nic.tag}.BridgeSpec())
 	}
 	return true
 }

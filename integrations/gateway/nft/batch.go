@@ -9,7 +9,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Batch is one transaction on one table.
+// Batch collects changes of one nftables table as netlink messages. Conn.Commit applies them in one transaction.
 type Batch struct {
 	Table    Table
 	messages []byte

@@ -8,6 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// This file builds nftables rules. For example, All(InputDevice.In("ports"), Drop) is `iif @ports drop`.
+
 // Rule is a sequence of expressions. The kernel leaves it at the first one that does not match.
 type Rule []*nl.RtAttr
 

@@ -7,19 +7,22 @@ import (
 	"time"
 )
 
-// The paths of cloud-init's data sources, as in view/cloud-init.ts of the nodes. tiny-cloud doubles a slash.
+// This file sets the deadlines for boot files: the documents, such as user-data, that cloud-init fetches while a guest boots.
+
+// The paths of cloud-init's data sources, as in view/cloud-init.ts of the nodes. It allows repeated slashes, because the guest
+// agent tiny-cloud sends them.
 var bootPath = regexp.MustCompile(`^/+(nocloud|openstack|latest|\d{4}-\d\d-\d\d|1\.0/+(?:meta|user)-data)(?:/|$)`)
 
-// answer forwards a request. For cloud-init's boot files, it sets a deadline that suits the data source:
+// forwardWithDeadline forwards a request. For cloud-init's boot files, it sets a deadline that suits the data source:
 //   - NoCloud waits for a response without a limit, but cloud-init before 24.4 tries only 11 times. So the gateway keeps the
 //     request open and retries, instead of answering 503 at once.
 //   - OpenStack gives up after 10 seconds without a response, but later releases retry after a 503. So it gets a 503 within
 //     that time, as do all other sources.
-func (p *Port) answer(ctx context.Context, incoming *http.Request, r *request) (*response, error) {
+func (p *Port) forwardWithDeadline(ctx context.Context, incoming *http.Request, r *request) (*response, error) {
 	source := bootPath.FindStringSubmatch(incoming.URL.Path)
 	switch {
-	case source == nil || r.isHeld:
-	case source[1] == "nocloud" && r.isRepeatable:
+	case source == nil || r.isLongLived:
+	case source[1] == "nocloud" && r.isRetryable:
 		r.deadline = time.Now().Add(p.relay.limits.noCloudTimeout)
 		return p.forwardUntilServed(ctx, r, incoming.Context().Done())
 	default:
@@ -33,24 +36,24 @@ func (p *Port) answer(ctx context.Context, incoming *http.Request, r *request) (
 func (p *Port) forwardUntilServed(ctx context.Context, r *request, hungUp <-chan struct{}) (*response, error) {
 	l := &p.relay.limits
 	for {
-		got, err := p.forward(ctx, r)
-		isServed := err == nil && got.StatusCode != http.StatusServiceUnavailable
+		resp, err := p.forward(ctx, r)
+		isServed := err == nil && resp.StatusCode != http.StatusServiceUnavailable
 		// Don't start a try just before the deadline. It would time out, and `status` would blame a healthy node.
 		if isServed || ctx.Err() != nil || time.Until(r.deadline) < 2*l.probeInterval || !p.requests.take(l) {
-			return got, err
+			return resp, err
 		}
 		if err == nil {
-			p.noteResponse(got)
+			p.noteResponse(resp)
 		} else {
 			p.noteRefusal(noNode.because(err))
 		}
 		select {
 		case <-hungUp:
-			return got, err
+			return resp, err
 		case <-time.After(l.probeInterval):
 		}
 		if err == nil {
-			got.close()
+			resp.close()
 		}
 	}
 }

@@ -26,7 +26,7 @@ const (
 	maxResponseHeadBytes = 64 << 10
 	// HTTP/2's flow control windows. The first is the most that the gateway buffers for a guest that reads slowly. A node
 	// allows 4,096 streams on a connection, so all streams together fill at most half of the connection's window. Slow guests
-	// therefore can't stall the others. The other half is a reserve for lost responses; see nodeConn.lost.
+	// therefore can't stall the others. The other half is a reserve for lost responses; see nodeConn.lostResponses.
 	streamWindowBytes     = 128 << 10
 	connectionWindowBytes = 1 << 30
 )
@@ -35,46 +35,46 @@ const (
 // HTTP/1.1. It does not use the pool of http.Transport, which repeats requests by its own rules.
 type pool struct {
 	address    string
-	secure     *tls.Config
+	tlsConfig  *tls.Config
 	handshakes *atomic.Int64
 
 	mutex sync.Mutex
 	// The oldest first.
 	conns []*nodeConn
 	// The dial in progress, if other requests can wait for it and share its connection. Otherwise nil.
-	dialing *dialing
+	dialing *pendingDial
 	// Whether the last handshake has chosen HTTP/1.1.
-	isOldRelease bool
+	usesHTTP1 bool
 }
 
 type nodeConn struct {
 	*http.ClientConn
-	isShared bool
-	usedAt   time.Time
+	isHTTP2 bool
+	usedAt  time.Time
 	// A retired connection gets no new requests, and is closed when its last request ends.
 	isRetired bool
 	// Counts responses that had begun to arrive when their request was cancelled. Go never returns their bytes to the
-	// connection's flow control window. So the connection is replaced after limits.lostResponses of them.
-	lost  atomic.Int64
-	trace httptrace.ClientTrace
+	// connection's flow control window. So the connection is replaced after limits.maxLostResponses of them.
+	lostResponses atomic.Int64
+	trace         httptrace.ClientTrace
 }
 
 func (c *nodeConn) roundTrip(ctx context.Context, r *request) (*http.Response, error) {
-	got, err := c.RoundTrip(r.outgoing(httptrace.WithClientTrace(ctx, &c.trace)))
+	resp, err := c.RoundTrip(r.outgoing(httptrace.WithClientTrace(ctx, &c.trace)))
 	if err == nil {
-		c.lost.Add(-1)
+		c.lostResponses.Add(-1)
 	}
-	return got, err
+	return resp, err
 }
 
-type dialing struct {
+type pendingDial struct {
 	done chan struct{}
 	err  error
 }
 
 // reserve returns a connection with room for one request, and the caller must then send that request. isNew tells whether it
-// had to wait for a new connection. A handshake is charged to the rate limit `payer`, unless that is nil.
-func (p *pool) reserve(ctx context.Context, r *request, l *limits, payer *bucket) (conn *nodeConn, isNew bool, err error) {
+// had to wait for a new connection. A handshake is charged to the rate limit `guestLimit`, unless that is nil.
+func (p *pool) reserve(ctx context.Context, r *request, l *limits, guestLimit *bucket) (conn *nodeConn, isNew bool, err error) {
 	for {
 		p.mutex.Lock()
 		if conn := p.reserveOpen(r, l); conn != nil {
@@ -83,12 +83,12 @@ func (p *pool) reserve(ctx context.Context, r *request, l *limits, payer *bucket
 		}
 		other := p.dialing
 		if other == nil {
-			own := &dialing{done: make(chan struct{})}
-			if !p.isOldRelease {
+			own := &pendingDial{done: make(chan struct{})}
+			if !p.usesHTTP1 {
 				p.dialing = own
 			}
 			p.mutex.Unlock()
-			conn, err := p.dialFor(ctx, r, own, l, payer)
+			conn, err := p.dialFor(ctx, r, own, l, guestLimit)
 			return conn, true, err
 		}
 		p.mutex.Unlock()
@@ -103,16 +103,16 @@ func (p *pool) reserve(ctx context.Context, r *request, l *limits, payer *bucket
 	}
 }
 
-// suits tells whether the request may reuse this connection. A node closes an idle HTTP/1.1 connection without notice, so only
-// a repeatable request may use one.
-func (c *nodeConn) suits(r *request) bool {
-	return c.isShared || r.isRepeatable
+// canCarry tells whether the request may reuse this connection. A node closes an idle HTTP/1.1 connection without notice, so only
+// a retryable request may use one.
+func (c *nodeConn) canCarry(r *request) bool {
+	return c.isHTTP2 || r.isRetryable
 }
 
 func (p *pool) reserveOpen(r *request, l *limits) *nodeConn {
 	for _, conn := range p.conns {
-		conn.isRetired = conn.isRetired || conn.lost.Load() >= l.lostResponses
-		if !conn.isRetired && conn.suits(r) && conn.Err() == nil && conn.Reserve() == nil {
+		conn.isRetired = conn.isRetired || conn.lostResponses.Load() >= l.maxLostResponses
+		if !conn.isRetired && conn.canCarry(r) && conn.Err() == nil && conn.Reserve() == nil {
 			conn.usedAt = time.Now()
 			return conn
 		}
@@ -122,10 +122,10 @@ func (p *pool) reserveOpen(r *request, l *limits) *nodeConn {
 
 // dialFor opens a connection, and reserves it for the request. If that fails, the requests that wait for the same dial get the
 // error too, unless the cause is that this request was cancelled.
-func (p *pool) dialFor(ctx context.Context, r *request, own *dialing, l *limits, payer *bucket) (*nodeConn, error) {
+func (p *pool) dialFor(ctx context.Context, r *request, own *pendingDial, l *limits, guestLimit *bucket) (*nodeConn, error) {
 	conn, err := p.dial(ctx, l)
-	if payer != nil && !errors.Is(err, syscall.ECONNREFUSED) {
-		payer.charge(handshakeCost)
+	if guestLimit != nil && !errors.Is(err, syscall.ECONNREFUSED) {
+		guestLimit.charge(handshakeCost)
 	}
 	if err == nil && conn.Reserve() != nil {
 		conn.Close()
@@ -137,10 +137,10 @@ func (p *pool) dialFor(ctx context.Context, r *request, own *dialing, l *limits,
 		p.dialing = nil
 	}
 	if err == nil {
-		// An unrepeatable request never reuses an HTTP/1.1 connection. Retire its connection, or each such request would add
+		// A non-retryable request never reuses an HTTP/1.1 connection. Retire its connection, or each such request would add
 		// an idle one.
-		conn.isRetired = !conn.suits(r)
-		p.conns, p.isOldRelease = append(p.conns, conn), !conn.isShared
+		conn.isRetired = !conn.canCarry(r)
+		p.conns, p.usesHTTP1 = append(p.conns, conn), !conn.isHTTP2
 	} else if ctx.Err() == nil {
 		own.err = err
 	}
@@ -156,7 +156,7 @@ func (p *pool) dial(ctx context.Context, l *limits) (*nodeConn, error) {
 			unix.SetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_USER_TIMEOUT, int(l.dialTimeout.Milliseconds()))
 		})
 	}
-	dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: l.dialTimeout, Control: limitUnacknowledged}, Config: p.secure}
+	dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: l.dialTimeout, Control: limitUnacknowledged}, Config: p.tlsConfig}
 	dialed, err := dialer.DialContext(ctx, "tcp", p.address)
 	if err != nil {
 		// Go has no type for the alerts of a peer. This is no_application_protocol.
@@ -169,15 +169,15 @@ func (p *pool) dial(ctx context.Context, l *limits) (*nodeConn, error) {
 		return nil, client.ExplainExpiry(err)
 	}
 	p.handshakes.Add(1)
-	secured := abruptConn{dialed.(*tls.Conn)}
-	chosen := secured.ConnectionState().NegotiatedProtocol
+	tlsConn := abruptConn{dialed.(*tls.Conn)}
+	chosen := tlsConn.ConnectionState().NegotiatedProtocol
 	if chosen != protocol && chosen != oldProtocol {
-		secured.Close()
+		tlsConn.Close()
 		return nil, errNoGateways
 	}
 	// The transport gets the finished TLS connection as if it were plain TCP, because it does not know our ALPN names.
 	transport := &http.Transport{
-		DialContext:            func(context.Context, string, string) (net.Conn, error) { return secured, nil },
+		DialContext:            func(context.Context, string, string) (net.Conn, error) { return tlsConn, nil },
 		Protocols:              new(http.Protocols),
 		DisableCompression:     true,
 		MaxResponseHeaderBytes: maxResponseHeadBytes,
@@ -190,11 +190,11 @@ func (p *pool) dial(ctx context.Context, l *limits) (*nodeConn, error) {
 	transport.Protocols.SetHTTP1(chosen == oldProtocol)
 	opened, err := transport.NewClientConn(context.Background(), "http", p.address)
 	if err != nil {
-		secured.Close()
+		tlsConn.Close()
 		return nil, err
 	}
-	conn := &nodeConn{ClientConn: opened, isShared: chosen == protocol, usedAt: time.Now()}
-	conn.trace.GotFirstResponseByte = func() { conn.lost.Add(1) }
+	conn := &nodeConn{ClientConn: opened, isHTTP2: chosen == protocol, usedAt: time.Now()}
+	conn.trace.GotFirstResponseByte = func() { conn.lostResponses.Add(1) }
 	return conn, nil
 }
 

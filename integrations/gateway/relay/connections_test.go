@@ -35,7 +35,7 @@ func TestAFullConnectionIsJoinedByASecondOneForAsLongAsNeeded(t *testing.T) {
 	n.onGuest(hang)
 	r := newRelay(t, n)
 	r.Check(t.Context())
-	room := r.listed[0].conns[0].Available()
+	room := r.configured[0].conns[0].Available()
 	r.limits.connections = int64(room) + 1
 	g := openGuest(t, r, web)
 	for range room {
@@ -48,8 +48,8 @@ func TestAFullConnectionIsJoinedByASecondOneForAsLongAsNeeded(t *testing.T) {
 	last.Close()
 	until(t, "one connection", func() bool {
 		r.Check(t.Context())
-		r.listed[0].closeIdle(0)
-		return len(r.listed[0].conns) == 1
+		r.configured[0].closeIdle(0)
+		return len(r.configured[0].conns) == 1
 	})
 	n.untilOpen(t, room)
 }
@@ -112,12 +112,12 @@ func TestGuestsOfALostNodeSpreadOverTheOthers(t *testing.T) {
 	choices := func() (chosen []int) {
 		for i := range 4000 {
 			n, _ := r.healthiest(rankFor(NIC{MAC: fmt.Sprintf("52:54:00:00:%02x:%02x", i>>8, i&255), Network: "lan"}), nil)
-			chosen = append(chosen, slices.Index(r.listed, n))
+			chosen = append(chosen, slices.Index(r.configured, n))
 		}
 		return chosen
 	}
 	before := choices()
-	r.setState(r.listed[0], probeResult{health: down})
+	r.setState(r.configured[0], probeResult{health: down})
 	gained := make([]int, 4)
 	for i, now := range choices() {
 		if now != before[i] {
@@ -155,19 +155,19 @@ func TestAStreamGoesBackBetweenTwoEvents(t *testing.T) {
 func TestASlowNodeIsLeftOnlyForAFasterOne(t *testing.T) {
 	a, b, r := twoNodes(t)
 	a.onAll(hang)
-	for _, n := range r.listed {
+	for _, n := range r.configured {
 		r.setState(n, probeResult{health: current})
 	}
 	r.limits.probeTimeout = 20 * time.Millisecond
 	poll := openGuest(t, r, web).send(get(longPoll))
 	a.untilOpen(t, 1)
 	// The probe of b has begun earlier, and is still open.
-	r.listed[1].pace.begin()
-	go r.watch(t.Context(), r.listed[0])
-	until(t, "a late probe", func() bool { return r.listed[0].pace.delay() > 10*r.limits.probeTimeout })
+	r.configured[1].probeLatency.begin()
+	go r.probeLoop(t.Context(), r.configured[0])
+	until(t, "a late probe", func() bool { return r.configured[0].probeLatency.delay() > 10*r.limits.probeTimeout })
 	untilStates(t, r, "current", "current")
 	equal(t, len(b.requests()), 0)
-	r.listed[1].pace.askedAt.Store(nil)
+	r.configured[1].probeLatency.sentAt.Store(nil)
 	poll.expect(200, "b")
 	equal(t, r.Nodes()[0], NodeState{a.URL, "down", "does not answer"})
 }
@@ -176,34 +176,34 @@ func TestAConnectionIsReplacedBeforeLostResponsesUseUpItsWindow(t *testing.T) {
 	n := startNode(t, "a", protocol)
 	n.onGuest(hang)
 	r := newRelay(t, n)
-	r.limits.lostResponses = 3
+	r.limits.maxLostResponses = 3
 	kept := openGuest(t, r, web).send(get("/?wait=true"))
 	n.untilOpen(t, 1)
 	n.onGuest(confirmed(200, "a"))
-	first := r.listed[0].conns[0]
+	first := r.configured[0].conns[0]
 	// The guest leaves at the moment at which its response arrives.
 	for tries := 0; r.metrics.handshakes.Load() == 1; tries++ {
 		ctx, cancel := context.WithCancel(t.Context())
 		ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotFirstResponseByte: cancel})
-		if got, err := r.listed[0].exchange(ctx, newRequest("GET", "/"), &r.limits, nil); err == nil {
+		if got, err := r.configured[0].exchange(ctx, newRequest("GET", "/"), &r.limits, nil); err == nil {
 			got.close()
 		}
 		if tries > 10_000 {
 			t.Fatal("the connection stays")
 		}
 	}
-	r.listed[0].closeIdle(never)
+	r.configured[0].closeIdle(never)
 	equal(t, first.Err(), nil)
 	kept.Close()
 	until(t, "its end", func() bool {
-		r.listed[0].closeIdle(never)
+		r.configured[0].closeIdle(never)
 		return first.Err() != nil
 	})
 }
 
 func TestOrdinaryRequestsNeverRetireAConnection(t *testing.T) {
 	n, g := oneNode(t)
-	g.relay.limits.lostResponses = 1
+	g.relay.limits.maxLostResponses = 1
 	for range 5 {
 		n.onGuest(hang)
 		abandoned := g.send(get(longPoll))
@@ -245,8 +245,8 @@ func TestAPostLeavesNoConnectionToAnOldNodeBehind(t *testing.T) {
 	r := newRelay(t, startNode(t, "a", oldProtocol))
 	openGuest(t, r, web).send(report).expect(200, "a")
 	until(t, "no connection", func() bool {
-		r.listed[0].closeIdle(never * 2)
-		return len(r.listed[0].conns) == 0
+		r.configured[0].closeIdle(never * 2)
+		return len(r.configured[0].conns) == 0
 	})
 }
 
@@ -256,9 +256,9 @@ func TestTheLogGetsANewReasonOfADownNode(t *testing.T) {
 	r.log = slog.New(slog.NewTextHandler(&log, nil))
 	for _, problem := range []string{"refused", "certificate", "", "certificate", "certificate", "", "certificate"} {
 		if problem == "" {
-			r.listed[0].loggedAt = time.Now().Add(-logInterval)
+			r.configured[0].loggedAt = time.Now().Add(-logInterval)
 		} else {
-			r.setState(r.listed[0], probeResult{health: down, problem: problem})
+			r.setState(r.configured[0], probeResult{health: down, problem: problem})
 		}
 	}
 	equal(t, fmt.Sprint(strings.Count(log.String(), "refused"), strings.Count(log.String(), "certificate")), "1 1")

@@ -12,16 +12,17 @@ import (
 	"time"
 )
 
-// forward tries the nodes in the order of their health, and returns a response that confirms the NIC. It returns a stale
-// response or a node's 503 only if no untried node is healthy enough to give a better one.
+// forward sends a guest's request to the healthiest node, and fails over to the others. It accepts only a response that echoes
+// the guest's NIC, which shows that the node has answered for this guest. It returns a stale response or a node's 503 only if no
+// untried node is healthy enough to give a better one.
 func (p *Port) forward(ctx context.Context, r *request) (*response, error) {
 	var best *response
 	var problems failures
 	var tried []*node
-	for ctx.Err() == nil && (tried == nil || !r.isLate()) {
+	for ctx.Err() == nil && (tried == nil || !r.isPastDeadline()) {
 		// Read the nodes' health again for each try, because a long poll may have taken minutes.
 		n, state := p.relay.healthiest(p.rank, tried)
-		if n == nil || best != nil && state.health <= best.worth() {
+		if n == nil || best != nil && state.health <= best.quality() {
 			break
 		}
 		if tried != nil {
@@ -29,24 +30,24 @@ func (p *Port) forward(ctx context.Context, r *request) (*response, error) {
 		}
 		tried = append(tried, n)
 		began := time.Now()
-		got, err := p.ask(ctx, n, r)
+		resp, err := p.tryNode(ctx, n, r)
 		if err != nil {
 			// Time has passed, so allow another try at the nodes that failed earlier and are usable now.
-			if errors.Is(err, errEvicted) || r.isHeld && time.Since(began) > p.relay.limits.probeTimeout {
+			if errors.Is(err, errEvicted) || r.isLongLived && time.Since(began) > p.relay.limits.probeTimeout {
 				tried = slices.DeleteFunc(tried, func(other *node) bool { return other != n && other.state.Load().health >= stale })
 			}
 			problems = append(problems, failure{n.url, err.Error()})
-			if !r.isRepeatable && !isWithoutEffect(err) {
+			if !r.isRetryable && !wasNotProcessed(err) {
 				break
 			}
 			continue
 		}
-		isFinal := got.isFinal(r)
-		if best == nil || got.worth() > best.worth() {
-			best, got = got, best
+		isFinal := resp.isFinal(r)
+		if best == nil || resp.quality() > best.quality() {
+			best, resp = resp, best
 		}
-		if got != nil {
-			got.close()
+		if resp != nil {
+			resp.close()
 		}
 		if isFinal {
 			break
@@ -81,12 +82,12 @@ func (f failures) Error() string {
 	return strings.Join(parts, "; ")
 }
 
-// ask sends the request to one node. A response that does not confirm the NIC becomes an error.
-func (p *Port) ask(ctx context.Context, n *node, r *request) (*response, error) {
-	got, err := n.exchange(ctx, r, &p.relay.limits, &p.requests)
-	if err == nil && !got.confirms(p.nic) {
-		defer got.close()
-		err = got.rejection()
+// tryNode sends the request to one node. A response that does not confirm the NIC becomes an error.
+func (p *Port) tryNode(ctx context.Context, n *node, r *request) (*response, error) {
+	resp, err := n.exchange(ctx, r, &p.relay.limits, &p.requests)
+	if err == nil && !resp.confirms(p.nic) {
+		defer resp.close()
+		err = resp.rejection()
 	}
 	if err != nil {
 		if ctx.Err() == nil {
@@ -94,22 +95,22 @@ func (p *Port) ask(ctx context.Context, n *node, r *request) (*response, error) 
 		}
 		return nil, err
 	}
-	return got, nil
+	return resp, nil
 }
 
 // isFinal tells whether the guest must get this response, even if a healthier node could be tried.
-func (r *response) isFinal(to *request) bool {
+func (r *response) isFinal(req *request) bool {
 	if r.StatusCode == http.StatusServiceUnavailable {
 		// A POST that got 503 is safe to repeat at another node. A long poll without a version is not: the node may have held
 		// it for a while, and a repetition could miss a change.
-		return to.isHeld && !to.isRepeatable
+		return req.isLongLived && !req.isRetryable
 	}
 	// A long poll has already waited, and a POST has already taken effect.
-	return to.isHeld && !r.isStream() || !to.isRepeatable
+	return req.isLongLived && !r.isStream() || !req.isRetryable
 }
 
-// worth rates the response on the scale of node health. forward tries another node only if that node's health is higher.
-func (r *response) worth() health {
+// quality rates the response on the scale of node health. forward tries another node only if that node's health is higher.
+func (r *response) quality() health {
 	switch {
 	// A 503 with this header tells the guest to wait until it is registered. That is a valid answer, which every current node
 	// would give.
@@ -121,9 +122,9 @@ func (r *response) worth() health {
 	return current
 }
 
-// isWithoutEffect tells whether the node has certainly not acted on the request.
-func isWithoutEffect(err error) bool {
-	return errors.As(err, new(notTaken)) || errors.As(err, new(denial))
+// wasNotProcessed tells whether the node has certainly not acted on the request.
+func wasNotProcessed(err error) bool {
+	return errors.As(err, new(unprocessedError)) || errors.As(err, new(deniedError))
 }
 
 // ranking gives each node a number. The lowest comes first.
@@ -160,9 +161,9 @@ func (r *Relay) healthiest(rank ranking, except []*node) (best *node, bestState 
 	return best, bestState
 }
 
-// hasRegainedNode tells whether the port would now choose a node other than `used`, and that node became current after
-// `after`.
-func (p *Port) hasRegainedNode(used *node, after time.Time) bool {
+// hasRecoveredNode tells whether a stream should move away from the node `used`: the port would now choose another node, which
+// has become current since `after`.
+func (p *Port) hasRecoveredNode(used *node, after time.Time) bool {
 	n, state := p.relay.healthiest(p.rank, nil)
 	return n != nil && n != used && state.health == current && state.since.After(after)
 }

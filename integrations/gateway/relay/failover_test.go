@@ -58,7 +58,7 @@ func TestARequestGoesOnUnlessThatCouldHarm(t *testing.T) {
 			if a.onGuest(c.first); c.first == nil {
 				a.crash()
 				// Until the relay notices, a report may have arrived.
-				until(t, "a closed connection", func() bool { return r.listed[0].closeIdle(never) == 0 })
+				until(t, "a closed connection", func() bool { return r.configured[0].closeIdle(never) == 0 })
 			}
 			g := openGuest(t, r, web)
 			for sent, want := range map[string]string{get("/"): c.read, report: c.report, get("/?wait=true"): c.blindPoll} {
@@ -187,10 +187,10 @@ func TestAnEvictedRequestGoesBackToANodeThatItHasLeft(t *testing.T) {
 	b.onGuest(hang)
 	poll := openGuest(t, r, web).send(get(longPoll))
 	a.untilOpen(t, 1)
-	r.listed[0].evict()
+	r.configured[0].evict()
 	b.untilOpen(t, 1)
 	a.onGuest(confirmed(200, "a"))
-	r.listed[1].evict()
+	r.configured[1].evict()
 	poll.expect(200, "a")
 }
 
@@ -198,13 +198,13 @@ func TestRequestsLeaveAHungNode(t *testing.T) {
 	a, _, r := twoNodes(t)
 	a.onAll(hang)
 	// On a loaded machine the healthy node misses this limit too, so it is not probed.
-	r.setState(r.listed[0], probeResult{health: current})
-	r.setState(r.listed[1], probeResult{health: current})
+	r.setState(r.configured[0], probeResult{health: current})
+	r.setState(r.configured[1], probeResult{health: current})
 	r.limits.probeTimeout = 20 * time.Millisecond
 	g := openGuest(t, r, web)
 	read, poll := g.send(get("/")), g.send(get(longPoll))
 	a.untilOpen(t, 2)
-	go r.watch(t.Context(), r.listed[0])
+	go r.probeLoop(t.Context(), r.configured[0])
 	read.expect(200, "b")
 	poll.expect(200, "b")
 	equal(t, r.Nodes()[0], NodeState{a.URL, "down", "does not answer"})
@@ -289,7 +289,7 @@ func TestAGuestsFailuresDoNotMarkANode(t *testing.T) {
 func TestANodeGetsItsRestUntilAGuestReads(t *testing.T) {
 	n := startNode(t, "a", protocol)
 	r := newRelay(t, n)
-	r.limits.maxRest = never
+	r.limits.maxExtraPause = never
 	probes := make(chan bool, 100)
 	n.onProbe(func(w http.ResponseWriter, r *http.Request) {
 		probes <- true

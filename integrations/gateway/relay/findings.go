@@ -12,7 +12,8 @@ import (
 	"time"
 )
 
-// findings are the faults between this gateway and the cluster, which no node can see.
+// findings are the connection problems that only the gateway can detect. It shows them in `status`, and reports them to the
+// nodes.
 type findings struct {
 	// Members that answer their peers, but to which this gateway can't open a new connection.
 	unreachable []failure
@@ -28,22 +29,22 @@ func (r *Relay) findings() (found findings) {
 		state := n.state.Load()
 		hasLasted := time.Since(state.since) >= r.limits.downGrace
 		switch {
-		case state.health == refusing && hasLasted && slices.ContainsFunc(r.nodes(), (*node).isTeller):
-			found.warnings = append(found.warnings, n.url+" refuses this gateway, although others accept it, as after a restore: "+n.probed.problem)
-		case n.isPreferred && state.health == down && hasLasted && n.who.Cluster == "":
-			found.warnings = append(found.warnings, "the preferred node "+n.url+" has never answered: "+steady(state.problem))
-		case n.isTeller() && n.who.Role == voter && n.who.Cluster != r.cluster:
+		case state.health == refusing && hasLasted && slices.ContainsFunc(r.nodes(), (*node).isTrustedAndCurrent):
+			found.warnings = append(found.warnings, n.url+" refuses this gateway, although others accept it, as after a restore: "+n.lastProbe.problem)
+		case n.isPreferred && state.health == down && hasLasted && n.identity.Cluster == "":
+			found.warnings = append(found.warnings, "the preferred node "+n.url+" has never answered: "+stableText(state.problem))
+		case n.isTrustedAndCurrent() && n.identity.Role == voter && n.identity.Cluster != r.cluster:
 			found.otherClusters = append(found.otherClusters, n.url)
 		case state.health >= stale && n.trialProblem != "":
 			found.unreachable = append(found.unreachable, failure{n.url, n.trialProblem})
-		case state.health == down && hasLasted && r.isAlive(n.who):
-			found.unreachable = append(found.unreachable, failure{n.url, steady(state.problem) + adviceFor(n)})
+		case state.health == down && hasLasted && r.isAlive(n.identity):
+			found.unreachable = append(found.unreachable, failure{n.url, stableText(state.problem) + adviceFor(n)})
 		}
 	}
 	if problem := r.saveProblem.Load(); problem != nil && *problem != "" {
 		found.warnings = append(found.warnings, "can't store the cluster's members, so a restart would forget them: "+*problem)
 	}
-	return findings{first(found.unreachable, maxNodes), first(found.otherClusters, maxNodes), found.warnings}
+	return findings{firstN(found.unreachable, maxNodes), firstN(found.otherClusters, maxNodes), found.warnings}
 }
 
 func adviceFor(n *node) string {
@@ -53,13 +54,13 @@ func adviceFor(n *node) string {
 	return "; if that address is not for gateways, set advertise_manage on the node, or fixed_nodes in the gateway's file"
 }
 
-// isAlive tells whether a member answers its peers.
-func (r *Relay) isAlive(who identity) bool {
+// isAlive tells whether the member is running, according to another node of its cluster.
+func (r *Relay) isAlive(ident identity) bool {
 	return slices.ContainsFunc(r.nodes(), func(n *node) bool {
-		if !n.isTeller() || n.who.Cluster != who.Cluster {
+		if !n.isTrustedAndCurrent() || n.identity.Cluster != ident.Cluster {
 			return false
 		}
-		m, _ := findMember(n.said.Members, who.ID)
+		m, _ := findMember(n.lastStatus.Members, ident.ID)
 		return m.Address != ""
 	})
 }
@@ -97,23 +98,23 @@ func (r *Relay) tryNewConnections(ctx context.Context, n *node) {
 		}
 		wait = l.trialInterval
 		r.mutex.Lock()
-		said := *cmp.Or(n.said, new(Status))
+		lastStatus := *cmp.Or(n.lastStatus, new(Status))
 		r.mutex.Unlock()
 		// A busy node asks for fewer probes with RestMs. Skip one trial for each second of it, up to three. Skip none after a
 		// failure, or if the node has reloaded its certificates.
-		if skipped++; skipped <= min(int(said.RestMs/1000), 3) && !hasFailed && said.Reloads == reloads {
+		if skipped++; skipped <= min(int(lastStatus.RestMs/1000), 3) && !hasFailed && lastStatus.Reloads == reloads {
 			continue
 		}
-		reloads, skipped = said.Reloads, 0
+		reloads, skipped = lastStatus.Reloads, 0
 		var err error
 		if n.state.Load().health >= stale {
-			fresh := newNode(n.url, r.secure, new(atomic.Int64))
-			_, _, err = r.askNode(ctx, fresh, statusRequest(nil, nil), l.slowProbeTimeout)
+			fresh := newNode(n.url, r.tlsConfig, new(atomic.Int64))
+			_, _, err = r.queryStatus(ctx, fresh, statusRequest(nil, nil), l.slowProbeTimeout)
 			fresh.closeAll()
 		}
 		r.mutex.Lock()
 		if n.trialProblem = ""; err != nil && hasFailed {
-			n.trialProblem = steady(err.Error())
+			n.trialProblem = stableText(err.Error())
 		}
 		r.mutex.Unlock()
 		if hasFailed = err != nil; hasFailed {
@@ -124,8 +125,8 @@ func (r *Relay) tryNewConnections(ctx context.Context, n *node) {
 
 var changingParts = regexp.MustCompile(`\S+->|: current time .*`)
 
-// steady removes the parts of an error that differ each time, such as the local port. Each difference would cause a new
+// stableText removes the parts of an error that differ each time, such as the local port. Each difference would cause a new
 // report.
-func steady(problem string) string {
+func stableText(problem string) string {
 	return changingParts.ReplaceAllString(problem, "")
 }

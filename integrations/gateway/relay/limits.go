@@ -7,6 +7,8 @@ import (
 	"time"
 )
 
+// This file keeps one guest from exhausting the gateway or the nodes: it has the limits, and the listener that enforces them.
+
 // limits holds the relay's limits and timeouts. Users can't configure them; only tests change them.
 type limits struct {
 	// A guest may have up to `connections` connections. The first reservedConnections are guaranteed. Further ones come from a
@@ -22,7 +24,7 @@ type limits struct {
 	holdTimeout                 time.Duration
 	probeInterval, probeTimeout time.Duration
 	// The most that a node may add to probeInterval.
-	maxRest time.Duration
+	maxExtraPause time.Duration
 	// How long a probe may take while no other node is much faster.
 	slowProbeTimeout time.Duration
 	// downGrace is how long a node must be down before it is reported. clusterGrace is how long the cluster in use may lack a
@@ -34,8 +36,8 @@ type limits struct {
 	startTimeout time.Duration
 	// A connection is pinged after this much silence, and closed after as much again.
 	pingTimeout time.Duration
-	// A connection is replaced after this many lost responses; see nodeConn.lost.
-	lostResponses int64
+	// A connection is replaced after this many lost responses; see nodeConn.lostResponses.
+	maxLostResponses int64
 	// The deadlines for requests for boot files. boot.go explains them.
 	bootTimeout, noCloudTimeout time.Duration
 }
@@ -47,7 +49,7 @@ var defaultLimits = limits{
 	dialTimeout: 5 * time.Second, responseTimeout: 30 * time.Second, holdTimeout: 62 * time.Minute,
 	probeInterval: time.Second, probeTimeout: 3 * time.Second, slowProbeTimeout: 15 * time.Second, pingTimeout: 10 * time.Second,
 	downGrace: 20 * time.Second, clusterGrace: 30 * time.Second, trialInterval: 45 * time.Second, startTimeout: time.Second,
-	maxRest: 4 * time.Second, lostResponses: 2048,
+	maxExtraPause: 4 * time.Second, maxLostResponses: 2048,
 	bootTimeout: 8 * time.Second, noCloudTimeout: 30 * time.Second,
 }
 

@@ -8,12 +8,15 @@ import (
 	"time"
 )
 
-// This file decides which nodes the gateway knows, and which of them it uses. Callers must hold Relay.mutex. The nodes' side
-// of the protocol is in member-directory.ts.
+// This file is service discovery. The gateway starts with the nodes in its configuration file, learns the other members from the
+// answers to its probes, and decides which nodes guests may use. Callers must hold Relay.mutex. The nodes' side of the protocol
+// is in member-directory.ts.
 
 // The gateway remembers the members of this many clusters. So it can return to the original cluster after a mistaken restore.
-const maxRosters = 3
+const maxClusters = 3
 
+// The roles of a node. A learner is a replica that does not vote. An invited learner has joined with an invitation, and is
+// trusted less than the other members.
 const voter, learner, invited = "voter", "learner", "invited"
 
 // identity is what a node says about itself. It is empty for a node of release 0.6.0.
@@ -35,8 +38,8 @@ type member struct {
 	Address string `json:"address"`
 }
 
-// roster lists the members of one cluster that are trusted like voters.
-type roster struct {
+// memberList has the members of one cluster, without its invited learners. Index is the log index of that membership.
+type memberList struct {
 	Cluster string   `json:"cluster"`
 	Index   uint64   `json:"index"`
 	Members []member `json:"members"`
@@ -49,53 +52,53 @@ func findMember(members []member, id uint64) (member, bool) {
 	return member{}, false
 }
 
-func (r *Relay) rosterOf(cluster string) *roster {
-	if i := slices.IndexFunc(r.rosters, func(one *roster) bool { return one.Cluster == cluster }); i >= 0 {
-		return r.rosters[i]
+func (r *Relay) memberListOf(cluster string) *memberList {
+	if i := slices.IndexFunc(r.memberLists, func(one *memberList) bool { return one.Cluster == cluster }); i >= 0 {
+		return r.memberLists[i]
 	}
 	return nil
 }
 
-// hasSay tells whether the gateway trusts what the node says about its cluster. The node must be in the file's `nodes` or in a
-// roster, and must not be an invited learner. A node that is only in `prefer` gains no trust by calling itself a voter.
-func (n *node) hasSay() bool {
-	return (n.isSeed || n.isAdvertised) && n.who.Cluster != "" && n.who.Role != invited
+// isTrusted tells whether the gateway trusts what the node says about its cluster. The node must be in the file's `nodes` or in a
+// member list, and must not be an invited learner. A node that is only in `prefer` gains no trust by calling itself a voter.
+func (n *node) isTrusted() bool {
+	return (n.isSeed || n.isAdvertised) && n.identity.Cluster != "" && n.identity.Role != invited
 }
 
-// isTeller tells whether the gateway may learn members from the node: it must be trusted (see hasSay) and current.
-func (n *node) isTeller() bool {
-	return n.hasSay() && n.probed.health == current
+// isTrustedAndCurrent tells whether the gateway may learn members from the node.
+func (n *node) isTrustedAndCurrent() bool {
+	return n.isTrusted() && n.lastProbe.health == current
 }
 
 // learnFrom takes the members from a node's latest answer, unless another node knows a later membership.
-func (r *Relay) learnFrom(n *node) (hasNews bool) {
-	knowsMore := func(other *node) bool {
-		isRecent := time.Since(other.heardAt) < r.limits.clusterGrace
-		return other.hasSay() && isRecent && other.who.Cluster == n.who.Cluster && other.who.Index > n.who.Index
+func (r *Relay) learnFrom(n *node) (hasChanged bool) {
+	hasNewerMembership := func(other *node) bool {
+		isRecent := time.Since(other.lastStatusAt) < r.limits.clusterGrace
+		return other.isTrusted() && isRecent && other.identity.Cluster == n.identity.Cluster && other.identity.Index > n.identity.Index
 	}
-	if !n.isTeller() || slices.ContainsFunc(r.nodes(), knowsMore) {
+	if !n.isTrustedAndCurrent() || slices.ContainsFunc(r.nodes(), hasNewerMembership) {
 		return false
 	}
-	known := r.rosterOf(n.who.Cluster)
+	known := r.memberListOf(n.identity.Cluster)
 	if known == nil {
-		if len(r.rosters) == maxRosters {
-			// Only the cluster in use may replace the oldest roster. Otherwise the clusters would keep replacing each other.
-			if n.who.Cluster != r.cluster {
+		if len(r.memberLists) == maxClusters {
+			// Only the cluster in use may replace the oldest member list. Otherwise the clusters would keep replacing each other.
+			if n.identity.Cluster != r.cluster {
 				return false
 			}
-			r.rosters = r.rosters[1:]
+			r.memberLists = r.memberLists[1:]
 		}
-		known = &roster{Cluster: n.who.Cluster}
-		r.rosters = append(r.rosters, known)
+		known = &memberList{Cluster: n.identity.Cluster}
+		r.memberLists = append(r.memberLists, known)
 	}
-	members := slices.Clone(n.said.Members)
+	members := slices.Clone(n.lastStatus.Members)
 	for i, m := range members {
 		before, _ := findMember(known.Members, m.ID)
 		members[i].Address = cmp.Or(m.Address, before.Address)
 	}
-	hasNews = known.Index != n.who.Index || !slices.Equal(known.Members, members)
-	known.Index, known.Members = n.who.Index, members
-	return hasNews
+	hasChanged = known.Index != n.identity.Index || !slices.Equal(known.Members, members)
+	known.Index, known.Members = n.identity.Index, members
+	return hasChanged
 }
 
 // chooseCluster decides which cluster guests use, if the nodes belong to several. It takes the one with the highest version
@@ -103,24 +106,24 @@ func (r *Relay) learnFrom(n *node) (hasNews bool) {
 // restart does not send guests to older data. If no voter is current, it compares the stale voters.
 func (r *Relay) chooseCluster() {
 	countsAsCurrent := func(n *node) bool {
-		return n.probed.health == current || n.who.Cluster == r.cluster && time.Since(r.clusterCurrentAt) < r.limits.clusterGrace
+		return n.lastProbe.health == current || n.identity.Cluster == r.cluster && time.Since(r.clusterCurrentAt) < r.limits.clusterGrace
 	}
 	voters := slices.DeleteFunc(slices.Clone(r.nodes()), func(n *node) bool {
-		return !n.hasSay() || n.who.Role != voter || n.said == nil || n.probed.health < stale && !countsAsCurrent(n)
+		return !n.isTrusted() || n.identity.Role != voter || n.lastStatus == nil || n.lastProbe.health < stale && !countsAsCurrent(n)
 	})
 	if len(voters) == 0 {
 		r.cluster = ""
 		return
 	}
 	best := slices.MaxFunc(voters, func(a, b *node) int {
-		return cmp.Or(compareBools(countsAsCurrent(a), countsAsCurrent(b)), cmp.Compare(a.said.Version, b.said.Version),
-			compareBools(a.who.Cluster == r.cluster, b.who.Cluster == r.cluster))
+		return cmp.Or(compareBools(countsAsCurrent(a), countsAsCurrent(b)), cmp.Compare(a.lastStatus.Version, b.lastStatus.Version),
+			compareBools(a.identity.Cluster == r.cluster, b.identity.Cluster == r.cluster))
 	})
-	if r.cluster != best.who.Cluster {
-		r.log.Info("using a cluster", "cluster", best.who.Cluster, "node", best.url, "version", best.said.Version)
-		r.cluster, r.clusterCurrentAt = best.who.Cluster, time.Time{}
+	if r.cluster != best.identity.Cluster {
+		r.log.Info("using a cluster", "cluster", best.identity.Cluster, "node", best.url, "version", best.lastStatus.Version)
+		r.cluster, r.clusterCurrentAt = best.identity.Cluster, time.Time{}
 	}
-	if slices.ContainsFunc(voters, func(n *node) bool { return n.who.Cluster == r.cluster && n.probed.health == current }) {
+	if slices.ContainsFunc(voters, func(n *node) bool { return n.identity.Cluster == r.cluster && n.lastProbe.health == current }) {
 		r.clusterCurrentAt = time.Now()
 	}
 }
@@ -135,11 +138,11 @@ func compareBools(a, b bool) int {
 	return -1
 }
 
-// advertised returns the members of all rosters, by URL. If several clusters list a URL, the cluster in use wins.
+// advertised returns the members of all member lists, by URL. If several clusters list a URL, the cluster in use wins.
 func (r *Relay) advertised() map[string]identity {
 	members := map[string]identity{}
-	for _, one := range r.rosters {
-		for _, m := range first(one.Members, maxNodes) {
+	for _, one := range r.memberLists {
+		for _, m := range firstN(one.Members, maxNodes) {
 			if url, ok := nodeURL("https://" + m.Address); ok && (members[url].Cluster == "" || one.Cluster == r.cluster) {
 				members[url] = identity{Cluster: one.Cluster, ID: m.ID, Index: one.Index}
 			}
@@ -148,33 +151,33 @@ func (r *Relay) advertised() map[string]identity {
 	return members
 }
 
-// isListedAs tells whether an address in the gateway's file already reaches this member. The gateway then ignores the member's
+// isConfiguredAs tells whether an address in the gateway's file already reaches this member. The gateway then ignores the member's
 // advertised address, which may be unreachable from here.
-func (r *Relay) isListedAs(who identity) bool {
-	return slices.ContainsFunc(r.listed, func(n *node) bool {
+func (r *Relay) isConfiguredAs(ident identity) bool {
+	return slices.ContainsFunc(r.configured, func(n *node) bool {
 		// A stale node with an older membership may be the member's former machine, which has been replaced.
-		isLeftBehind := n.probed.health == stale && n.who.Index < who.Index
-		return n.hasSay() && n.who.is(who) && n.probed.health >= stale && !isLeftBehind
+		mayBeReplaced := n.lastProbe.health == stale && n.identity.Index < ident.Index
+		return n.isTrusted() && n.identity.is(ident) && n.lastProbe.health >= stale && !mayBeReplaced
 	})
 }
 
-// updateNodes rebuilds the list of known nodes from the gateway's file and the rosters, and stops probing the others.
+// updateNodes rebuilds the list of known nodes from the gateway's file and the member lists, and stops probing the others.
 func (r *Relay) updateNodes() {
-	advertised, before, nodes := r.advertised(), r.nodes(), slices.Clone(r.listed)
+	advertised, before, nodes := r.advertised(), r.nodes(), slices.Clone(r.configured)
 	for _, url := range slices.Sorted(maps.Keys(advertised)) {
 		hasURL := func(n *node) bool { return n.url == url }
-		if !r.hasFixedNodes && !slices.ContainsFunc(r.listed, hasURL) && !r.isListedAs(advertised[url]) {
+		if !r.hasFixedNodes && !slices.ContainsFunc(r.configured, hasURL) && !r.isConfiguredAs(advertised[url]) {
 			nodes = append(nodes, r.nodeAt(url))
 		}
 	}
 	for _, n := range nodes {
-		who, isAdvertised := advertised[n.url]
-		// Only the roster of the cluster in use can make a preferred node trusted. A member of a former cluster may be an
+		ident, isAdvertised := advertised[n.url]
+		// Only the member list of the cluster in use can make a preferred node trusted. A member of a former cluster may be an
 		// invited learner by now.
-		n.isAdvertised = isAdvertised && (!n.isPreferred || r.cluster == "" || r.cluster == who.Cluster)
-		// If the address does not answer, assume that it belongs to the member that the roster names.
-		if isAdvertised && n.probed.health < stale && !n.who.is(who) {
-			n.who, n.said = who, nil
+		n.isAdvertised = isAdvertised && (!n.isPreferred || r.cluster == "" || r.cluster == ident.Cluster)
+		// If the address does not answer, assume that it belongs to the member that the member list names.
+		if isAdvertised && n.lastProbe.health < stale && !n.identity.is(ident) {
+			n.identity, n.lastStatus = ident, nil
 		}
 	}
 	r.known.Store(&nodes)
@@ -191,7 +194,7 @@ func (r *Relay) nodeAt(url string) *node {
 	if i := slices.IndexFunc(r.nodes(), func(n *node) bool { return n.url == url }); i >= 0 {
 		return r.nodes()[i]
 	}
-	n := newNode(url, r.secure, &r.metrics.handshakes)
+	n := newNode(url, r.tlsConfig, &r.metrics.handshakes)
 	r.start(n)
 	return n
 }
@@ -204,9 +207,9 @@ func (r *Relay) start(n *node) {
 	running := r.running
 	ctx, stop := context.WithCancel(running)
 	n.stop = stop
-	r.watchers.Go(func() { r.tryNewConnections(ctx, n) })
-	r.watchers.Go(func() {
-		r.watch(ctx, n)
+	r.probeLoops.Go(func() { r.tryNewConnections(ctx, n) })
+	r.probeLoops.Go(func() {
+		r.probeLoop(ctx, n)
 		// Close the connections once their last requests have ended; a POST can't move to another node. Evict repeatedly,
 		// because a request may have chosen this node just before it was forgotten.
 		for isLast := false; !isLast && running.Err() == nil; time.Sleep(min(minProbeGap, r.limits.probeInterval)) {
@@ -219,26 +222,26 @@ func (r *Relay) start(n *node) {
 
 // whyUnused returns why guests must not use the node, or "" if they may.
 func (r *Relay) whyUnused(n *node) string {
-	known := r.rosterOf(n.who.Cluster)
+	known := r.memberListOf(n.identity.Cluster)
 	answersElsewhere := func(other *node) bool {
-		isAhead := other.hasSay() && n.probed.health == stale && other.who.Index > n.who.Index
-		return other.who.is(n.who) && other.probed.health >= stale && (n.probed.health == down || isAhead)
+		isAhead := other.isTrusted() && n.lastProbe.health == stale && other.identity.Index > n.identity.Index
+		return other.identity.is(n.identity) && other.lastProbe.health >= stale && (n.lastProbe.health == down || isAhead)
 	}
 	switch {
-	case n.who.Cluster == "":
+	case n.identity.Cluster == "":
 		if !n.isSeed && !n.isPreferred {
 			return "it does not name its cluster, and the gateway's file does not list it"
 		}
-	case r.cluster != "" && n.who.Cluster != r.cluster:
-		if n.probed.health == down {
+	case r.cluster != "" && n.identity.Cluster != r.cluster:
+		if n.lastProbe.health == down {
 			return "it does not answer, and was in another cluster"
 		}
 		return "it belongs to another cluster"
-	case n.who.Role == invited:
+	case n.identity.Role == invited:
 		if !n.isSeed && !n.isPreferred {
 			return "it is an invited learner that the gateway's file does not name"
 		}
-	case known != nil && known.Index >= n.who.Index && !slices.ContainsFunc(known.Members, func(m member) bool { return m.ID == n.who.ID }):
+	case known != nil && known.Index >= n.identity.Index && !slices.ContainsFunc(known.Members, func(m member) bool { return m.ID == n.identity.ID }):
 		return "it was removed from the cluster"
 	case slices.ContainsFunc(r.nodes(), answersElsewhere):
 		return "the member answers at another address"
@@ -246,21 +249,21 @@ func (r *Relay) whyUnused(n *node) string {
 	return ""
 }
 
-// settle chooses the cluster, and sets each node's state from the latest probes. hasNews means that a list of nodes, or a
+// updateStates chooses the cluster, and sets each node's state from the latest probes. hasChanged means that a list of nodes, or a
 // node's health or identity, has changed.
-func (r *Relay) settle(hasNews bool) {
+func (r *Relay) updateStates(hasChanged bool) {
 	cluster := r.cluster
-	if r.chooseCluster(); hasNews || r.cluster != cluster {
+	if r.chooseCluster(); hasChanged || r.cluster != cluster {
 		r.updateNodes()
 		r.isUnsaved.Store(true)
 	}
 	// If the file lists only learners, the operator wants to keep guests away from the voters. So prefer those learners.
-	listsOnlyLearners := !slices.ContainsFunc(r.listed, func(n *node) bool {
-		return n.isSeed && n.who.Role != learner && n.who.Role != invited
+	listsOnlyLearners := !slices.ContainsFunc(r.configured, func(n *node) bool {
+		return n.isSeed && n.identity.Role != learner && n.identity.Role != invited
 	})
 	for _, n := range r.nodes() {
 		before := n.state.Load()
-		state := nodeState{health: n.probed.health, problem: n.probed.problem, since: before.since}
+		state := nodeState{health: n.lastProbe.health, problem: n.lastProbe.problem, since: before.since}
 		state.isPreferred = state.health == current && (n.isPreferred || n.isSeed && listsOnlyLearners)
 		if reason := r.whyUnused(n); reason != "" {
 			state.health, state.problem = unused, reason

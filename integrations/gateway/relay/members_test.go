@@ -32,7 +32,7 @@ func (n *fakeNode) member() member {
 
 func (s says) at(nodes ...*fakeNode) {
 	for _, n := range nodes {
-		text, _ := json.Marshal(Status{Name: "hv1", Current: !s.isStale, Version: s.version, Members: each(s.members, (*fakeNode).member),
+		text, _ := json.Marshal(Status{Name: "hv1", Current: !s.isStale, Version: s.version, Members: mapSlice(s.members, (*fakeNode).member),
 			Node: identity{s.cluster, n.member().ID, s.role, s.index}})
 		n.onProbe(plain(http.StatusOK, string(text)))
 	}
@@ -71,7 +71,7 @@ func untilProbed(t *testing.T, r *Relay, index int) {
 		until(t, "a probe", func() bool {
 			r.mutex.Lock()
 			defer r.mutex.Unlock()
-			return r.listed[index].heardAt.After(after)
+			return r.configured[index].lastStatusAt.After(after)
 		})
 	}
 }
@@ -97,7 +97,7 @@ func remembering(t *testing.T, file string, nodes ...*fakeNode) *Relay {
 func untilStored(t *testing.T, r *Relay) {
 	until(t, "the file", func() bool {
 		text, _ := background.ReadFile(r.memoryFile)
-		return len(text) > 0 && string(text) == string(r.memoryText())
+		return len(text) > 0 && string(text) == string(r.encodeMembers())
 	})
 }
 
@@ -289,7 +289,7 @@ func TestAnOldConnectionDoesNotHideAnUntrustedCertificate(t *testing.T) {
 	r := newRelay(t, a)
 	r.limits.trialInterval = 10 * time.Millisecond
 	a.onProbe(plain(200, `{"name":"hv1","current":true,"restMs":3000}`))
-	r.limits.maxRest = 0
+	r.limits.maxExtraPause = 0
 	run(t, r)
 	untilStates(t, r, "current")
 	stranger, _ := selfSigned(configFor().Key)
@@ -351,7 +351,7 @@ func TestGuestsUseExactlyTheMembersOfTheLatestCluster(t *testing.T) {
 									used = append(used, n.URL+" "+n.State)
 								}
 							}
-							wanted := each(now.members, func(n *fakeNode) string { return n.URL + " current" })
+							wanted := mapSlice(now.members, func(n *fakeNode) string { return n.URL + " current" })
 							return slices.Equal(slices.Sorted(slices.Values(used)), slices.Sorted(slices.Values(wanted)))
 						})
 						untilStored(t, r)
@@ -458,7 +458,7 @@ func TestNewListsDisturbNoLongPoll(t *testing.T) {
 	staying := g.send(get("/?wait=true"))
 	a.untilOpen(t, 1)
 
-	r.TakeLists(relayWith(t, func(c *Config) { c.Prefer = []string{site.URL} }, a))
+	r.UpdateNodeLists(relayWith(t, func(c *Config) { c.Prefer = []string{site.URL} }, a))
 	untilStates(t, r, "current", "current")
 	g.send(get("/")).expect(200, "b")
 	close(answer)
@@ -467,7 +467,7 @@ func TestNewListsDisturbNoLongPoll(t *testing.T) {
 	site.onGuest(hang)
 	moving := g.send(get(longPoll))
 	site.untilOpen(t, 1)
-	r.TakeLists(newRelay(t, a))
+	r.UpdateNodeLists(newRelay(t, a))
 	moving.expect(200, "a")
 	untilStates(t, r, "current")
 }
@@ -488,7 +488,7 @@ func TestALostClusterDoesNotDelayTheRestoredOne(t *testing.T) {
 				says{cluster: "restored", role: voter, index: 1, version: 1 << 40, members: all[2:]}.at(all[2:]...)
 
 				// The grace of the lost cluster never ends in this test.
-				r.TakeLists(relayWith(t, func(c *Config) { c.Prefer = []string{all[1].URL} }, all[2]))
+				r.UpdateNodeLists(relayWith(t, func(c *Config) { c.Prefer = []string{all[1].URL} }, all[2]))
 				want := map[*fakeNode]string{all[1]: "unused", all[2]: "current"}
 				if !isFixed {
 					want[all[0]], want[all[3]] = "unused", "current"

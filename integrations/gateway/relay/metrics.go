@@ -9,7 +9,7 @@ import (
 	"sync/atomic"
 )
 
-// metrics has no label for a port, so the number of series does not grow with the VMs.
+// metrics holds the relay's Prometheus counters. None has a label for a port, so the number of series does not grow with the VMs.
 type metrics struct {
 	connections, failovers, handshakes atomic.Int64
 

@@ -25,45 +25,46 @@ var (
 	errReset      = errors.New("broke off the request; `metadctl status` shows whether it serves")
 )
 
-// notTaken is a failure that came before the node processed the request. So the request is safe to repeat.
-type notTaken struct{ error }
+// unprocessedError is a failure that came before the node processed the request. So the request is safe to repeat.
+type unprocessedError struct{ error }
 
-func (e notTaken) Unwrap() error { return e.error }
+func (e unprocessedError) Unwrap() error { return e.error }
 
-// node sends requests to one address, and has what the probes know of it.
+// node is the client of one metad server: its connections, and the health that probes have found.
 type node struct {
 	url string
 	// A hash of the URL; see rankFor.
 	hash uint64
 	pool
-	// The state by which requests choose a node. Only `settle` changes it.
-	state atomic.Pointer[nodeState]
-	pace  pace
-	// `wake` asks for a probe at once. `endRest` only ends the extra pause that the node has asked for; see `rest`.
-	wake, endRest chan struct{}
+	// The state by which requests choose a node. Only `updateStates` changes it.
+	state        atomic.Pointer[nodeState]
+	probeLatency probeLatency
+	// `wake` asks for a probe at once. `endPause` only ends the extra pause that the node has asked for; see extraPause.
+	wake, endPause chan struct{}
 	// Whether a report is being sent to the node.
 	isReporting atomic.Bool
 	observations
 
-	stayMutex sync.Mutex
-	// `evict` cancels and replaces this context, so that open requests move to a healthier node.
-	stay    context.Context
-	endStay context.CancelFunc
+	evictMutex sync.Mutex
+	// Guests' requests to this node end with this context. `evict` cancels and replaces it, so that they move to a healthier
+	// node.
+	evictCtx       context.Context
+	cancelEvictCtx context.CancelFunc
 }
 
 // observations holds what the gateway knows about a node. Relay.mutex guards it.
 type observations struct {
 	// Whether the gateway's file lists the node in `nodes`, and in `prefer`.
 	isSeed, isPreferred bool
-	probed              probeResult
+	lastProbe           probeResult
 	// The node's latest answer to a probe, and its time. A failed probe does not clear them.
-	said    *Status
-	heardAt time.Time
-	// The node that last answered here, or the member that advertises the URL.
-	who identity
-	// Whether a roster has the URL.
+	lastStatus   *Status
+	lastStatusAt time.Time
+	// Which member this is: the one that last answered at the URL, or the one that a member list names for it.
+	identity identity
+	// Whether a member list has the URL.
 	isAdvertised bool
-	// Why no new connection can be opened, although the old one works.
+	// Why a new connection fails although the established one works; see tryNewConnections.
 	trialProblem string
 	// The last problem in the log, and its time.
 	loggedProblem string
@@ -81,79 +82,79 @@ func nodeURL(text string) (string, bool) {
 	return "https://" + u.Host, true
 }
 
-// newNode takes a result of nodeURL.
-func newNode(text string, secure *tls.Config, handshakes *atomic.Int64) *node {
-	n := &node{url: text, hash: hashOf(text), wake: make(chan struct{}, 1), endRest: make(chan struct{}, 1)}
+// newNode returns a node of unknown health. `text` must be a result of nodeURL.
+func newNode(text string, tlsConfig *tls.Config, handshakes *atomic.Int64) *node {
+	n := &node{url: text, hash: hashOf(text), wake: make(chan struct{}, 1), endPause: make(chan struct{}, 1)}
 	u := url.URL{Host: strings.TrimPrefix(text, "https://")}
-	n.address, n.secure, n.handshakes = net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "443")), secure, handshakes
-	n.probed.health, n.stop = unknown, func() {}
+	n.address, n.tlsConfig, n.handshakes = net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "443")), tlsConfig, handshakes
+	n.lastProbe.health, n.stop = unknown, func() {}
 	n.state.Store(&nodeState{health: unknown})
-	n.stay, n.endStay = context.WithCancel(context.Background())
+	n.evictCtx, n.cancelEvictCtx = context.WithCancel(context.Background())
 	return n
 }
 
-// exchange sends a request, and returns as soon as the response can be passed on. `payer` is the guest's rate limit, to which
+// exchange sends a request, and returns as soon as the response can be passed on. `guestLimit` is the guest's rate limit, to which
 // new connections are charged. It is nil for the gateway's own requests, which are never evicted.
-func (n *node) exchange(ctx context.Context, r *request, l *limits, payer *bucket) (*response, error) {
+func (n *node) exchange(ctx context.Context, r *request, l *limits, guestLimit *bucket) (*response, error) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	unwatch := func() bool { return false }
 	// A POST must not be repeated at another node, so an eviction does not cancel it.
-	if payer != nil && r.method != http.MethodPost {
-		n.stayMutex.Lock()
-		unwatch = context.AfterFunc(n.stay, func() { cancel(errEvicted) })
-		n.stayMutex.Unlock()
+	if guestLimit != nil && r.method != http.MethodPost {
+		n.evictMutex.Lock()
+		unwatch = context.AfterFunc(n.evictCtx, func() { cancel(errEvicted) })
+		n.evictMutex.Unlock()
 	}
 	timeout := l.responseTimeout
-	if r.isHeld {
+	if r.isLongLived {
 		timeout = l.holdTimeout
-	} else if payer != nil {
+	} else if guestLimit != nil {
 		// Resume the usual probes, so that a booting guest does not wait long for a node that hangs.
-		signal(n.endRest)
+		signal(n.endPause)
 	}
-	got := &response{node: n, limits: l, silence: time.AfterFunc(r.within(timeout), func() { cancel(errSilent) })}
-	got.onClose = func() {
+	resp := &response{node: n, limits: l, idleTimer: time.AfterFunc(r.capTimeout(timeout), func() { cancel(errSilent) })}
+	resp.onClose = func() {
 		unwatch()
 		cancel(nil)
 	}
-	if err := n.send(ctx, r, got, payer); err != nil {
-		got.close()
+	if err := n.send(ctx, r, resp, guestLimit); err != nil {
+		resp.close()
 		return nil, err
 	}
-	got.silence.Stop()
+	resp.idleTimer.Stop()
 	// From here on, only a stream needs to be evicted. Any other response ends by itself.
-	if !got.isStream() {
+	if !resp.isStream() {
 		unwatch()
 	}
-	if got.isDraining() && payer != nil && n.state.Load().health == current {
+	if resp.isDraining() && guestLimit != nil && n.state.Load().health == current {
 		n.probeSoon()
 	}
-	return got, nil
+	return resp, nil
 }
 
 // send sends the request. If a reused connection fails, it tries once more where that is safe, because the node itself may be
 // healthy.
-func (n *node) send(ctx context.Context, r *request, got *response, payer *bucket) error {
+func (n *node) send(ctx context.Context, r *request, resp *response, guestLimit *bucket) error {
 	for isLastTry := false; ; isLastTry = true {
-		conn, isNew, err := n.reserve(ctx, r, got.limits, payer)
+		conn, isNew, err := n.reserve(ctx, r, resp.limits, guestLimit)
 		if err != nil {
-			return notTaken{explain(ctx, err)}
+			return unprocessedError{normalizeError(ctx, err)}
 		}
-		if got.Response, err = conn.roundTrip(ctx, r); err == nil {
-			err = got.readIfSmall()
+		if resp.Response, err = conn.roundTrip(ctx, r); err == nil {
+			err = resp.readIfSmall()
 		}
 		if err == nil {
 			return nil
 		}
-		err = explain(ctx, err)
-		if isLastTry || isNew || ctx.Err() != nil || err == errReset || !r.isRepeatable && !isWithoutEffect(err) {
+		err = normalizeError(ctx, err)
+		if isLastTry || isNew || ctx.Err() != nil || err == errReset || !r.isRetryable && !wasNotProcessed(err) {
 			return err
 		}
 	}
 }
 
-// explain turns low-level errors into errSilent, errClosed or errReset. It must match texts, because Go does not export the
+// normalizeError turns low-level errors into errSilent, errClosed or errReset. It must match texts, because Go does not export the
 // types of its HTTP/2 errors.
-func explain(ctx context.Context, err error) error {
+func normalizeError(ctx context.Context, err error) error {
 	if ctx.Err() != nil {
 		err = context.Cause(ctx)
 	}
@@ -165,17 +166,17 @@ func explain(ctx context.Context, err error) error {
 		return errClosed
 	// Either the request was not sent, or the node has said that it did not process it.
 	case text == "http2: client conn not usable", strings.HasSuffix(text, "graceful shutdown GOAWAY"), strings.Contains(text, "REFUSED_STREAM"):
-		return notTaken{errClosed}
+		return unprocessedError{errClosed}
 	case strings.HasPrefix(text, "stream error"):
 		return errReset
 	}
 	return err
 }
 
-// evict ends the requests that wait for this node, and its streams.
+// evict cancels the guests' pending requests and streams at this node, so that they fail over to another.
 func (n *node) evict() {
-	n.stayMutex.Lock()
-	defer n.stayMutex.Unlock()
-	n.endStay()
-	n.stay, n.endStay = context.WithCancel(context.Background())
+	n.evictMutex.Lock()
+	defer n.evictMutex.Unlock()
+	n.cancelEvictCtx()
+	n.evictCtx, n.cancelEvictCtx = context.WithCancel(context.Background())
 }

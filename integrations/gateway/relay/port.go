@@ -12,7 +12,7 @@ import (
 // A port logs a problem at most this often, so that a guest can't fill the journal.
 const logInterval = time.Minute
 
-// Port serves one NIC.
+// Port is the HTTP server for one NIC of a guest. It forwards each request to the nodes.
 type Port struct {
 	relay *Relay
 	nic   NIC
@@ -21,8 +21,9 @@ type Port struct {
 	server    *http.Server
 	listeners []net.Listener
 	// Ends with Close.
-	ctx               context.Context
-	cancel            context.CancelFunc
+	ctx    context.Context
+	cancel context.CancelFunc
+	// The rate limits for new connections and for requests.
 	accepts, requests bucket
 
 	mutex       sync.Mutex
@@ -97,10 +98,10 @@ func (p *Port) serve(w http.ResponseWriter, incoming *http.Request) {
 	defer cancel()
 	// The gateway can't tell a guest that has disconnected from one that has closed only its sending half, as nc does. So,
 	// like a node, it cancels only long polls and streams when that happens.
-	if request.isHeld {
+	if request.isLongLived {
 		defer context.AfterFunc(incoming.Context(), cancel)()
 	}
-	response, err := p.answer(ctx, incoming, request)
+	response, err := p.forwardWithDeadline(ctx, incoming, request)
 	if err != nil {
 		if ctx.Err() != nil {
 			panic(http.ErrAbortHandler)
@@ -112,7 +113,7 @@ func (p *Port) serve(w http.ResponseWriter, incoming *http.Request) {
 	p.relay.metrics.countResponse(response.StatusCode, "")
 	p.noteResponse(response)
 	began := time.Now()
-	if err := response.copyTo(w, func() bool { return p.hasRegainedNode(response.node, began) }); err != nil {
+	if err := response.copyTo(w, func() bool { return p.hasRecoveredNode(response.node, began) }); err != nil {
 		// Abort the connection. After a normal end, the guest would take the partial body for the whole.
 		panic(http.ErrAbortHandler)
 	}

@@ -11,6 +11,8 @@ import (
 	"time"
 )
 
+// This file has the health checks. The gateway sends each node a status request, called a probe, about once a second.
+
 // Failed requests bring a probe forward, but not closer to the last one than this.
 const minProbeGap = 100 * time.Millisecond
 
@@ -26,9 +28,11 @@ const (
 	refusing
 	// No probe has ended yet.
 	unknown
+	// The node answers, but its data may be out of date.
 	stale
 	// The node is about to stop, and ends its long polls and streams itself.
 	draining
+	// The node answers with up-to-date data.
 	current
 )
 
@@ -80,7 +84,7 @@ type Status struct {
 
 // Nodes returns the nodes of the file in its order, and then the learned ones.
 func (r *Relay) Nodes() []NodeState {
-	return each(r.nodes(), func(n *node) NodeState {
+	return mapSlice(r.nodes(), func(n *node) NodeState {
 		state := n.state.Load()
 		return NodeState{n.url, healthNames[state.health], state.problem}
 	})
@@ -115,7 +119,7 @@ func (r *Relay) Ask(ctx context.Context, nic *NIC) (Status, error) {
 	results := make(chan result, len(nodes))
 	for _, n := range nodes {
 		go func() {
-			status, _, err := r.askNode(ctx, n, statusRequest(nic, nil), r.limits.probeTimeout)
+			status, _, err := r.queryStatus(ctx, n, statusRequest(nic, nil), r.limits.probeTimeout)
 			if err != nil {
 				err = fmt.Errorf("%s: %w", n.url, err)
 			}
@@ -140,32 +144,32 @@ func (r *Relay) Ask(ctx context.Context, nic *NIC) (Status, error) {
 	return *fallback, nil
 }
 
-func (r *Relay) askNode(ctx context.Context, n *node, question *request, timeout time.Duration) (status Status, isDraining bool, err error) {
+func (r *Relay) queryStatus(ctx context.Context, n *node, query *request, timeout time.Duration) (status Status, isDraining bool, err error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	got, err := n.exchange(ctx, question, &r.limits, nil)
+	resp, err := n.exchange(ctx, query, &r.limits, nil)
 	if err != nil {
 		return Status{}, false, err
 	}
-	defer got.close()
-	if got.StatusCode != http.StatusOK {
-		return Status{}, false, got.rejection()
+	defer resp.close()
+	if resp.StatusCode != http.StatusOK {
+		return Status{}, false, resp.rejection()
 	}
-	if json.Unmarshal(got.start(), &status) != nil || status.Name == "" {
+	if json.Unmarshal(resp.bodyPrefix(), &status) != nil || status.Name == "" {
 		return Status{}, false, errNoGateways
 	}
 	status.Name, status.Host = printable(status.Name), printable(status.Host)
-	return status, got.isDraining(), nil
+	return status, resp.isDraining(), nil
 }
 
 func (r *Relay) probe(ctx context.Context, n *node, timeout time.Duration) probeResult {
 	report := r.report.Load()
-	status, isDraining, err := r.askNode(ctx, n, statusRequest(nil, report), timeout)
+	status, isDraining, err := r.queryStatus(ctx, n, statusRequest(nil, report), timeout)
 	if status.WantsVMs && report != nil {
 		r.sendReport(ctx, n, report)
 	}
 	switch {
-	case errors.As(err, new(denial)) || errors.Is(err, errNoGateways):
+	case errors.As(err, new(deniedError)) || errors.Is(err, errNoGateways):
 		return probeResult{health: refusing, problem: err.Error()}
 	case err != nil:
 		return probeResult{health: down, problem: err.Error()}
@@ -177,17 +181,17 @@ func (r *Relay) probe(ctx context.Context, n *node, timeout time.Duration) probe
 	return probeResult{health: current, status: &status}
 }
 
-// watch probes a node until the context ends. Probes are needed because a long poll on a hung node looks like any other long
+// probeLoop probes a node until the context ends. Probes are needed because a long poll on a hung node looks like any other long
 // poll. Requests leave a node only if another node is healthier, as in client/probe.go.
-func (r *Relay) watch(ctx context.Context, n *node) {
+func (r *Relay) probeLoop(ctx context.Context, n *node) {
 	for {
 		result := r.awaitProbe(ctx, n)
 		if ctx.Err() != nil {
 			return
 		}
-		// After two unanswered probes, try a new connection: the old one may be broken. Reading `probed` without the mutex is
+		// After two unanswered probes, try a new connection: the old one may be broken. Reading `lastProbe` without the mutex is
 		// safe, because only this goroutine writes it.
-		if result.problem == errSilent.Error() && n.probed.problem == result.problem {
+		if result.problem == errSilent.Error() && n.lastProbe.problem == result.problem {
 			n.retireAll()
 		}
 		r.setState(n, result)
@@ -199,18 +203,18 @@ func (r *Relay) watch(ctx context.Context, n *node) {
 		case <-n.wake:
 		case <-time.After(r.limits.probeInterval - gap):
 			if result.health == current {
-				n.rest(ctx, min(time.Duration(result.status.RestMs)*time.Millisecond, r.limits.maxRest))
+				n.extraPause(ctx, min(time.Duration(result.status.RestMs)*time.Millisecond, r.limits.maxExtraPause))
 			}
 		}
 	}
 }
 
-// rest delays the next probe by the time that a busy node has asked for. A guest's request or a new report ends the delay.
-func (n *node) rest(ctx context.Context, duration time.Duration) {
+// extraPause delays the next probe by the time that a busy node has asked for. A guest's request or a new report ends the delay.
+func (n *node) extraPause(ctx context.Context, duration time.Duration) {
 	select {
 	case <-ctx.Done():
 	case <-n.wake:
-	case <-n.endRest:
+	case <-n.endPause:
 	case <-time.After(duration):
 	}
 }
@@ -224,8 +228,8 @@ func signal(channel chan<- struct{}) {
 
 // awaitProbe runs one probe. After probeTimeout, it keeps waiting only while no other node is much faster.
 func (r *Relay) awaitProbe(ctx context.Context, n *node) probeResult {
-	n.pace.begin()
-	defer n.pace.end()
+	n.probeLatency.begin()
+	defer n.probeLatency.end()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	result := make(chan probeResult, 1)
@@ -235,9 +239,9 @@ func (r *Relay) awaitProbe(ctx context.Context, n *node) probeResult {
 		case state := <-result:
 			return state
 		case <-time.After(wait):
-			if hasRivals, areFaster := r.rivalsOf(n); areFaster {
+			if hasOthers, areFaster := r.compareLatency(n); areFaster {
 				cancel(errSilent)
-			} else if !hasRivals {
+			} else if !hasOthers {
 				// No other node is usable, so marking this one as down evicts no request. The probe continues, and its answer
 				// still counts.
 				r.setState(n, probeResult{health: down, problem: errSilent.Error()})
@@ -251,12 +255,12 @@ func (r *Relay) setState(n *node, result probeResult) {
 	defer r.mutex.Unlock()
 	// Leave a stale node only after its second stale probe. After an election, all nodes become current at almost the same
 	// time.
-	staysStale := result.health == stale && n.probed.health == stale
-	health, who := n.probed.health, n.who
-	if n.probed = result; result.status != nil {
-		n.said, n.heardAt, n.who = result.status, time.Now(), result.status.Node
+	staysStale := result.health == stale && n.lastProbe.health == stale
+	health, ident := n.lastProbe.health, n.identity
+	if n.lastProbe = result; result.status != nil {
+		n.lastStatus, n.lastStatusAt, n.identity = result.status, time.Now(), result.status.Node
 	}
-	r.settle(r.learnFrom(n) || result.health != health || n.who != who)
+	r.updateStates(r.learnFrom(n) || result.health != health || n.identity != ident)
 	_, best := r.healthiest(func(*node) uint64 { return 0 }, nil)
 	if best != nil && (result.health < stale && best.health >= stale || staysStale && best.health == current) {
 		n.evict()

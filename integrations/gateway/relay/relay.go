@@ -80,21 +80,21 @@ type Relay struct {
 	// Whether memoryFile may be out of date.
 	isUnsaved atomic.Bool
 	// Nil before Run.
-	startedAt atomic.Pointer[time.Time]
-	watchers  sync.WaitGroup
+	startedAt  atomic.Pointer[time.Time]
+	probeLoops sync.WaitGroup
 
 	mutex   sync.Mutex
 	running context.Context
 	// The nodes of the file.
-	listed  []*node
-	rosters []*roster
+	configured  []*node
+	memberLists []*memberList
 	// The id of the cluster in use, and when it last had a current voter. The id is empty while no voter answers.
 	cluster          string
 	clusterCurrentAt time.Time
 
-	secure *tls.Config
-	log    *slog.Logger
-	limits limits
+	tlsConfig *tls.Config
+	log       *slog.Logger
+	limits    limits
 	// How many connections of the shared pool are in use; see limits.sharedConnections.
 	sharedConnections atomic.Int64
 	metrics           *metrics
@@ -118,11 +118,11 @@ func New(config Config) (*Relay, error) {
 	if err != nil {
 		return nil, fmt.Errorf("key: %w", err)
 	}
-	secure, err := tlsConfig(certificate, config.CA)
+	tlsConfig, err := newTLSConfig(certificate, config.CA)
 	if err != nil {
 		return nil, err
 	}
-	r := &Relay{hasFixedNodes: config.HasFixedNodes, memoryFile: config.MemoryFile, secure: secure, runID: rand.Text(),
+	r := &Relay{hasFixedNodes: config.HasFixedNodes, memoryFile: config.MemoryFile, tlsConfig: tlsConfig, runID: rand.Text(),
 		log: config.Log, limits: defaultLimits, metrics: newMetrics()}
 	r.Fingerprint = fmt.Sprintf("%x", sha256.Sum256(certificate.Leaf.RawSubjectPublicKeyInfo))
 	for block, rest := pem.Decode(config.CA); block != nil; block, rest = pem.Decode(rest) {
@@ -142,31 +142,31 @@ func New(config Config) (*Relay, error) {
 		if !ok {
 			return nil, fmt.Errorf("%s: %q is not the URL of a manage port with TLS, such as https://10.0.0.1:9611", list, text)
 		}
-		at := slices.IndexFunc(r.listed, func(n *node) bool { return n.url == url })
+		at := slices.IndexFunc(r.configured, func(n *node) bool { return n.url == url })
 		if at < 0 {
-			at, r.listed = len(r.listed), append(r.listed, newNode(url, secure, &r.metrics.handshakes))
+			at, r.configured = len(r.configured), append(r.configured, newNode(url, tlsConfig, &r.metrics.handshakes))
 		}
-		n := r.listed[at]
+		n := r.configured[at]
 		n.isSeed, n.isPreferred = n.isSeed || isSeed, n.isPreferred || !isSeed
 	}
-	r.known.Store(new(r.listed))
+	r.known.Store(new(r.configured))
 	return r, nil
 }
 
-// TakeLists copies the lists `nodes` and `prefer` from a relay that is not running. Requests to nodes that stay known
+// UpdateNodeLists copies the lists `nodes` and `prefer` from a relay that is not running. Requests to nodes that stay known
 // continue.
-func (r *Relay) TakeLists(from *Relay) {
+func (r *Relay) UpdateNodeLists(from *Relay) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
-	for _, n := range r.listed {
+	for _, n := range r.configured {
 		n.isSeed, n.isPreferred = false, false
 	}
-	r.listed = each(from.listed, func(wanted *node) *node {
+	r.configured = mapSlice(from.configured, func(wanted *node) *node {
 		n := r.nodeAt(wanted.url)
 		n.isSeed, n.isPreferred = wanted.isSeed, wanted.isPreferred
 		return n
 	})
-	r.settle(true)
+	r.updateStates(true)
 }
 
 // nodes returns the known nodes. The slice is never modified, so the caller needs no lock.
@@ -177,27 +177,27 @@ func (r *Relay) nodes() []*node {
 // Run probes the nodes and follows the cluster until the context ends. Without it, a request does not leave a node that hangs.
 func (r *Relay) Run(ctx context.Context) {
 	r.startedAt.Store(new(time.Now()))
-	recalled, remembered := make(chan struct{}), make(chan struct{})
+	loaded, persisted := make(chan struct{}), make(chan struct{})
 	go func() {
-		defer close(remembered)
-		r.remember(ctx, recalled)
+		defer close(persisted)
+		r.persistMembers(ctx, loaded)
 	}()
-	// Don't wait long for `remember`, which may hang in the file system.
+	// Don't wait long for `persistMembers`, which may hang in the file system.
 	awaitBriefly := func(done <-chan struct{}) {
 		select {
 		case <-done:
 		case <-time.After(r.limits.startTimeout):
 		}
 	}
-	awaitBriefly(recalled)
-	defer awaitBriefly(remembered)
+	awaitBriefly(loaded)
+	defer awaitBriefly(persisted)
 	r.mutex.Lock()
 	r.running = ctx
 	for _, n := range r.nodes() {
 		r.start(n)
 	}
 	r.mutex.Unlock()
-	r.watchers.Wait()
+	r.probeLoops.Wait()
 }
 
 // awaitStart gives all nodes a moment to answer their first probe. Before that, the cluster in use may be the wrong one.
@@ -210,20 +210,20 @@ func (r *Relay) awaitStart() {
 	}
 }
 
-func tlsConfig(certificate *tls.Certificate, ca []byte) (*tls.Config, error) {
-	secure := &tls.Config{
+func newTLSConfig(certificate *tls.Certificate, ca []byte) (*tls.Config, error) {
+	tlsConfig := &tls.Config{
 		MinVersion: tls.VersionTLS13,
 		NextProtos: []string{protocol, oldProtocol},
 		// With `Certificates`, Go would send no certificate to a node that asks for one from its own authorities.
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return certificate, nil },
 	}
 	if len(ca) > 0 {
-		secure.RootCAs = x509.NewCertPool()
-		if !secure.RootCAs.AppendCertsFromPEM(ca) {
+		tlsConfig.RootCAs = x509.NewCertPool()
+		if !tlsConfig.RootCAs.AppendCertsFromPEM(ca) {
 			return nil, errors.New("ca: has no certificate in PEM format")
 		}
 	}
-	return secure, nil
+	return tlsConfig, nil
 }
 
 // selfSigned wraps the key in a certificate. Nodes look only at its public key.

@@ -71,7 +71,7 @@ func TestAnExpiredCertificateNamesItsRemedyUntilItIsRenewed(t *testing.T) {
 	run(t, r)
 	untilStates(t, r, "down")
 	// The report to the nodes has this form.
-	contains(t, steady(r.Nodes()[0].Problem), "run `metadctl cluster renew`")
+	contains(t, stableText(r.Nodes()[0].Problem), "run `metadctl cluster renew`")
 	g := openGuest(t, r, web)
 	g.send(get("/")).expect(503, unavailable)
 	n.update(func() { shown = renewed })

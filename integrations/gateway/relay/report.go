@@ -10,6 +10,8 @@ import (
 	"strings"
 )
 
+// This file builds the gateway's report to the nodes: its running VMs, the NICs that it can't serve, and its warnings.
+
 // The limits that a node enforces on a report.
 const (
 	maxReportedNICs = 2000
@@ -18,7 +20,8 @@ const (
 	maxReasonBytes  = 512
 )
 
-// Condition is what the cluster learns about the hypervisor.
+// Condition is the state of the hypervisor, as the gateway reports it. HasGuard tells whether the nftables rules are in place
+// that keep the metadata addresses off the bridges.
 type Condition struct {
 	Release  string
 	HasGuard bool
@@ -55,18 +58,18 @@ type conditionReport struct {
 
 // SetCondition replaces the condition. The nodes have it after their next probe.
 func (r *Relay) SetCondition(c Condition) {
-	c.VMs = first(c.VMs, maxReportedNICs)
-	c.Unserved = first(c.Unserved, maxReportedNICs-len(c.VMs))
+	c.VMs = firstN(c.VMs, maxReportedNICs)
+	c.Unserved = firstN(c.Unserved, maxReportedNICs-len(c.VMs))
 	found := r.findings()
 	if last := r.report.Load(); last != nil && last.equals(c) && last.findings.equals(found) {
 		return
 	}
 	body, _ := json.Marshal(object{
-		"release": shortened(c.Release), "run": r.runID, "guard": c.HasGuard, "authorities": each(first(r.authorities, maxAuthorities), shortened),
-		"warnings": each(first(slices.Concat(found.warnings, c.Warnings), maxWarnings), shortReason), "vms": each(c.VMs, VM.row), "unserved": each(c.Unserved, Unserved.row),
-		"otherClusters": each(found.otherClusters, shortened),
-		"unreachable": each(found.unreachable, func(f failure) object {
-			return object{"url": shortened(f.url), "reason": shortReason(f.reason)}
+		"release": truncateName(c.Release), "run": r.runID, "guard": c.HasGuard, "authorities": mapSlice(firstN(r.authorities, maxAuthorities), truncateName),
+		"warnings": mapSlice(firstN(slices.Concat(found.warnings, c.Warnings), maxWarnings), truncateReason), "vms": mapSlice(c.VMs, VM.row), "unserved": mapSlice(c.Unserved, Unserved.row),
+		"otherClusters": mapSlice(found.otherClusters, truncateName),
+		"unreachable": mapSlice(found.unreachable, func(f failure) object {
+			return object{"url": truncateName(f.url), "reason": truncateReason(f.reason)}
 		}),
 	})
 	digest := fmt.Sprintf("%.16x", sha256.Sum256(body))
@@ -76,7 +79,7 @@ func (r *Relay) SetCondition(c Condition) {
 	post.body = body
 	r.report.Store(&conditionReport{c, found, digest, post})
 	for _, n := range r.nodes() {
-		signal(n.endRest)
+		signal(n.endPause)
 	}
 }
 
@@ -88,28 +91,28 @@ func (c Condition) equals(other Condition) bool {
 type object = map[string]any
 
 func (vm VM) row() object {
-	row := object{"nic": vm.String(), "name": shortened(vm.VM), "uuid": vm.UUID}
+	row := object{"nic": vm.String(), "name": truncateName(vm.VM), "uuid": vm.UUID}
 	if vm.HasSMBIOS {
-		row["smbios"] = object{"product": shortened(vm.Product), "assetTag": shortened(vm.AssetTag), "noCloud": vm.NoCloud}
+		row["smbios"] = object{"product": truncateName(vm.Product), "assetTag": truncateName(vm.AssetTag), "noCloud": vm.NoCloud}
 	}
 	return row
 }
 
 func (u Unserved) row() object {
-	return object{"tap": shortened(u.Tap), "mac": shortened(u.MAC), "network": shortened(u.Network), "name": shortened(u.VM),
-		"state": u.State, "reason": shortReason(u.Reason)}
+	return object{"tap": truncateName(u.Tap), "mac": truncateName(u.MAC), "network": truncateName(u.Network), "name": truncateName(u.VM),
+		"state": u.State, "reason": truncateReason(u.Reason)}
 }
 
-func shortReason(text string) string {
+func truncateReason(text string) string {
 	return strings.ToValidUTF8(text[:min(len(text), maxReasonBytes)], "")
 }
 
-func first[T any](list []T, count int) []T {
+func firstN[T any](list []T, count int) []T {
 	return list[:min(len(list), count)]
 }
 
-// each converts every element. It never returns nil, which JSON would encode as null.
-func each[T, R any](list []T, convert func(T) R) []R {
+// mapSlice converts every element. It never returns nil, which JSON would encode as null.
+func mapSlice[T, R any](list []T, convert func(T) R) []R {
 	results := make([]R, len(list))
 	for i, one := range list {
 		results[i] = convert(one)
@@ -124,8 +127,8 @@ func (r *Relay) sendReport(ctx context.Context, n *node, report *conditionReport
 	}
 	go func() {
 		defer n.isReporting.Store(false)
-		if got, err := n.exchange(context.WithoutCancel(ctx), report.request, &r.limits, nil); err == nil {
-			got.close()
+		if resp, err := n.exchange(context.WithoutCancel(ctx), report.request, &r.limits, nil); err == nil {
+			resp.close()
 		}
 	}()
 }

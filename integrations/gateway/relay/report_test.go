@@ -42,7 +42,7 @@ func TestANodeGetsTheReportThatItLacks(t *testing.T) {
 	run(t, r)
 	untilReported(start + `"guard":true,"otherClusters":[],"release":"0.7.0","run":"` + r.runID + `","unreachable":[],` +
 		`"unserved":[{"mac":"52:54:00:00:00:13","name":"","network":"","reason":"on no bridge","state":"ignored","tap":"tap1"}],` +
-		`"vms":[{"name":"` + strings.Repeat("x", maxVMBytes) + `","nic":"52:54:00:00:00:13@lan",` +
+		`"vms":[{"name":"` + strings.Repeat("x", maxNameBytes) + `","nic":"52:54:00:00:00:13@lan",` +
 		`"smbios":{"assetTag":"","noCloud":false,"product":"OpenStack Nova"},"uuid":"` + uuid + `"},{"name":"web-3","nic":"52:54:00:00:00:13@lan","uuid":""}],` +
 		`"warnings":["` + strings.Repeat("w", maxReasonBytes) + `"]}`)
 	untilProbed()
@@ -65,7 +65,7 @@ func TestAReportOutlastsItsProbe(t *testing.T) {
 	n.onProbe(plain(200, `{"name":"hv1","current":true,"wantsVms":true}`))
 	r.SetCondition(Condition{})
 	for range 20 {
-		r.awaitProbe(t.Context(), r.listed[0])
+		r.awaitProbe(t.Context(), r.configured[0])
 	}
 	n.untilOpen(t, 1)
 	equal(t, len(n.requests()), 1)

@@ -12,6 +12,8 @@ import (
 	"time"
 )
 
+// This file validates a guest's request, and rewrites it for the nodes. The gateway's own headers tell a node who is asking.
+
 const (
 	gatewayPrefix   = "X-Metad-Gateway-"
 	nicHeader       = gatewayPrefix + "Nic"
@@ -27,7 +29,7 @@ const (
 	// HTTP/1.0 has no Host header, and the metadata API ignores its value.
 	authority = "169.254.169.254"
 
-	maxVMBytes = 128
+	maxNameBytes = 128
 )
 
 // request is ready to be sent to any node.
@@ -36,22 +38,22 @@ type request struct {
 	header         http.Header
 	body           []byte
 	// Whether the request is a long poll or a stream, which a node holds open.
-	isHeld bool
+	isLongLived bool
 	// Whether the request may be sent to a second node, even if the first may have acted on it.
-	isRepeatable bool
+	isRetryable bool
 	// When the gateway stops waiting for nodes. Zero means no deadline.
 	deadline time.Time
 }
 
-// within shortens a time limit to what is left until the deadline.
-func (r *request) within(limit time.Duration) time.Duration {
+// capTimeout shortens a time limit to what is left until the deadline.
+func (r *request) capTimeout(limit time.Duration) time.Duration {
 	if r.deadline.IsZero() {
 		return limit
 	}
 	return min(limit, time.Until(r.deadline))
 }
 
-func (r *request) isLate() bool {
+func (r *request) isPastDeadline() bool {
 	return !r.deadline.IsZero() && !time.Now().Before(r.deadline)
 }
 
@@ -81,7 +83,7 @@ func readRequest(incoming *http.Request, nic NIC) (*request, *refusal) {
 	// http.Server has refused names and values with characters that HTTP forbids.
 	for name, values := range incoming.Header {
 		headers += len(values)
-		if !concernsOneHop(name) && !namesSender(name) && !affectsSharing(name) {
+		if !isHopByHop(name) && !isIdentityHeader(name) && !harmsSharedConn(name) {
 			r.header[name] = values
 			for _, value := range values {
 				headBytes += len(name) + len(value) + len(": \r\n")
@@ -102,7 +104,7 @@ func readRequest(incoming *http.Request, nic NIC) (*request, *refusal) {
 	if hasBody {
 		r.body = body
 	}
-	r.isHeld, r.isRepeatable = classify(incoming)
+	r.isLongLived, r.isRetryable = classify(incoming)
 	return r, nil
 }
 
@@ -126,7 +128,7 @@ func readBody(incoming *http.Request) ([]byte, *refusal) {
 
 // classify tells whether a request is a long poll or a stream, and whether it may be repeated. Two kinds must not be repeated.
 // A POST may already have been stored. A long poll without a version would silently miss a change between the two attempts.
-func classify(incoming *http.Request) (isHeld, isRepeatable bool) {
+func classify(incoming *http.Request) (isLongLived, isRetryable bool) {
 	if incoming.Method != http.MethodGet && incoming.Method != http.MethodHead {
 		return false, incoming.Method != http.MethodPost
 	}
@@ -144,9 +146,9 @@ func classify(incoming *http.Request) (isHeld, isRepeatable bool) {
 	return true, err == nil || strings.Contains(incoming.Header.Get("If-None-Match"), `"`)
 }
 
-// concernsOneHop tells whether a header is hop-by-hop. It ignores the names in `Connection`, which would let a guest remove
+// isHopByHop tells whether a header is hop-by-hop. It ignores the names in `Connection`, which would let a guest remove
 // any header.
-func concernsOneHop(name string) bool {
+func isHopByHop(name string) bool {
 	switch name {
 	case "Connection", "Content-Length", "Expect", "Host", "Http2-Settings", "Keep-Alive", "Te", "Trailer", "Transfer-Encoding", "Upgrade":
 		return true
@@ -154,17 +156,17 @@ func concernsOneHop(name string) bool {
 	return strings.HasPrefix(name, "Proxy-")
 }
 
-// namesSender tells whether a guest could use the header to pose as another machine. `name` must be in canonical form. All
+// isIdentityHeader tells whether a guest could use the header to pose as another machine. `name` must be in canonical form. All
 // names with an underscore count, because some servers read it as a hyphen, and the nodes use no such header.
-func namesSender(name string) bool {
+func isIdentityHeader(name string) bool {
 	return name == "Forwarded" || name == "X-Metad-Network" || name == "X-Tenant-Id" || name == "X-Real-Ip" ||
 		strings.HasPrefix(name, gatewayPrefix) || strings.HasPrefix(name, "X-Forwarded-") ||
 		strings.HasPrefix(name, "X-Instance-Id") || strings.Contains(name, "_")
 }
 
-// affectsSharing tells whether a header could harm other guests on the shared HTTP/2 connection. Priority would let a guest
+// harmsSharedConn tells whether a header could harm other guests on the shared HTTP/2 connection. Priority would let a guest
 // jump the queue, and HTTP/2 splits Cookie into any number of fields. The metadata API uses neither.
-func affectsSharing(name string) bool {
+func harmsSharedConn(name string) bool {
 	return name == "Priority" || name == "Cookie"
 }
 
@@ -183,7 +185,7 @@ func statusRequest(nic *NIC, report *conditionReport) *request {
 
 func newRequest(method, target string) *request {
 	// The nil entry keeps Go from adding its own User-Agent.
-	return &request{method: method, target: target, header: http.Header{"User-Agent": nil}, isRepeatable: true}
+	return &request{method: method, target: target, header: http.Header{"User-Agent": nil}, isRetryable: true}
 }
 
 func (r *request) setNIC(nic NIC) {
@@ -192,7 +194,7 @@ func (r *request) setNIC(nic NIC) {
 		r.header.Set(uuidHeader, url.PathEscape(nic.UUID))
 	}
 	if nic.VM != "" {
-		r.header.Set(vmHeader, url.PathEscape(shortened(nic.VM)))
+		r.header.Set(vmHeader, url.PathEscape(truncateName(nic.VM)))
 	}
 }
 
@@ -210,9 +212,9 @@ func (r *request) outgoing(ctx context.Context) *http.Request {
 	return outgoing.WithContext(ctx)
 }
 
-// shortened cuts a text, such as a VM's name, to the length that the nodes accept, and removes invalid UTF-8.
-func shortened(text string) string {
-	return strings.ToValidUTF8(text[:min(len(text), maxVMBytes)], "")
+// truncateName cuts a text, such as a VM's name, to the length that the nodes accept, and removes invalid UTF-8.
+func truncateName(text string) string {
+	return strings.ToValidUTF8(text[:min(len(text), maxNameBytes)], "")
 }
 
 // header escapes the NIC's name for use in a header. A valid name is unchanged, and an invalid one can't inject a line break.

@@ -12,22 +12,25 @@ import (
 	"unicode"
 )
 
+// This file checks a node's response, and copies it to the guest.
+
 // A body up to this size is read before the guest gets any of it, so another node can step in if it breaks off.
 const maxBufferedBytes = 32 << 10
 
 // response is a node's response. Its holder must close it.
 type response struct {
 	*http.Response
-	// The whole body if isWhole.
-	body    []byte
-	isWhole bool
-	node    *node
-	limits  *limits
+	// The whole body if isBuffered.
+	body       []byte
+	isBuffered bool
+	node       *node
+	limits     *limits
 	// Cancels the exchange if the node is silent for too long. It runs only while the gateway waits for the node.
-	silence *time.Timer
-	onClose func()
+	idleTimer *time.Timer
+	onClose   func()
 }
 
+// readIfSmall buffers the body, unless it is large or of unknown length.
 func (r *response) readIfSmall() error {
 	if r.StatusCode < http.StatusOK || r.StatusCode > 599 {
 		r.closeBody()
@@ -40,12 +43,12 @@ func (r *response) readIfSmall() error {
 	defer r.closeBody()
 	// Read to the end of the stream. Closing the body earlier would send an HTTP/2 reset.
 	body, err := io.ReadAll(io.LimitReader(r.Body, maxBufferedBytes+1))
-	r.body, r.isWhole = body, err == nil
+	r.body, r.isBuffered = body, err == nil
 	return err
 }
 
 func (r *response) close() {
-	r.silence.Stop()
+	r.idleTimer.Stop()
 	r.onClose()
 	if r.Response != nil {
 		r.closeBody()
@@ -68,40 +71,42 @@ func (r *response) isStream() bool {
 	return strings.HasPrefix(r.Header.Get("Content-Type"), "text/event-stream")
 }
 
+// confirms tells whether the node has echoed the NIC, and so has answered for the right guest.
 func (r *response) confirms(nic NIC) bool {
 	confirmed := r.Header[nicHeader]
 	return len(confirmed) == 1 && confirmed[0] == nic.header()
 }
 
+// host returns the name under which the guest is registered in the cluster, or "".
 func (r *response) host() string {
 	name, _ := url.PathUnescape(r.Header.Get(hostHeader))
 	return printable(name)
 }
 
-// denial is a node's refusal of the gateway's key, or of a network.
-type denial struct{ error }
+// deniedError is a node's refusal of the gateway's key, or of a network.
+type deniedError struct{ error }
 
 // rejection describes a response that the gateway can't use.
 func (r *response) rejection() error {
 	if r.StatusCode == http.StatusUnauthorized || r.StatusCode == http.StatusForbidden {
-		return denial{errors.New(printable(string(r.start())))}
+		return deniedError{errors.New(printable(string(r.bodyPrefix())))}
 	}
 	if r.StatusCode == http.StatusServiceUnavailable {
 		// The node has no room for the connection, and has not processed the request.
-		return notTaken{fmt.Errorf("is full: %s", printable(string(r.start())))}
+		return unprocessedError{fmt.Errorf("is full: %s", printable(string(r.bodyPrefix())))}
 	}
 	if r.StatusCode >= http.StatusBadRequest {
-		return fmt.Errorf("answered %d: %s", r.StatusCode, printable(string(r.start())))
+		return fmt.Errorf("answered %d: %s", r.StatusCode, printable(string(r.bodyPrefix())))
 	}
 	return fmt.Errorf("answered %d, but did not confirm the NIC", r.StatusCode)
 }
 
-// start returns a small body, or the beginning of a large one.
-func (r *response) start() []byte {
-	if r.isWhole {
+// bodyPrefix returns a small body, or the beginning of a large one.
+func (r *response) bodyPrefix() []byte {
+	if r.isBuffered {
 		return r.body
 	}
-	r.silence.Reset(r.limits.probeTimeout)
+	r.idleTimer.Reset(r.limits.probeTimeout)
 	body, _ := io.ReadAll(io.LimitReader(r.Body, maxBufferedBytes))
 	return body
 }
@@ -123,12 +128,12 @@ func (r *response) copyTo(w http.ResponseWriter, shouldMove func() bool) error {
 	// Otherwise http.Server would guess a type.
 	header["Content-Type"] = nil
 	for name, values := range r.Header {
-		if name == "Content-Length" || !concernsOneHop(name) && !strings.HasPrefix(name, gatewayPrefix) {
+		if name == "Content-Length" || !isHopByHop(name) && !strings.HasPrefix(name, gatewayPrefix) {
 			header[name] = values
 		}
 	}
 	w.WriteHeader(r.StatusCode)
-	if r.isWhole {
+	if r.isBuffered {
 		if len(r.body) == 0 {
 			return nil
 		}
@@ -144,9 +149,9 @@ func (r *response) copyTo(w http.ResponseWriter, shouldMove func() bool) error {
 		if err := guest.Flush(); err != nil {
 			return err
 		}
-		r.silence.Reset(timeout)
+		r.idleTimer.Reset(timeout)
 		count, err := r.Body.Read(piece)
-		r.silence.Stop()
+		r.idleTimer.Stop()
 		if _, err := w.Write(piece[:count]); err != nil {
 			return err
 		}

@@ -23,18 +23,22 @@ var bootPaths = []string{
 	"/2018-08-27/vendor_data2.json", "/2018-08-27/network_data.json", "/latest/meta_data.json",
 }
 
+// fleet is a set of simulated guests, which boot like cloud-init or long-poll one value.
 type fleet struct {
-	guests          []*guest
+	guests []*guest
+	// Each increase of `spreads` makes the guests that have failed over return to their first node.
 	errors, spreads atomic.Int64
 	lastError       atomic.Value
 }
 
+// wait makes every guest start its long polls.
 func (f *fleet) wait() {
 	for _, g := range f.guests {
 		go g.follow()
 	}
 }
 
+// until returns when every guest has seen the value.
 func (f *fleet) until(value string) {
 	for _, g := range f.guests {
 		for g.value.Load() != value {
@@ -87,6 +91,7 @@ func (g *guest) useGateway(r *relay.Relay, nic relay.NIC) {
 	}
 }
 
+// follow long-polls the shared value for ever, and stores each result.
 func (g *guest) follow() {
 	for query, spreads := "", int64(0); ; {
 		if g.fleet.spreads.Load() != spreads && g.failures > 0 {
@@ -145,6 +150,7 @@ func (g *guest) hangUp() {
 	}
 }
 
+// pipeListener accepts in-memory connections, in place of those from a tap.
 type pipeListener chan net.Conn
 
 func (l pipeListener) Accept() (net.Conn, error) { return <-l, nil }

@@ -84,7 +84,7 @@ func main() {
 			answer["port"] = listener.Addr().(*net.TCPAddr).Port
 		}
 		answer["errors"], answer["lastError"] = all.errors.Load(), all.lastError.Load()
-		answer["handshakes"], answer["states"] = survey(relays)
+		answer["handshakes"], answer["states"] = sumStats(relays)
 		check(output.Encode(answer))
 	}
 }
@@ -92,8 +92,8 @@ func main() {
 // Nil in a build for release 0.6.0.
 var runVMs func(relays []*relay.Relay, count int)
 
-// survey counts the handshakes of all relays, and how many see a node in each state.
-func survey(relays []*relay.Relay) (handshakes int, states map[string]int) {
+// sumStats counts the handshakes of all relays, and how many see a node in each state.
+func sumStats(relays []*relay.Relay) (handshakes int, states map[string]int) {
 	states = map[string]int{}
 	for _, r := range relays {
 		var metrics strings.Builder

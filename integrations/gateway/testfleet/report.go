@@ -6,6 +6,8 @@ import (
 	"metad/integrations/gateway/relay"
 )
 
+// init enables the command runVms, which makes each relay report `count` invented VMs to the nodes. It has its own file, which a
+// build against release 0.6.0 leaves out, because that relay sends no reports.
 func init() {
 	runVMs = func(relays []*relay.Relay, count int) {
 		for i, r := range relays {

@@ -14,6 +14,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
+// This file reads and watches the network devices over netlink.
+
 const maxDumpAttempts = 20
 
 // Read asks the kernel for all devices.

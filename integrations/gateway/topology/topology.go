@@ -79,8 +79,8 @@ func IsFirewallBridge(name string) bool {
 	return firewallBridge.MatchString(name)
 }
 
-// Place is where a device's untagged frames go.
-type Place struct {
+// Segment is the layer 2 segment that a device's untagged frames enter: a bridge, and perhaps a VLAN.
+type Segment struct {
 	// Bridge is the zero Link if the device is on none.
 	Bridge Link
 	// VLAN is 0 unless the bridge is VLAN-aware. There, 0 means that it drops untagged frames.
@@ -102,17 +102,17 @@ func (t *Topology) outerPort(link Link) (port, bridge Link) {
 	return link, bridge
 }
 
-// PlaceOf returns the bridge and VLAN of a device. It skips the extra bridge of pve-firewall.
-func (t *Topology) PlaceOf(link Link) Place {
+// SegmentOf returns the bridge and VLAN of a device. It skips the extra bridge of pve-firewall.
+func (t *Topology) SegmentOf(link Link) Segment {
 	link, bridge := t.outerPort(link)
 	if !bridge.VLANAware {
-		return Place{Bridge: bridge}
+		return Segment{Bridge: bridge}
 	}
-	return Place{bridge, link.PVID}
+	return Segment{bridge, link.PVID}
 }
 
-// Is says whether this place is a bridge and VLAN tag as users name them. The tag 0 means none.
-func (p Place) Is(bridge string, tag int) bool {
+// Is says whether this segment is a bridge and VLAN tag as users name them. The tag 0 means none.
+func (p Segment) Is(bridge string, tag int) bool {
 	switch {
 	case p.Bridge.Kind != "bridge":
 		return false
@@ -125,8 +125,8 @@ func (p Place) Is(bridge string, tag int) bool {
 	return p.Bridge.Name == bridge
 }
 
-// Network returns the name of the network at this place, or "".
-func (p Place) Network(networks []config.Network) string {
+// Network returns the name of the network at this segment, or "".
+func (p Segment) Network(networks []config.Network) string {
 	for _, network := range networks {
 		if p.Is(network.Bridge, network.VLAN) {
 			return network.Name
@@ -135,15 +135,16 @@ func (p Place) Network(networks []config.Network) string {
 	return ""
 }
 
-func (p Place) String() string {
+func (p Segment) String() string {
 	if p.VLAN == p.Bridge.DefaultVLAN {
 		return p.Bridge.Name
 	}
-	return config.Network{Bridge: p.Bridge.Name, VLAN: p.VLAN}.Place()
+	return config.Network{Bridge: p.Bridge.Name, VLAN: p.VLAN}.BridgeSpec()
 }
 
-// Foreign lists the bridge ports that the guard exempts, by index in ascending order.
-type Foreign struct {
+// Exempt lists the bridge ports on which the guard, the gateway's nftables filter, lets metadata traffic pass. It has their
+// indexes in ascending order.
+type Exempt struct {
 	// Ports carry none of the gateway's networks.
 	Ports []int
 	// Trunks carry the gateway's networks only with a VLAN tag, as an untagged NIC of Proxmox does. Only their untagged frames
@@ -151,9 +152,9 @@ type Foreign struct {
 	Trunks []int
 }
 
-// Foreign returns the ports that the guard exempts. All ports of a pve-firewall bridge are treated like its outer port,
+// Exempt returns the ports that the guard exempts. All ports of a pve-firewall bridge are treated like its outer port,
 // because firewall rules can rewrite a frame on that bridge.
-func (t *Topology) Foreign(networks []config.Network) (foreign Foreign) {
+func (t *Topology) Exempt(networks []config.Network) (exempt Exempt) {
 	for _, link := range t.Links {
 		if master, _ := t.ByIndex(link.Master); master.Kind != "bridge" {
 			continue
@@ -167,12 +168,12 @@ func (t *Topology) Foreign(networks []config.Network) (foreign Foreign) {
 			})
 		}
 		switch {
-		case t.PlaceOf(link).Network(networks) != "" || hasNetworkIn(port.Untagged):
+		case t.SegmentOf(link).Network(networks) != "" || hasNetworkIn(port.Untagged):
 		case hasNetworkIn(port.VLANs):
-			foreign.Trunks = append(foreign.Trunks, link.Index)
+			exempt.Trunks = append(exempt.Trunks, link.Index)
 		default:
-			foreign.Ports = append(foreign.Ports, link.Index)
+			exempt.Ports = append(exempt.Ports, link.Index)
 		}
 	}
-	return foreign
+	return exempt
 }

@@ -26,7 +26,7 @@ func TestPortsAreInTheNetworkOfTheirBridgeAndVLAN(t *testing.T) {
 	for name, c := range map[string]struct {
 		port    Link
 		network string
-		foreign string
+		exempt  string
 	}{
 		"a plain bridge":                      {Link{Master: 1}, "lan", ""},
 		"Proxmox's bridge for a tag":          {Link{Master: 2}, "red", ""},
@@ -44,11 +44,11 @@ func TestPortsAreInTheNetworkOfTheirBridgeAndVLAN(t *testing.T) {
 	} {
 		c.port.Index = 99
 		machine := New(append([]Link{c.port}, bridges...))
-		if got := machine.PlaceOf(c.port).Network(networks); got != c.network {
+		if got := machine.SegmentOf(c.port).Network(networks); got != c.network {
 			t.Errorf("%s: the network is %q, want %q", name, got, c.network)
 		}
-		want := map[string]Foreign{"port": {Ports: []int{99}}, "trunk": {Trunks: []int{99}}}[c.foreign]
-		if got := machine.Foreign(networks); !reflect.DeepEqual(got, want) {
+		want := map[string]Exempt{"port": {Ports: []int{99}}, "trunk": {Trunks: []int{99}}}[c.exempt]
+		if got := machine.Exempt(networks); !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: the foreign ports are %v", name, got)
 		}
 	}

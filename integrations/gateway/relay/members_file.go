@@ -11,20 +11,21 @@ import (
 	"metad/integrations/gateway/background"
 )
 
-// memory is the content of the file in which the gateway keeps the members across restarts. It omits which cluster was in use.
-type memory struct {
-	Rosters []*roster `json:"clusters"`
+// storedMembers is the content of members.json. With it, a restarted gateway finds the cluster even if all nodes in its
+// configuration file are gone. It does not record which cluster was in use.
+type storedMembers struct {
+	MemberLists []*memberList `json:"clusters"`
 	// The node that last answered at each URL of the gateway's file.
 	Listed map[string]identity `json:"listed"`
 }
 
-// recall loads the stored members. If that fails, the gateway starts with only the nodes of its file.
-func (r *Relay) recall() {
+// loadMembers loads the stored members. If that fails, the gateway starts with only the nodes of its file.
+func (r *Relay) loadMembers() {
 	if r.memoryFile == "" {
 		return
 	}
 	text, err := background.ReadFile(r.memoryFile)
-	var known memory
+	var known storedMembers
 	if err == nil {
 		err = json.Unmarshal(text, &known)
 	}
@@ -36,24 +37,24 @@ func (r *Relay) recall() {
 	}
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
-	for _, one := range known.Rosters {
-		if one != nil && len(r.rosters) < maxRosters && r.rosterOf(one.Cluster) == nil {
-			r.rosters = append(r.rosters, one)
+	for _, one := range known.MemberLists {
+		if one != nil && len(r.memberLists) < maxClusters && r.memberListOf(one.Cluster) == nil {
+			r.memberLists = append(r.memberLists, one)
 		}
 	}
-	for _, n := range r.listed {
-		if n.said == nil {
-			n.who = known.Listed[n.url]
+	for _, n := range r.configured {
+		if n.lastStatus == nil {
+			n.identity = known.Listed[n.url]
 		}
 	}
-	r.settle(true)
+	r.updateStates(true)
 }
 
-// remember loads the stored members, and then saves each change until the context ends. It has its own goroutine, so that
+// persistMembers loads the stored members, and then saves each change until the context ends. It has its own goroutine, so that
 // requests and probes never wait for the disk.
-func (r *Relay) remember(ctx context.Context, recalled chan<- struct{}) {
-	r.recall()
-	close(recalled)
+func (r *Relay) persistMembers(ctx context.Context, loaded chan<- struct{}) {
+	r.loadMembers()
+	close(loaded)
 	var saved []byte
 	var logged string
 	for tick := time.Tick(r.limits.probeInterval); r.memoryFile != ""; {
@@ -65,7 +66,7 @@ func (r *Relay) remember(ctx context.Context, recalled chan<- struct{}) {
 		if !r.isUnsaved.Swap(false) && logged == "" {
 			continue
 		}
-		text := r.memoryText()
+		text := r.encodeMembers()
 		if text == nil || bytes.Equal(text, saved) {
 			continue
 		}
@@ -79,16 +80,16 @@ func (r *Relay) remember(ctx context.Context, recalled chan<- struct{}) {
 	}
 }
 
-// memoryText returns nil while nothing has been learned.
-func (r *Relay) memoryText() []byte {
+// encodeMembers returns nil while nothing has been learned.
+func (r *Relay) encodeMembers() []byte {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
-	if len(r.rosters) == 0 {
+	if len(r.memberLists) == 0 {
 		return nil
 	}
-	known := memory{r.rosters, map[string]identity{}}
-	for _, n := range r.listed {
-		known.Listed[n.url] = n.who
+	known := storedMembers{r.memberLists, map[string]identity{}}
+	for _, n := range r.configured {
+		known.Listed[n.url] = n.identity
 	}
 	text, _ := json.MarshalIndent(known, "", "  ")
 	return append(text, '\n')

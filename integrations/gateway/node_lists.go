@@ -15,12 +15,14 @@ import (
 	"metad/integrations/gateway/relay"
 )
 
+// This file implements the commands `use` and `prefer`, which change the node URLs of a running gateway.
+
 // SetList replaces the list `nodes` or `prefer` in the installed file, and sends the new file to the running service.
 func SetList(ctx context.Context, c *config.Config, list string, urls []string, options SetupOptions, out io.Writer) error {
-	named, err := relay.New(relay.Config{Nodes: urls, HasFixedNodes: true, CA: []byte(c.CA), Key: []byte(c.Key)})
+	candidate, err := relay.New(relay.Config{Nodes: urls, HasFixedNodes: true, CA: []byte(c.CA), Key: []byte(c.Key)})
 	// The caller has checked the file, so only an empty list fails here.
 	if err == nil && !options.Force {
-		if err := checkNodes(ctx, c, named, out); err != nil {
+		if err := checkNodes(ctx, c, candidate, out); err != nil {
 			return err
 		}
 	}
@@ -47,14 +49,14 @@ func SetList(ctx context.Context, c *config.Config, list string, urls []string, 
 	return nil
 }
 
-// takeLists applies new lists `nodes` and `prefer` without a restart. It answers 409 if any other setting has changed.
-func (g *gateway) takeLists(w http.ResponseWriter, r *http.Request) {
+// handleNodeLists applies new lists `nodes` and `prefer` without a restart. It answers 409 if any other setting has changed.
+func (g *gateway) handleNodeLists(w http.ResponseWriter, r *http.Request) {
 	text, _ := io.ReadAll(r.Body)
 	if next, err := config.Parse(text); err == nil {
-		lists, err := NewRelay(next, nil)
+		updated, err := NewRelay(next, nil)
 		if next.Nodes, next.Prefer = g.config.Nodes, g.config.Prefer; err == nil && reflect.DeepEqual(next, g.config) {
-			g.relay.TakeLists(lists)
-			g.answerStatus(w, r, true)
+			g.relay.UpdateNodeLists(updated)
+			g.handleStatus(w, r, true)
 			return
 		}
 	}
