@@ -8,12 +8,16 @@ import (
 	"metad/integrations/client"
 )
 
+// If a machine loses its access to metadata, its files must stay unchanged. Otherwise the agent would render them from empty
+// values. The nodes know a machine either as a registered host, or only by its address range.
+
 var (
 	errUnknown   = errors.New("the node has no metadata for this machine")
 	errForbidden = errors.New("this machine is locked out: its rules allow nothing of its mapping")
 )
 
-func (a *Agent) noteAccess(access client.Access) {
+// recordRegistration stores that this machine is a registered host, so that the agent notices if that host is removed.
+func (a *Agent) recordRegistration(access client.Access) {
 	if access != client.AccessOwn || a.settings.DryRun {
 		return
 	}
@@ -22,8 +26,8 @@ func (a *Agent) noteAccess(access client.Access) {
 	}
 }
 
-// lockOut returns an error if the nodes say that this machine has lost its access. Its files must then stay as they are.
-func (t *target) lockOut() error {
+// accessError returns an error if the nodes say that this machine has lost its access. Its files must then stay as they are.
+func (t *target) accessError() error {
 	for _, s := range t.sources {
 		switch registration := t.agent.registration; {
 		case s.state.Access == client.AccessNone:
@@ -37,9 +41,9 @@ func (t *target) lockOut() error {
 	return nil
 }
 
-// possibleLockOut is lockOut for nodes before 0.6.0, which don't report the access. Their 404 may mean either a missing value
-// or an unregistered machine.
-func (t *target) possibleLockOut(values snapshot) error {
+// suspectedAccessError is accessError for nodes before 0.6.0, which don't report the access. Their 404 may mean either a missing
+// value or an unregistered machine.
+func (t *target) suspectedAccessError(values snapshot) error {
 	for _, s := range t.sources {
 		switch {
 		case s.state.Access != "":
@@ -52,6 +56,7 @@ func (t *target) possibleLockOut(values snapshot) error {
 	return nil
 }
 
+// lacksSelf tells whether the target reads below /self, the machine's own metadata, and /self is missing.
 func (t *target) lacksSelf(values snapshot) bool {
 	return values.at(self) == nil && slices.ContainsFunc(t.Keys, func(key string) bool { return isWithin(key, self) })
 }

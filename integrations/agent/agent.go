@@ -5,6 +5,7 @@
 //   - A source is a watched metadata path. Its state is its value at a version.
 //   - A task is due when it should be attempted as soon as possible.
 //   - A claim tells a node that the agent has applied a version, or at which step it has failed.
+//   - The access says how the nodes know this machine: as a registered host, by an address range, or not at all.
 //   - A run is one process of the agent. Several runs may work on the same files, such as a service and a call with -once.
 package agent
 
@@ -39,7 +40,7 @@ type Agent struct {
 	stops              state.Stops
 	registration       *state.Registration
 	locks              locks
-	visits             state.Visits
+	writeLog           state.WriteLog
 
 	folder config.Folder
 	// The task of reading conf.d again.
@@ -51,25 +52,26 @@ type Agent struct {
 	// One for each watched path.
 	sources []*source
 
-	// Gets each reload whose command has ended.
-	ended  chan endedReload
+	// Receives each reload whose command has ended.
+	ended chan endedReload
+	// The new files that are staged but not installed yet.
 	drafts map[*target]*draft
-	// Gets each draft whose check has ended in the background.
+	// Receives each draft whose check has ended in the background.
 	checked chan *draft
 	// The Writing lock of all targets. It is held while there are drafts, because another run would delete their files.
 	writing *os.File
-	// Whether other reloads and retries are waiting for a running reload; see nextTurn.
-	isWaitingForTurn bool
+	// Whether other reloads and retries are waiting for a running reload; see nextReloadAt.
+	isWaitingForReload bool
 	// Counts the replaced files and the successful reloads. A failed task is retried when this has grown, because the cause of
 	// its failure may be gone.
 	progress int
 	// The number of retries in a row. The pause before the next retry grows with it.
 	retries int
 	// Whether the staged copies of earlier runs are gone.
-	isTidy bool
+	areLeftoversRemoved bool
 	// The claims for the last outcome. They stay in effect while the next version is being applied.
-	claims  claims
-	promise *promise
+	claims        claims
+	pendingClaims *pendingClaims
 }
 
 // timing holds the agent's delays. Tests shorten them.
@@ -97,7 +99,7 @@ func New(settings config.Settings, nodes *client.Client, log *slog.Logger, out i
 		staged:       state.Staged(settings.StateDir),
 		registration: state.NewRegistration(settings.StateDir),
 		locks:        locks{Locks: state.NewLocks(settings.StateDir), log: log, isOff: settings.DryRun},
-		visits:       state.Visits{Locks: state.NewLocks(settings.StateDir)},
+		writeLog:     state.WriteLog{Locks: state.NewLocks(settings.StateDir)},
 		ended:        make(chan endedReload),
 		drafts:       map[*target]*draft{},
 		checked:      make(chan *draft),
@@ -116,11 +118,11 @@ func New(settings config.Settings, nodes *client.Client, log *slog.Logger, out i
 	return a, nil
 }
 
-// renewAll makes the agent read conf.d again, and compare every file.
-func (a *Agent) renewAll() {
+// markAllDue makes the agent read conf.d again, and compare every file.
+func (a *Agent) markAllDue() {
 	a.loading.isDue = true
 	for _, t := range a.targets {
-		t.renew()
+		t.markDue()
 	}
 }
 
@@ -174,7 +176,7 @@ func (a *Agent) use(folder config.Folder) {
 
 func (a *Agent) targetFor(resource config.Resource, known []*target) *target {
 	t := &target{Resource: resource, agent: a}
-	t.renew()
+	t.markDue()
 	if i := slices.IndexFunc(known, func(other *target) bool { return other.Name == resource.Name }); i >= 0 {
 		if reflect.DeepEqual(known[i].Resource, resource) {
 			return known[i]
@@ -182,7 +184,7 @@ func (a *Agent) targetFor(resource config.Resource, known []*target) *target {
 		t.replacements = known[i].replacements
 	}
 	// This resource is new or changed, so the pending claims don't cover it.
-	a.promise = nil
+	a.pendingClaims = nil
 	if i := slices.IndexFunc(a.targets, func(other *target) bool { return other.RealDest == t.RealDest }); i >= 0 {
 		a.log.Warn("two resources have the same dest, and overwrite each other", "dest", t.Dest, "first", a.targets[i].Name, "second", t.Name)
 	}

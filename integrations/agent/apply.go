@@ -8,13 +8,15 @@ import (
 	"metad/integrations/client"
 )
 
+// This file is the agent's main step: it brings each destination file (a target) up to date, and then runs the reload commands.
+
 // apply updates the files, starts the reloads, and retries failed tasks. It returns when the remaining work must wait for a
 // reload or for another run. Call it again after each event.
 func (a *Agent) apply(ctx context.Context) {
 	for ctx.Err() == nil {
 		select {
 		case <-a.hangups:
-			a.hangUp()
+			a.handleSIGHUP()
 		default:
 		}
 		if a.loading.isDue {
@@ -27,33 +29,33 @@ func (a *Agent) apply(ctx context.Context) {
 			continue
 		}
 		a.startReloads(ctx)
-		if a.isWaitingForTurn = a.isInReloads(); a.isWaitingForTurn || !a.maybeRetryAtOnce() {
+		if a.isWaitingForReload = a.hasImminentReloads(); a.isWaitingForReload || !a.maybeRetryAtOnce() {
 			break
 		}
 	}
 	a.updateClaims()
 }
 
-func (a *Agent) hangUp() {
+func (a *Agent) handleSIGHUP() {
 	a.log.Info("reading the resources again")
-	a.renewAll()
+	a.markAllDue()
 }
 
 // updateFiles handles the due targets in order, and queues their reloads. A target stays due while another run has locked it,
 // or while its reload or a slow check is running.
 func (a *Agent) updateFiles(ctx context.Context) {
 	a.locks.forgetConflicts()
-	if !a.hasDueTask() && !a.hasHadVisit() {
+	if !a.hasDueTask() && !a.hasOutsideWrites() {
 		return
 	}
-	if isTaken := false; a.writing == nil {
-		if a.writing, isTaken = a.locks.take(state.Writing, realDests(a.targets)); !isTaken {
+	if isAcquired := false; a.writing == nil {
+		if a.writing, isAcquired = a.locks.take(state.Writing, realDests(a.targets)); !isAcquired {
 			return
 		}
 	}
 	a.removeLeftovers()
-	a.renewVisited()
-	for isFresh := false; a.sweep(ctx, &isFresh) || a.maybeRecheck(); {
+	a.markOutsideWritesDue()
+	for isFresh := false; a.updateDueTargets(ctx, &isFresh) || a.maybeRecheck(); {
 	}
 	for t, d := range a.drafts {
 		if !d.isRunning && (!t.isDue || !slices.Contains(a.targets, t) || ctx.Err() != nil) {
@@ -70,9 +72,9 @@ func (a *Agent) unlock() {
 	a.writing = nil
 }
 
-// sweep makes one pass over the due targets, and returns whether another pass is needed. `isFresh` is true once the metadata
-// has been read under this run's lock.
-func (a *Agent) sweep(ctx context.Context, isFresh *bool) (again bool) {
+// updateDueTargets makes one pass over the due targets, and returns whether another pass is needed. `isFresh` is true once the
+// metadata has been read under this run's lock.
+func (a *Agent) updateDueTargets(ctx context.Context, isFresh *bool) (again bool) {
 	for _, t := range a.targets {
 		if !t.isDue || !a.reserve(t) {
 			continue
@@ -82,7 +84,7 @@ func (a *Agent) sweep(ctx context.Context, isFresh *bool) (again bool) {
 			t.finish(failure)
 			continue
 		}
-		needsRead := !*isFresh && t.mayBeNewer(change)
+		needsRead := !*isFresh && t.destMayBeNewer(change)
 		switch {
 		case t.reload.isRunning() || t.waitsForCheck():
 			// The target stays due: a running command must not see its files change.
@@ -143,7 +145,7 @@ func (a *Agent) markAffected(r *reload) {
 	for _, t := range a.targets {
 		isLater = isLater || t.reload == r
 		if t.template != fingerprintOf(t.Src) || (isLater && !slices.Contains(earlier, t.reload) && t.isOutdated()) {
-			t.isDue, a.promise = true, nil
+			t.isDue, a.pendingClaims = true, nil
 		}
 	}
 }

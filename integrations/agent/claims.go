@@ -8,18 +8,22 @@ import (
 	"metad/integrations/client"
 )
 
+// A claim tells a node that the agent has applied a version of the metadata, or at which step it has failed. The agent sends its
+// claims with its requests, and operators use them to follow a rollout.
+
 // claims holds the claim to send with the requests for each path. Each claim must be true for all files, not only for those of
 // its path: after a restart, a node may know only one of the agent's paths, and trusts that claim alone.
 type claims map[*source]client.Claim
 
-// promise holds the claims for a version whose files are installed, but whose reloads are pending. The claims take effect when
-// those reloads have succeeded. Without this, the agent would never claim anything while versions arrive faster than it
+// pendingClaims holds the claims for a version whose files are installed, but whose reloads are pending. The claims take effect
+// when those reloads have succeeded. Without this, the agent would never claim anything while versions arrive faster than it
 // reloads.
-type promise struct {
+type pendingClaims struct {
 	claims  claims
 	reloads []*reload
 }
 
+// updateClaims derives the claims from the outcome of all tasks. If reloads are still to finish, the claims become pending.
 func (a *Agent) updateClaims() {
 	if a.settings.DryRun || a.hasDueTask() {
 		return
@@ -37,28 +41,29 @@ func (a *Agent) updateClaims() {
 		}
 	}
 	if a.isSettled() {
-		a.claims, a.promise = outcome, nil
-	} else if isApplied && a.promise == nil {
-		a.promise = &promise{outcome, slices.DeleteFunc(slices.Clone(a.reloads), func(r *reload) bool { return !r.isActive() })}
+		a.claims, a.pendingClaims = outcome, nil
+	} else if isApplied && a.pendingClaims == nil {
+		a.pendingClaims = &pendingClaims{outcome, slices.DeleteFunc(slices.Clone(a.reloads), func(r *reload) bool { return !r.isActive() })}
 	}
 }
 
-func (a *Agent) notePromised(ended *reload) {
-	p := a.promise
+// advancePendingClaims makes the pending claims take effect after their last reload, or drops them if a reload has failed.
+func (a *Agent) advancePendingClaims(ended *reload) {
+	p := a.pendingClaims
 	if p == nil || !slices.Contains(p.reloads, ended) {
 		return
 	}
 	p.reloads = slices.DeleteFunc(p.reloads, func(r *reload) bool { return r == ended })
 	if ended.failure != nil {
-		a.promise = nil
+		a.pendingClaims = nil
 	} else if len(p.reloads) == 0 {
-		a.claims, a.promise = p.claims, nil
+		a.claims, a.pendingClaims = p.claims, nil
 	}
 }
 
-// claimsToHold returns the claims to send with long polls. While any path can't be read, it omits the "applied" claims. A
+// claimsForPolls returns the claims to send with long polls. While any path can't be read, it omits the "applied" claims. A
 // restarted node would take such a claim as proof that it has seen all of the agent's paths again.
-func (a *Agent) claimsToHold() claims {
+func (a *Agent) claimsForPolls() claims {
 	held := maps.Clone(a.claims)
 	if slices.ContainsFunc(a.sources, func(s *source) bool { return s.problem != "" }) {
 		maps.DeleteFunc(held, func(_ *source, claim client.Claim) bool { return claim.Failed == "" })
@@ -68,7 +73,7 @@ func (a *Agent) claimsToHold() claims {
 
 // report sends the claims with ordinary reads. It is for runs without -watch, which have no long polls.
 func (a *Agent) report(ctx context.Context) {
-	each(a.sources, func(s *source) {
+	forEachParallel(a.sources, func(s *source) {
 		if a.claims[s].Version == 0 || s.problem != "" {
 			return
 		}

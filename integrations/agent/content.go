@@ -14,6 +14,9 @@ import (
 	"metad/integrations/client"
 )
 
+// This file decides which metadata paths a resource needs, and turns their values into the content of its destination file.
+
+// Each machine finds its own metadata at this path.
 const self = "/self"
 
 // The paths of cloud-init's documents. Each must be watched by itself, because a read of a parent path does not include it.
@@ -68,7 +71,7 @@ func (s snapshot) at(key string) any {
 }
 
 // contentOf returns the bytes that the destination should have.
-func contentOf(r config.Resource, s snapshot, probes render.Probes) ([]byte, error) {
+func contentOf(r config.Resource, s snapshot, fileChecks render.FileChecks) ([]byte, error) {
 	if r.Src == "" {
 		return encode(s.at(r.Keys[0]))
 	}
@@ -81,7 +84,7 @@ func contentOf(r config.Resource, s snapshot, probes render.Probes) ([]byte, err
 	if err != nil {
 		return nil, err
 	}
-	return render.Render(filepath.Base(r.Src), text, store, probes)
+	return render.Render(filepath.Base(r.Src), text, store, fileChecks)
 }
 
 func flatten(store render.Store, key string, value any) {

@@ -9,8 +9,8 @@ import (
 	"github.com/aymanbagabas/go-udiff"
 )
 
-// difference returns a unified diff, after a line about the owner and the mode if they change.
-func difference(dest string, old *file, wanted file) string {
+// unifiedDiff returns what -dry-run prints for a file: a line about the owner and the mode if they change, and a unified diff.
+func unifiedDiff(dest string, old *file, wanted file) string {
 	var summary string
 	oldName, oldContent := "/dev/null", ""
 	if old == nil {

@@ -9,8 +9,8 @@ import (
 	"metad/integrations/client"
 )
 
-// draft is the new content of a target, staged in a hidden file beside the destination. It outlives a call of
-// Agent.updateFiles only if its check is slow.
+// draft is the new content of a target, staged in a hidden file beside the destination, where check_cmd can validate it. It
+// outlives a call of Agent.updateFiles only if that check is slow.
 type draft struct {
 	file
 	staged string
@@ -24,14 +24,14 @@ type draft struct {
 
 // prepare stages and checks a file. It returns false if the check goes on in the background.
 func (t *target) prepare(ctx context.Context, c *change) (isReady bool) {
-	a, patience := t.agent, t.agent.timing.slowCheck
+	a, timeout := t.agent, t.agent.timing.slowCheck
 	if a.settings.DryRun || t.hasOutcomeFor(c) {
 		return true
 	}
 	if outdated := a.drafts[t]; outdated != nil {
 		// The content has changed during a slow check. Wait long enough for the new check to finish, or a file that keeps
 		// changing would never be replaced.
-		patience += 2 * outdated.took
+		timeout += 2 * outdated.took
 		t.discard()
 	}
 	// The error is harmless. Without the marker, the next start still removes the staged copy, unless its resource is gone.
@@ -48,7 +48,7 @@ func (t *target) prepare(ctx context.Context, c *change) (isReady bool) {
 	}(time.Now())
 	select {
 	case <-ended:
-	case <-time.After(patience):
+	case <-time.After(timeout):
 		d.isRunning = true
 		go func() { a.checked <- <-ended }()
 	}
@@ -63,8 +63,9 @@ func (t *target) check(ctx context.Context, staged string) error {
 	return command.Command{Line: line, Limit: t.agent.settings.CommandTimeout}.Run(ctx)
 }
 
-// hasOutcomeFor tells whether the target's draft settles this change. A failed draft settles any content. Otherwise a check
-// that always fails could hold back its reload for ever, while the content keeps changing.
+// hasOutcomeFor tells whether the target's draft makes a new check unnecessary: it has the wanted content, or it has failed. A
+// failure counts even for other content. Otherwise a check that always fails could hold back its reload for ever, while the
+// content keeps changing.
 func (t *target) hasOutcomeFor(c *change) bool {
 	d := t.agent.drafts[t]
 	return d != nil && (d.failure != nil || d.equals(&c.wanted))

@@ -12,6 +12,7 @@ import (
 	"metad/integrations/agent/render"
 )
 
+// file is the content, mode and owner of a destination file. Its methods replace a destination atomically.
 type file struct {
 	content []byte
 	attributes
@@ -84,7 +85,7 @@ func (f file) write(out *os.File) error {
 	return out.Sync()
 }
 
-// install leaves the old content if it fails.
+// install moves the staged copy to the destination. If that fails, the old content stays.
 func (f file) install(staged, dest string, old *file) error {
 	err := os.Rename(staged, dest)
 	if errors.Is(err, syscall.EBUSY) && old != nil {

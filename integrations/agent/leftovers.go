@@ -13,6 +13,8 @@ import (
 	"metad/integrations/agent/state"
 )
 
+// The agent writes a new file as a hidden, staged copy before it renames it. This file removes the copies that a crash has left.
+
 const (
 	// os.CreateTemp appends a random number to it.
 	stagedSuffix   = ".staged"
@@ -37,9 +39,9 @@ func hiddenName(dest string) string {
 	return filepath.Join(filepath.Dir(dest), name)
 }
 
-// tidyUp calls removeLeftovers at the start. If another run has locked the files, Agent.updateFiles calls it later.
-func (a *Agent) tidyUp() {
-	if lock, isTaken := a.locks.take(state.Writing, realDests(a.targets)); isTaken {
+// cleanUpAtStart calls removeLeftovers at the start. If another run has locked the files, Agent.updateFiles calls it later.
+func (a *Agent) cleanUpAtStart() {
+	if lock, isAcquired := a.locks.take(state.Writing, realDests(a.targets)); isAcquired {
 		defer state.Release(lock)
 		a.removeLeftovers()
 	}
@@ -47,10 +49,10 @@ func (a *Agent) tidyUp() {
 
 // removeLeftovers removes the staged copies of earlier runs, which may contain secrets. The caller has locked the targets.
 func (a *Agent) removeLeftovers() {
-	if a.isTidy || a.settings.DryRun {
+	if a.areLeftoversRemoved || a.settings.DryRun {
 		return
 	}
-	a.isTidy = true
+	a.areLeftoversRemoved = true
 	listings := map[string][]os.DirEntry{}
 	for _, t := range a.targets {
 		a.removeCopies(t.Dest, listings)

@@ -9,7 +9,8 @@ import (
 	"metad/integrations/agent/state"
 )
 
-// locks remembers which locks were refused, so that the agent can wait for them.
+// locks keeps two processes of the agent (runs) from working on the same destination file. It remembers which locks were refused,
+// so that the agent can wait for them.
 type locks struct {
 	state.Locks
 	log *slog.Logger
@@ -21,25 +22,25 @@ type locks struct {
 }
 
 type conflict struct {
-	purpose state.Purpose
-	dests   []string
+	kind  state.LockKind
+	dests []string
 }
 
 // take locks the destinations, or returns false if another run has locked one. If no lock file can be opened, it warns, and
 // returns true with a nil file.
-func (l *locks) take(purpose state.Purpose, dests []string) (file *os.File, isTaken bool) {
+func (l *locks) take(kind state.LockKind, dests []string) (file *os.File, isAcquired bool) {
 	if l.isOff || len(dests) == 0 {
 		return nil, true
 	}
-	if slices.ContainsFunc(l.conflicts, func(c conflict) bool { return c.purpose == purpose && slices.Equal(c.dests, dests) }) {
+	if slices.ContainsFunc(l.conflicts, func(c conflict) bool { return c.kind == kind && slices.Equal(c.dests, dests) }) {
 		return nil, false
 	}
-	file, err := l.Take(purpose, dests)
+	file, err := l.Take(kind, dests)
 	if errors.Is(err, state.ErrLocked) {
 		if !l.wasWaiting {
 			l.log.Info("waiting", "reason", err)
 		}
-		l.conflicts = append(l.conflicts, conflict{purpose, dests})
+		l.conflicts = append(l.conflicts, conflict{kind, dests})
 		return nil, false
 	}
 	if err != nil && !l.hasWarned {
@@ -53,30 +54,30 @@ func (l *locks) forgetConflicts() {
 	l.wasWaiting, l.conflicts = len(l.conflicts) > 0, nil
 }
 
-func (l *locks) hasConflict(purpose state.Purpose) bool {
-	return slices.ContainsFunc(l.conflicts, func(c conflict) bool { return c.purpose == purpose })
+func (l *locks) hasConflict(kind state.LockKind) bool {
+	return slices.ContainsFunc(l.conflicts, func(c conflict) bool { return c.kind == kind })
 }
 
-// hasEndedConflict tells whether a lock that was refused is free now.
-func (l *locks) hasEndedConflict() bool {
-	return slices.ContainsFunc(l.conflicts, func(c conflict) bool { return !l.AreTaken(c.purpose, c.dests) })
+// hasFreedLock tells whether a lock that was refused is free now.
+func (l *locks) hasFreedLock() bool {
+	return slices.ContainsFunc(l.conflicts, func(c conflict) bool { return !l.AreLocked(c.kind, c.dests) })
 }
 
-// hasHadVisit tells a watching agent whether a run without -watch has replaced a file. That run may have written a version
+// hasOutsideWrites tells a watching agent whether a run without -watch has replaced a file. That run may have written a version
 // that this agent never saw. If that version was undone, this agent sees no change, but must still restore the file.
-func (a *Agent) hasHadVisit() bool {
-	return a.isWatching() && !a.locks.isOff && a.visits.HasNews()
+func (a *Agent) hasOutsideWrites() bool {
+	return a.isWatching() && !a.locks.isOff && a.writeLog.HasNewEntries()
 }
 
-// renewVisited makes the targets due whose files another run has written. The caller has locked the targets.
-func (a *Agent) renewVisited() {
-	if !a.hasHadVisit() {
+// markOutsideWritesDue makes the targets due whose files another run has written. The caller has locked the targets.
+func (a *Agent) markOutsideWritesDue() {
+	if !a.hasOutsideWrites() {
 		return
 	}
-	isVisited := a.visits.Read()
+	wasWritten := a.writeLog.Read()
 	for _, t := range a.targets {
-		if t.failure == nil && isVisited(t.RealDest) && t.seen != fingerprintOf(t.Dest) {
-			t.renew()
+		if t.failure == nil && wasWritten(t.RealDest) && t.destFingerprint != fingerprintOf(t.Dest) {
+			t.markDue()
 		}
 	}
 }

@@ -12,7 +12,8 @@ import (
 	"metad/integrations/client"
 )
 
-// reload is one distinct reload command, with the targets that have it.
+// reload is one distinct reload_cmd, with the targets (destination files) that share it. The command runs once, after all their
+// changed files are replaced.
 type reload struct {
 	task
 	line    string
@@ -24,8 +25,8 @@ type reload struct {
 	queuedAt time.Time
 	// Zero unless the command runs.
 	startedAt time.Time
-	// Whether this run has ever started or postponed the command; see maybePutOff.
-	hasHadTurn bool
+	// Whether this run has ever started or postponed the command; see maybePostpone.
+	wasAttempted bool
 }
 
 type endedReload struct {
@@ -85,7 +86,7 @@ func (a *Agent) reserve(t *target) bool {
 	if !a.maybeLock(r) {
 		return false
 	}
-	r.hasSecondTry = r.hasSecondTry || t.hasSecondTry
+	r.hasQuickRetry = r.hasQuickRetry || t.hasQuickRetry
 	return true
 }
 
@@ -130,20 +131,20 @@ func (a *Agent) replacedTargets(r *reload) (replaced []*target) {
 	return replaced
 }
 
-// nextTurn returns when the next reload may start. Reloads run one after the other, because one may depend on an earlier one.
+// nextReloadAt returns when the next reload may start. Reloads run one after the other, because one may depend on an earlier one.
 // But a running reload delays the others by at most slowReload, and not at all if it timed out last time.
-func (a *Agent) nextTurn() (turn time.Time) {
+func (a *Agent) nextReloadAt() (at time.Time) {
 	for _, r := range a.reloads {
-		if slowAt := r.startedAt.Add(a.timing.slowReload); r.isRunning() && !r.hasTimedOut() && slowAt.After(turn) {
-			turn = slowAt
+		if slowAt := r.startedAt.Add(a.timing.slowReload); r.isRunning() && !r.hasTimedOut() && slowAt.After(at) {
+			at = slowAt
 		}
 	}
-	return turn
+	return at
 }
 
-// isInReloads tells whether a reload waits for its turn, or is expected to end soon.
-func (a *Agent) isInReloads() bool {
-	return slices.ContainsFunc(a.reloads, (*reload).isQueued) || time.Now().Before(a.nextTurn())
+// hasImminentReloads tells whether a reload waits for its turn, or is expected to end soon.
+func (a *Agent) hasImminentReloads() bool {
+	return slices.ContainsFunc(a.reloads, (*reload).isQueued) || time.Now().Before(a.nextReloadAt())
 }
 
 // startReloads starts the queued reloads, the oldest first. In the order of the files, a first file that keeps changing would
@@ -151,7 +152,7 @@ func (a *Agent) isInReloads() bool {
 func (a *Agent) startReloads(ctx context.Context) {
 	byAge := func(x, y *reload) int { return x.queuedAt.Compare(y.queuedAt) }
 	for _, r := range slices.SortedStableFunc(slices.Values(a.reloads), byAge) {
-		if r.isQueued() && ctx.Err() == nil && !time.Now().Before(a.nextTurn()) {
+		if r.isQueued() && ctx.Err() == nil && !time.Now().Before(a.nextReloadAt()) {
 			a.start(ctx, r)
 		}
 	}
@@ -170,7 +171,7 @@ func (a *Agent) start(ctx context.Context, r *reload) {
 		a.finish(&r.task, nil)
 		return
 	}
-	if a.maybePutOff(r, ended.dests[0]) {
+	if a.maybePostpone(r, ended.dests[0]) {
 		return
 	}
 	run.Markers = append(run.Markers, a.stops.File(ended.dests[0]))
@@ -183,7 +184,7 @@ func (a *Agent) start(ctx context.Context, r *reload) {
 	}
 	r.startedAt, r.isDue = time.Now(), false
 	go func() {
-		ended.err = a.runCountingStop(ctx, run, ended.dests[0])
+		ended.err = a.runAndCountStops(ctx, run, ended.dests[0])
 		a.ended <- ended
 	}()
 }
@@ -204,7 +205,7 @@ func (a *Agent) endReload(ended endedReload) {
 	}
 	defer r.release()
 	for _, t := range r.targets {
-		t.isEditedByReload = t.seen != fingerprintOf(t.Dest)
+		t.isEditedByReload = t.destFingerprint != fingerprintOf(t.Dest)
 	}
 	if ended.err == nil {
 		a.progress++
@@ -215,7 +216,7 @@ func (a *Agent) endReload(ended endedReload) {
 		a.markAffected(r)
 	}
 	a.finish(&r.task, failedAt(client.Reload, ended.err))
-	a.notePromised(r)
+	a.advancePendingClaims(r)
 	if ended.err != nil {
 		a.logFailure(&r.task, about...)
 	}

@@ -13,6 +13,8 @@ import (
 	"metad/integrations/client"
 )
 
+// This file has the main loops of the agent's three modes: -once, -watch, and reading at an interval.
+
 const (
 	// How often the agent checks whether another run has released its locks.
 	lockPause = 25 * time.Millisecond
@@ -26,16 +28,16 @@ const (
 func (a *Agent) Run(ctx context.Context, hangups <-chan os.Signal) error {
 	a.hangups = hangups
 	// Remove staged copies before the first request, because the nodes may be unreachable for a long time.
-	a.tidyUp()
+	a.cleanUpAtStart()
 	switch {
 	case a.settings.Once:
 		return a.runOnce(ctx)
 	case a.settings.Watch:
-		a.follow(ctx)
+		a.runWatching(ctx)
 	default:
 		a.runAtIntervals(ctx)
 	}
-	a.leave(ctx)
+	a.shutDown(ctx)
 	return nil
 }
 
@@ -46,7 +48,7 @@ func (a *Agent) isWatching() bool {
 func (a *Agent) runOnce(ctx context.Context) error {
 	// If a command of another agent has started this run, that agent is waiting for it. Waiting for that agent's reloads would
 	// deadlock. This run also sends no claim, and leaves that to the other agent.
-	isNested := command.IsAncestor()
+	isNested := command.IsNested()
 	deadline := time.Now().Add(a.settings.RetryFor)
 	for ctx.Err() == nil {
 		a.read(ctx, a.sources)
@@ -56,7 +58,7 @@ func (a *Agent) runOnce(ctx context.Context) error {
 		}
 		client.Sleep(ctx, min(a.timing.backoff.After(1), time.Until(deadline)))
 	}
-	a.leave(ctx)
+	a.shutDown(ctx)
 	if !isNested {
 		a.report(ctx)
 	}
@@ -78,18 +80,18 @@ func (a *Agent) runOnce(ctx context.Context) error {
 
 // settleOnce applies the metadata that was read. It gives up on files that another run keeps locked for too long.
 func (a *Agent) settleOnce(ctx context.Context, isNested bool) {
-	patience := a.settings.RetryFor + a.settings.CommandTimeout
+	timeout := a.settings.RetryFor + a.settings.CommandTimeout
 	for a.apply(ctx); !a.isSettled() && ctx.Err() == nil; a.apply(ctx) {
 		if slices.ContainsFunc(a.reloads, (*reload).isActive) || len(a.drafts) > 0 {
 			a.wait(ctx, nil)
 			continue
 		}
-		if (isNested && !a.locks.hasConflict(state.Writing)) || patience <= 0 {
+		if (isNested && !a.locks.hasConflict(state.Writing)) || timeout <= 0 {
 			return
 		}
 		began := time.Now()
-		a.waitUntil(ctx, began.Add(patience))
-		patience -= time.Since(began)
+		a.waitUntil(ctx, began.Add(timeout))
+		timeout -= time.Since(began)
 	}
 }
 
@@ -115,12 +117,12 @@ func (a *Agent) runAtIntervals(ctx context.Context) {
 			a.waitUntil(ctx, time.Now().Add(pause))
 		}
 		// Like confd, read the resource files again before each round.
-		a.renewAll()
+		a.markAllDue()
 	}
 }
 
-// follow applies each change until the context ends.
-func (a *Agent) follow(ctx context.Context) {
+// runWatching applies each change until the context ends.
+func (a *Agent) runWatching(ctx context.Context) {
 	a.read(ctx, a.sources)
 	var retryAt time.Time
 	for a.apply(ctx); ctx.Err() == nil; a.apply(ctx) {
@@ -133,7 +135,7 @@ func (a *Agent) follow(ctx context.Context) {
 			}
 		}
 		a.poll(ctx, cmp.Or(retryAt, time.Now().Add(time.Hour)))
-		if a.takeNews() {
+		if a.handleSourceUpdates() {
 			a.retries = 0
 			if soon := time.Now().Add(a.timing.backoff.After(1)); soon.Before(retryAt) {
 				retryAt = soon
@@ -153,8 +155,8 @@ func (a *Agent) poll(ctx context.Context, until time.Time) {
 		return
 	}
 	// Copy the claims before the goroutine starts, because a.wait may replace them.
-	claims, behind, isSettled := a.claimsToHold(), a.behind(), a.isSettled()
-	pause := time.Until(a.nextTurn().Add(quickReload - a.timing.slowReload))
+	claims, behind, isSettled := a.claimsForPolls(), a.behind(), a.isSettled()
+	pause := time.Until(a.nextReloadAt().Add(quickReload - a.timing.slowReload))
 	polls, cancel := context.WithCancel(ctx)
 	ended := make(chan struct{})
 	go func(sources []*source) {
@@ -162,7 +164,7 @@ func (a *Agent) poll(ctx context.Context, until time.Time) {
 		if pause > 0 {
 			client.Sleep(polls, pause)
 		}
-		each(sources, func(s *source) {
+		forEachParallel(sources, func(s *source) {
 			defer cancel()
 			if polls.Err() == nil {
 				// In these cases, return even on an answer without a change. It may make a new claim possible, or the old
@@ -185,17 +187,17 @@ func (a *Agent) waitUntil(ctx context.Context, until time.Time) {
 // wait returns when `done` is closed, or at the next event that gives the agent work. It must not touch the sources, which the
 // long polls use at the same time.
 func (a *Agent) wait(ctx context.Context, done <-chan struct{}) {
-	var turn, look <-chan time.Time
-	if a.isWaitingForTurn {
-		turn = time.After(time.Until(a.nextTurn()))
+	var nextReload, lockPoll <-chan time.Time
+	if a.isWaitingForReload {
+		nextReload = time.After(time.Until(a.nextReloadAt()))
 	}
 	if len(a.locks.conflicts) > 0 {
-		look = time.Tick(lockPause)
+		lockPoll = time.Tick(lockPause)
 	}
 	for {
 		select {
-		case <-look:
-			if !a.locks.hasEndedConflict() {
+		case <-lockPoll:
+			if !a.locks.hasFreedLock() {
 				continue
 			}
 		case ended := <-a.ended:
@@ -203,8 +205,8 @@ func (a *Agent) wait(ctx context.Context, done <-chan struct{}) {
 		case d := <-a.checked:
 			d.isRunning = false
 		case <-a.hangups:
-			a.hangUp()
-		case <-turn:
+			a.handleSIGHUP()
+		case <-nextReload:
 		case <-done:
 		case <-ctx.Done():
 		}

@@ -13,7 +13,7 @@ import (
 // The most rounds of reads in catchUp. The paths may keep changing, and the agent must get to its files.
 const maxCatchUps = 3
 
-// source is a watched path.
+// source is a metadata path that the agent watches, with the last value that a node has returned for it.
 type source struct {
 	agent *Agent
 	path  string
@@ -23,11 +23,11 @@ type source struct {
 	hasState bool
 	// The first version at which the agent saw this value.
 	changedAt uint64
-	// Whether a current node has answered. From then on, the state can't be older than the files on disk.
+	// Whether a node with up-to-date data has answered. From then on, the state can't be older than the files on disk.
 	wasCurrent bool
-	// Events that takeNews has not handled yet. hasChanged: the value or the access differs. hasRecovered: a current node has
-	// answered for the first time. hasGoneBack: the version has dropped, so the cluster is a new one.
-	hasChanged, hasRecovered, hasGoneBack bool
+	// Events that handleSourceUpdates has not handled yet. hasChanged: the value or the access differs. hasRecovered: a current
+	// node has answered for the first time. hasVersionDropped: the version has dropped, so the cluster is a new one.
+	hasChanged, hasRecovered, hasVersionDropped bool
 	// The error of the last request, or "". A repeated error is not logged again.
 	problem string
 }
@@ -39,8 +39,8 @@ func findSource(sources []*source, path string) *source {
 	return nil
 }
 
-// wait long-polls the path until it has news, the time `until` comes, or the context ends. With anyAnswer, any answer ends the
-// wait. It also returns when requests begin or cease to fail, because that changes which claims the other paths may send.
+// wait long-polls the path until it has an update, the time `until` comes, or the context ends. With anyAnswer, any answer ends
+// the wait. It also returns when requests begin or cease to fail, because that changes which claims the other paths may send.
 func (s *source) wait(ctx context.Context, claim client.Claim, until time.Time, anyAnswer bool) {
 	for {
 		state, err := s.watch.Next(ctx, claim, time.Until(until))
@@ -49,7 +49,7 @@ func (s *source) wait(ctx context.Context, claim client.Claim, until time.Time, 
 		}
 		hadProblem := s.problem != ""
 		s.accept(state, err)
-		if s.hasNews() || hadProblem != (err != nil) || !time.Now().Before(until) || (err == nil && (anyAnswer || s.agent.hasHadVisit())) {
+		if s.hasUpdate() || hadProblem != (err != nil) || !time.Now().Before(until) || (err == nil && (anyAnswer || s.agent.hasOutsideWrites())) {
 			return
 		}
 		if err == nil {
@@ -77,7 +77,7 @@ func (s *source) accept(state client.State, err error) {
 	}
 	isChange = isChange || state.Access != s.state.Access
 	// A new cluster has lower versions.
-	s.hasGoneBack = s.hasGoneBack || state.Version < s.state.Version
+	s.hasVersionDropped = s.hasVersionDropped || state.Version < s.state.Version
 	if isChange || state.Version < s.changedAt {
 		s.changedAt = state.Version
 	}
@@ -86,7 +86,7 @@ func (s *source) accept(state client.State, err error) {
 	s.state, s.hasState, s.problem, s.wasCurrent = state, true, "", s.wasCurrent || !state.Stale
 }
 
-func (s *source) hasNews() bool {
+func (s *source) hasUpdate() bool {
 	return s.hasChanged || s.hasRecovered
 }
 
@@ -97,12 +97,12 @@ func (s *source) isBehind(other *source) bool {
 
 // read asks for the state of these paths.
 func (a *Agent) read(ctx context.Context, sources []*source) {
-	each(sources, func(s *source) {
+	forEachParallel(sources, func(s *source) {
 		if state, err := s.watch.Read(ctx, client.Claim{}); ctx.Err() == nil {
 			s.accept(state, err)
 		}
 	})
-	a.takeNews()
+	a.handleSourceUpdates()
 }
 
 // catchUp reads again the paths that were last read before another path changed, so that all files get the same version.
@@ -128,27 +128,27 @@ func (a *Agent) behind() []*source {
 	return slices.DeleteFunc(slices.Clone(a.sources), func(s *source) bool { return !slices.ContainsFunc(a.sources, s.isBehind) })
 }
 
-// takeNews makes the targets due whose sources have changed or recovered. It returns whether any source had news.
-func (a *Agent) takeNews() (hasNews bool) {
+// handleSourceUpdates makes the targets due whose sources have changed or recovered. It returns whether any source had an update.
+func (a *Agent) handleSourceUpdates() (hasUpdate bool) {
 	for _, t := range a.targets {
-		if slices.ContainsFunc(t.sources, func(s *source) bool { return s.hasChanged || (s.hasRecovered && t.failure.isKept()) }) {
-			t.renew()
+		if slices.ContainsFunc(t.sources, func(s *source) bool { return s.hasChanged || (s.hasRecovered && t.failure.keepsFile()) }) {
+			t.markDue()
 		}
 	}
 	for _, s := range a.sources {
-		if s.hasGoneBack {
-			a.claims, a.promise = nil, nil
+		if s.hasVersionDropped {
+			a.claims, a.pendingClaims = nil, nil
 		}
 		if s.hasChanged {
-			a.noteAccess(s.state.Access)
+			a.recordRegistration(s.state.Access)
 		}
-		hasNews = hasNews || s.hasNews()
-		s.hasChanged, s.hasRecovered, s.hasGoneBack = false, false, false
+		hasUpdate = hasUpdate || s.hasUpdate()
+		s.hasChanged, s.hasRecovered, s.hasVersionDropped = false, false, false
 	}
-	return hasNews
+	return hasUpdate
 }
 
-func each(sources []*source, work func(*source)) {
+func forEachParallel(sources []*source, work func(*source)) {
 	var group sync.WaitGroup
 	for _, s := range sources {
 		group.Go(func() { work(s) })

@@ -13,8 +13,11 @@ import (
 	"metad/integrations/client"
 )
 
-// leave waits for the running commands, installs the checked files, and leaves the queued reloads to the next run.
-func (a *Agent) leave(ctx context.Context) {
+// This file handles the agent's shutdown. The hard case is a reload command that restarts the agent itself: the agent must
+// neither wait for it for long, nor repeat it for ever.
+
+// shutDown waits for the running commands, installs the checked files, and leaves the queued reloads to the next run.
+func (a *Agent) shutDown(ctx context.Context) {
 	for _, d := range a.drafts {
 		for d.isRunning {
 			(<-a.checked).isRunning = false
@@ -50,9 +53,9 @@ func (a *Agent) stopWait(mayRestart bool) time.Duration {
 	}
 }
 
-// runCountingStop runs a reload, and records it if the agent is stopped meanwhile. It records that at once, because the agent
+// runAndCountStops runs a reload, and records it if the agent is stopped meanwhile. It records that at once, because the agent
 // may be killed while it waits for the command.
-func (a *Agent) runCountingStop(ctx context.Context, run command.Command, dest string) error {
+func (a *Agent) runAndCountStops(ctx context.Context, run command.Command, dest string) error {
 	count := sync.OnceFunc(func() { a.stops.Add(dest) })
 	forget := context.AfterFunc(ctx, count)
 	err := run.Run(ctx)
@@ -62,17 +65,17 @@ func (a *Agent) runCountingStop(ctx context.Context, run command.Command, dest s
 	return err
 }
 
-// maybePutOff slows down a reload that restarts the agent and then fails, which would otherwise loop. The first restart may
+// maybePostpone slows down a reload that restarts the agent and then fails, which would otherwise loop. The first restart may
 // repeat the reload at once. After that, each start claims the failure, and waits for the usual backoff before it tries again.
 // The result tells whether the reload was postponed.
-func (a *Agent) maybePutOff(r *reload, dest string) bool {
-	stops, isFirstTurn := a.stops.Count(dest), !r.hasHadTurn
-	r.hasHadTurn = true
-	if stops < 2 || !isFirstTurn || a.settings.Once {
+func (a *Agent) maybePostpone(r *reload, dest string) bool {
+	stops, isFirstAttempt := a.stops.Count(dest), !r.wasAttempted
+	r.wasAttempted = true
+	if stops < 2 || !isFirstAttempt || a.settings.Once {
 		return false
 	}
 	r.release()
-	r.hasSecondTry, a.retries = false, max(a.retries, stops-2)
+	r.hasQuickRetry, a.retries = false, max(a.retries, stops-2)
 	a.finish(&r.task, &failure{client.Reload, fmt.Errorf("%d attempts in a row have failed after a stop of the agent", stops)})
 	a.logFailure(&r.task, "dest", dest)
 	return true

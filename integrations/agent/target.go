@@ -20,12 +20,12 @@ import (
 const maxReplacements = 10
 
 var (
-	errNoAnswer = keptError{errors.New("no node has answered")}
-	errStale    = keptError{errors.New("no current node has answered yet, and the file may be newer")}
-	errCycle    = keptError{fmt.Errorf("one version has replaced it %d times; resources write each other in a cycle", maxReplacements)}
+	errNoAnswer = keepFileError{errors.New("no node has answered")}
+	errStale    = keepFileError{errors.New("no current node has answered yet, and the file may be newer")}
+	errCycle    = keepFileError{fmt.Errorf("one version has replaced it %d times; resources write each other in a cycle", maxReplacements)}
 )
 
-// target keeps the destination of one resource up to date.
+// target keeps the destination file of one resource (a file in conf.d) up to date.
 type target struct {
 	config.Resource
 	task
@@ -34,13 +34,13 @@ type target struct {
 	// Nil without a command.
 	reload *reload
 	// The destination's fingerprint when this run last wrote it, or found it up to date.
-	seen fingerprint
+	destFingerprint fingerprint
 	// Whether the target's own reload has changed the destination since then, as some services do.
 	isEditedByReload bool
 	// The template's fingerprint, and the results of its `fileExists` calls, at the last render.
-	template fingerprint
-	probes   render.Probes
-	// How often the file was replaced since `renew`; see maxReplacements.
+	template   fingerprint
+	fileChecks render.FileChecks
+	// How often the file was replaced since `markDue`; see maxReplacements.
 	replacements int
 	// Agent.progress after the last replacement.
 	replacedAt int
@@ -56,23 +56,23 @@ type change struct {
 	failure *failure
 }
 
-// renew makes the target due with fresh retry limits, for example because its metadata has changed.
-func (t *target) renew() {
-	t.isDue, t.hasSecondTry, t.replacements = true, true, 0
+// markDue makes the target due with fresh retry limits, for example because its metadata has changed.
+func (t *target) markDue() {
+	t.isDue, t.hasQuickRetry, t.replacements = true, true, 0
 }
 
 // lacksMetadata tells whether the target has failed for lack of metadata, as when a machine boots before it is registered. A
 // later answer may then help.
 func (t *target) lacksMetadata() bool {
 	isEmpty := slices.ContainsFunc(t.sources, func(s *source) bool { return s.state.Value == nil })
-	return t.failure != nil && t.failure.err != errCycle && (t.failure.isKept() || (t.failure.step == client.Render && isEmpty))
+	return t.failure != nil && t.failure.err != errCycle && (t.failure.keepsFile() || (t.failure.step == client.Render && isEmpty))
 }
 
 // isOutdated tells whether the destination, or a file that the template has tested with `fileExists`, has changed since a
 // successful render. A change by the target's own reload does not count.
 func (t *target) isOutdated() bool {
-	isOverwritten := t.seen != fingerprintOf(t.Dest) && !t.isEditedByReload && !t.reload.isRunning()
-	return t.failure == nil && (isOverwritten || t.probes.AreOutdated())
+	isOverwritten := t.destFingerprint != fingerprintOf(t.Dest) && !t.isEditedByReload && !t.reload.isRunning()
+	return t.failure == nil && (isOverwritten || t.fileChecks.AreOutdated())
 }
 
 func (t *target) version() (version uint64) {
@@ -87,7 +87,7 @@ func (t *target) finish(f *failure) {
 	t.isEditedByReload = false
 	switch {
 	case f == nil || f.err == errNoAnswer:
-	case f.isKept():
+	case f.keepsFile():
 		t.agent.log.Warn("keeping the file", "dest", t.Dest, "reason", f.err)
 	default:
 		t.agent.logFailure(&t.task, "dest", t.Dest, "version", t.version())
@@ -107,27 +107,28 @@ func (t *target) plan() (*change, *failure) {
 	if err != nil {
 		return nil, &failure{client.Install, err}
 	}
-	t.template, t.probes = fingerprintOf(t.Src), render.Probes{}
-	content, renderErr := contentOf(t.Resource, values, t.probes)
+	t.template, t.fileChecks = fingerprintOf(t.Src), render.FileChecks{}
+	content, renderErr := contentOf(t.Resource, values, t.fileChecks)
 	c := &change{old: old, wanted: t.fileWith(content, old)}
-	lockOut := t.lockOut()
-	doubt := cmp.Or(lockOut, t.possibleLockOut(values))
-	isUsable := renderErr == nil && (doubt == nil || ((lockOut == nil || lockOut == errUnknown) && t.mayUseDefaults(values)))
+	denied := t.accessError()
+	maybeDenied := cmp.Or(denied, t.suspectedAccessError(values))
+	// A machine that may be unregistered can still get a file from the template's defaults, unless it is known to be locked out.
+	isUsable := renderErr == nil && (maybeDenied == nil || ((denied == nil || denied == errUnknown) && t.mayUseDefaults(values)))
 	switch {
-	case isUsable && lockOut == nil && c.wanted.equals(old):
+	case isUsable && denied == nil && c.wanted.equals(old):
 		t.agent.log.Debug("the file is up to date", "dest", t.Dest, "version", t.version())
-		t.seen = fingerprintOf(t.Dest)
+		t.destFingerprint = fingerprintOf(t.Dest)
 		return nil, nil
 	case old != nil && !wasCurrent:
 		return nil, &failure{err: errStale}
-	case doubt != nil && (old != nil || !isUsable):
-		return nil, &failure{client.Render, keptError{doubt}}
+	case maybeDenied != nil && (old != nil || !isUsable):
+		return nil, &failure{client.Render, keepFileError{maybeDenied}}
 	case renderErr != nil:
 		return nil, &failure{client.Render, renderErr}
 	case t.replacements >= maxReplacements:
 		return nil, &failure{client.Render, errCycle}
-	case lockOut != nil:
-		c.failure = &failure{client.Render, keptError{lockOut}}
+	case denied != nil:
+		c.failure = &failure{client.Render, keepFileError{denied}}
 	}
 	return c, nil
 }
@@ -142,21 +143,21 @@ func (t *target) fileWith(content []byte, old *file) file {
 	return wanted
 }
 
-// mayBeNewer tells whether another run may have seen a later version than this run has. An untouched file does not rule that
+// destMayBeNewer tells whether another run may have seen a later version than this run has. An untouched file does not rule that
 // out, because the other run may have found nothing to change. Only a watching agent can trust an untouched file, because it
 // will get any later version at once.
-func (t *target) mayBeNewer(c *change) bool {
-	return c.old != nil && !t.agent.settings.DryRun && (!t.agent.isWatching() || t.seen != fingerprintOf(t.Dest))
+func (t *target) destMayBeNewer(c *change) bool {
+	return c.old != nil && !t.agent.settings.DryRun && (!t.agent.isWatching() || t.destFingerprint != fingerprintOf(t.Dest))
 }
 
 // replace installs the draft that `prepare` has made ready.
 func (t *target) replace(c *change) *failure {
 	a, d := t.agent, t.agent.drafts[t]
 	if a.settings.DryRun {
-		_, err := io.WriteString(a.out, difference(t.Dest, c.old, c.wanted))
+		_, err := io.WriteString(a.out, unifiedDiff(t.Dest, c.old, c.wanted))
 		return cmp.Or(failedAt(client.Install, err), c.failure)
 	}
-	defer func() { t.seen = fingerprintOf(t.Dest) }()
+	defer func() { t.destFingerprint = fingerprintOf(t.Dest) }()
 	defer t.discard()
 	if d.failure == nil {
 		return cmp.Or(failedAt(client.Install, t.install(d.staged, c)), c.failure)
@@ -167,7 +168,7 @@ func (t *target) replace(c *change) *failure {
 	}
 	// Retry at once if another task has succeeded during the check, because that may have removed the cause. If the content
 	// has changed meanwhile, %v drops ErrTimeLimit from the error, so that the new content is tried even after a time-out.
-	if t.hasSecondTry = t.hasSecondTry || d.progress < a.progress; !d.equals(&c.wanted) {
+	if t.hasQuickRetry = t.hasQuickRetry || d.progress < a.progress; !d.equals(&c.wanted) {
 		d.failure.err = fmt.Errorf("for an earlier content: %v", d.failure.err)
 	}
 	return d.failure
@@ -183,7 +184,7 @@ func (t *target) install(staged string, c *change) error {
 		}
 	}
 	if !a.isWatching() {
-		a.visits.Add(t.RealDest)
+		a.writeLog.Add(t.RealDest)
 	}
 	if err := c.wanted.install(staged, t.Dest, c.old); err != nil {
 		if isMarkerNew {

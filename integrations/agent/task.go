@@ -14,8 +14,8 @@ import (
 type task struct {
 	// Whether an attempt is wanted as soon as possible.
 	isDue bool
-	// Whether a failure gets a second attempt before it is claimed.
-	hasSecondTry bool
+	// Whether a failure is retried once without a pause, before it is reported to the nodes.
+	hasQuickRetry bool
 	// Of the last attempt. Nil: success.
 	failure *failure
 	// Agent.progress at the end of the last attempt.
@@ -35,15 +35,15 @@ func failedAt(step client.Step, err error) *failure {
 	return &failure{step, err}
 }
 
-// keptError is a reason to keep the old file. A retry can't help; only new metadata can.
-type keptError struct{ error }
+// keepFileError is a reason to keep the old file. A retry can't help; only new metadata can.
+type keepFileError struct{ error }
 
-func (f *failure) isKept() bool {
-	return f != nil && errors.As(f.err, new(keptError))
+func (f *failure) keepsFile() bool {
+	return f != nil && errors.As(f.err, new(keepFileError))
 }
 
 func (t *task) needsRetry() bool {
-	return t.failure != nil && !t.failure.isKept()
+	return t.failure != nil && !t.failure.keepsFile()
 }
 
 func (t *task) hasTimedOut() bool {
@@ -51,17 +51,18 @@ func (t *task) hasTimedOut() bool {
 }
 
 // A command that has used up its time limit gets no second try, because that would double the wait for the claim.
-func (t *task) getsSecondTry() bool {
-	return t.hasSecondTry && !t.hasTimedOut()
+func (t *task) getsQuickRetry() bool {
+	return t.hasQuickRetry && !t.hasTimedOut()
 }
 
+// finish records the outcome of an attempt. `f` is nil for a success.
 func (a *Agent) finish(t *task, f *failure) {
 	t.isDue, t.failure, t.progress = false, f, a.progress
 }
 
 func (a *Agent) logFailure(t *task, attributes ...any) {
 	level, message := slog.LevelError, string(t.failure.step)+" failed"
-	if t.getsSecondTry() {
+	if t.getsQuickRetry() {
 		level, message = slog.LevelWarn, message+"; trying again"
 	}
 	a.log.Log(context.Background(), level, message, append(attributes, "error", t.failure.err)...)
@@ -94,8 +95,8 @@ func (a *Agent) isSettled() bool {
 // check that depends on an earlier reload passes in the end, however long the chain of such dependencies is.
 func (a *Agent) maybeRetryAtOnce() (hasRetry bool) {
 	for _, t := range a.tasks() {
-		if t.needsRetry() && !t.isDue && (t.getsSecondTry() || t.progress < a.progress) {
-			t.isDue, t.hasSecondTry, hasRetry = true, false, true
+		if t.needsRetry() && !t.isDue && (t.getsQuickRetry() || t.progress < a.progress) {
+			t.isDue, t.hasQuickRetry, hasRetry = true, false, true
 		}
 	}
 	return hasRetry

@@ -26,19 +26,19 @@ const (
 	exitGrace = 10 * time.Second
 )
 
-// Each command runs under two shell scripts, the runner and the guard, so that it can finish without the agent.
+// Each command runs under two shell scripts, the runner and the watchdog, so that it can finish without the agent.
 //
-// The runner waits until the guard is ready, runs the command, and removes the markers if it succeeds. The command runs in a
-// subshell, where $PPID is still the agent. Descriptor 3 leads to the guard, and 4 is the lock; the subshell closes both, so
+// The runner waits until the watchdog is ready, runs the command, and removes the markers if it succeeds. The command runs in a
+// subshell, where $PPID is still the agent. Descriptor 3 leads to the watchdog, and 4 is the lock; the subshell closes both, so
 // that no daemon inherits them. The command is passed in a variable, because a `pkill -f` in it would match an argument of
 // these shells.
 const runner = `read -r _ <&3 || exit
 (exec 3>&- 4>&-; eval "set --; unset METAD_COMMAND; $METAD_COMMAND") || exit
 [ $# = 0 ] || rm -f -- "$@" || true`
 
-// The guard shares the runner's process group, and waits until the agent is gone. It then drains the command's output, and
+// The watchdog shares the runner's process group, and waits until the agent is gone. It then drains the command's output, and
 // kills the group at the time limit. An agent that stops in an orderly way first sends it the remaining seconds.
-const guard = `echo >&3
+const watchdog = `echo >&3
 read -r left || left=$1
 cat /dev/fd/4 3>&- &
 sleep "$left" & timer=$!
@@ -84,7 +84,7 @@ func (c Command) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer running.toGuard.Close()
+	defer running.toWatchdog.Close()
 	var kept firstBytes
 	copied := make(chan error, 1)
 	go func() {
@@ -94,7 +94,7 @@ func (c Command) Run(ctx context.Context) error {
 	if err = c.wait(ctx, running); errors.Is(err, ErrLeftRunning) {
 		return err
 	}
-	running.guard.kill()
+	running.watchdog.kill()
 	_ = reader.SetReadDeadline(time.Now().Add(outputGrace))
 	if <-copied != nil {
 		discard(output[0])
@@ -106,8 +106,8 @@ func (c Command) Run(ctx context.Context) error {
 }
 
 type processes struct {
-	runner, guard *child
-	toGuard       *os.File
+	runner, watchdog *child
+	toWatchdog       *os.File
 }
 
 func (c Command) start(output [2]int) (p processes, err error) {
@@ -115,7 +115,7 @@ func (c Command) start(output [2]int) (p processes, err error) {
 	if err != nil {
 		return p, err
 	}
-	// If the guard fails to start, closing this socket makes the runner exit before it runs the command.
+	// If the watchdog fails to start, closing this socket makes the runner exit before it runs the command.
 	defer syscall.Close(link[0])
 	defer syscall.Close(link[1])
 	lock := null
@@ -126,15 +126,15 @@ func (c Command) start(output [2]int) (p processes, err error) {
 	if p.runner, err = spawn(runner, args, variables, 0, null, output[1], output[1], link[0], lock); err != nil {
 		return p, err
 	}
-	fromAgent, toGuard, err := os.Pipe()
+	fromAgent, toWatchdog, err := os.Pipe()
 	if err != nil {
 		return p, err
 	}
 	defer fromAgent.Close()
-	p.toGuard = toGuard
-	p.guard, err = spawn(guard, []string{shell, seconds(c.Limit)}, nil, p.runner.pid, int(fromAgent.Fd()), null, null, link[1], output[0])
+	p.toWatchdog = toWatchdog
+	p.watchdog, err = spawn(watchdog, []string{shell, seconds(c.Limit)}, nil, p.runner.pid, int(fromAgent.Fd()), null, null, link[1], output[0])
 	if err != nil {
-		toGuard.Close()
+		toWatchdog.Close()
 	}
 	return p, err
 }
@@ -142,7 +142,7 @@ func (c Command) start(output [2]int) (p processes, err error) {
 func (c Command) wait(ctx context.Context, p processes) error {
 	deadline := time.Now().Add(c.Limit)
 	limit, stop := time.After(c.Limit), ctx.Done()
-	var leave <-chan time.Time
+	var detach <-chan time.Time
 	for {
 		select {
 		case <-p.runner.ended:
@@ -154,16 +154,16 @@ func (c Command) wait(ctx context.Context, p processes) error {
 		case <-stop:
 			stop = nil
 			if c.StopWait > 0 {
-				limit, leave = nil, time.After(min(c.StopWait, time.Until(deadline)))
+				limit, detach = nil, time.After(min(c.StopWait, time.Until(deadline)))
 			}
-		case <-leave:
+		case <-detach:
 			// As process 1, the agent can't leave the command running: all processes end with it.
 			if os.Getpid() == 1 {
 				_ = syscall.Kill(-p.runner.pid, syscall.SIGKILL)
 				<-p.runner.ended
 				return ErrStopped
 			}
-			fmt.Fprintln(p.toGuard, seconds(max(time.Until(deadline), min(exitGrace, c.Limit))))
+			fmt.Fprintln(p.toWatchdog, seconds(max(time.Until(deadline), min(exitGrace, c.Limit))))
 			return ErrLeftRunning
 		}
 	}

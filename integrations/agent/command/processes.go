@@ -9,6 +9,8 @@ import (
 	"syscall"
 )
 
+// This file starts and reaps child processes.
+
 const (
 	shell = "/bin/sh"
 	// Pass this to spawn in place of a descriptor, for /dev/null.
@@ -103,9 +105,9 @@ func spawn(script string, args, variables []string, group int, descriptors ...in
 	return children.byPID[pid], nil
 }
 
-// IsAncestor tells whether this process was started by a running command of another agent. It looks at the parent processes,
+// IsNested tells whether this process was started by a running command of another agent. It looks at the parent processes,
 // because an environment variable would be lost through sudo, and would wrongly stay in a daemon.
-func IsAncestor() bool {
+func IsNested() bool {
 	for pid := os.Getppid(); pid > 1; pid = parentOf(pid) {
 		if line, _ := os.ReadFile(fmt.Sprintf("/proc/%d/cmdline", pid)); bytes.Contains(line, []byte(runner)) {
 			return true

@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// Folder is the content of conf.d.
+// Folder is the content of conf.d. Each TOML file there is a resource, which describes one file that the agent writes.
 type Folder struct {
 	// In the lexical order of their files.
 	Resources []Resource

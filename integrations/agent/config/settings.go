@@ -62,7 +62,7 @@ func defaults() Settings {
 }
 
 // The settings of confd that the agent lacks, by their names in confd.toml.
-var lacking = []string{
+var unsupportedSettings = []string{
 	"app_id", "auth_token", "auth_type", "basic_auth", "client_insecure", "file", "filter", "password", "path", "role_id",
 	"secret_id", "secret_keyring", "separator", "srv_domain", "srv_record", "table", "user_id", "username",
 }
@@ -79,7 +79,7 @@ func (s *Settings) readFile(name string) error {
 	}
 	var problems []error
 	for _, key := range unknown {
-		if slices.Contains(lacking, key) {
+		if slices.Contains(unsupportedSettings, key) {
 			problems = append(problems, fmt.Errorf("%s: the agent lacks the setting %s; remove it", name, key))
 		}
 	}

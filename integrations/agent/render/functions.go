@@ -19,7 +19,7 @@ import (
 )
 
 // functions returns the template functions of confd 0.16, and those of yunify's fork of confd.
-func functions(store Store, probes Probes) template.FuncMap {
+func functions(store Store, fileChecks FileChecks) template.FuncMap {
 	return template.FuncMap{
 		"exists": store.exists,
 		"get":    store.get,
@@ -60,8 +60,8 @@ func functions(store Store, probes Probes) template.FuncMap {
 		"mul": arithmetic(multiply[int], multiply[float64]),
 		"div": divide,
 		"mod": modulo,
-		"max": extreme(math.Max),
-		"min": extreme(math.Min),
+		"max": minOrMax(math.Max),
+		"min": minOrMax(math.Min),
 		"eq":  equalsAny,
 		"ne":  func(a, b any) bool { return !equalsAny(a, b) },
 		"lt":  ordering(func(a, b float64) bool { return a < b }),
@@ -70,7 +70,7 @@ func functions(store Store, probes Probes) template.FuncMap {
 		"ge":  ordering(func(a, b float64) bool { return a >= b }),
 
 		"datetime":   time.Now,
-		"fileExists": probes.fileExists,
+		"fileExists": fileChecks.fileExists,
 		"getenv":     getenv,
 		"lookupIP":   lookupIPv4,
 		"lookupIPV4": lookupIPv4,
@@ -109,11 +109,11 @@ func makeMap(items ...any) (map[string]any, error) {
 	return made, nil
 }
 
-// Probes records the results of the template function `fileExists`, by path.
-type Probes map[string]bool
+// FileChecks records the results of the template function `fileExists`, by path.
+type FileChecks map[string]bool
 
 // AreOutdated tells whether one of the files has appeared or disappeared since the render.
-func (p Probes) AreOutdated() bool {
+func (p FileChecks) AreOutdated() bool {
 	for name, answer := range p {
 		if fileExists(name) != answer {
 			return true
@@ -122,7 +122,7 @@ func (p Probes) AreOutdated() bool {
 	return false
 }
 
-func (p Probes) fileExists(name string) bool {
+func (p FileChecks) fileExists(name string) bool {
 	p[name] = fileExists(name)
 	return p[name]
 }

@@ -7,6 +7,8 @@ import (
 	"slices"
 )
 
+// This file has the template functions for lists: filter, reverse, seq and the sorts.
+
 const maxSequenceLength = 1_000_000
 
 // filter keeps the strings that match, and the pairs whose values match.

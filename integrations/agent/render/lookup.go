@@ -10,6 +10,8 @@ import (
 	"time"
 )
 
+// This file has the template functions that query DNS, such as lookupIP and lookupSRV.
+
 const lookupTimeout = 10 * time.Second
 
 // Tests set this to reach their own name server.

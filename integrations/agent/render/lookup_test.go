@@ -41,7 +41,7 @@ func TestOnlyAMissingNameGivesNoRecords(t *testing.T) {
 	} {
 		dialResolver = c.dial
 		for _, text := range []string{`{{lookupIP "db.test"}}`, `{{lookupIPV6 "db.test"}}`, `{{lookupSRV "db" "tcp" "site.test"}}`} {
-			if got, err := Render("t", text, nil, Probes{}); c.isMissing != (err == nil) || (c.isMissing && string(got) != "[]") {
+			if got, err := Render("t", text, nil, FileChecks{}); c.isMissing != (err == nil) || (c.isMissing && string(got) != "[]") {
 				t.Errorf("%s with %s gives %q, %v", text, name, got, err)
 			}
 		}

@@ -10,31 +10,33 @@ import (
 	"time"
 )
 
+// This file has the template functions for arithmetic and comparison. They behave like those of yunify's fork of confd.
+
 // number is an operand. All metadata is text, so the fork of confd calculates with strings too.
 type number struct {
-	isWhole bool
-	whole   int
-	real    float64
+	isInt   bool
+	asInt   int
+	asFloat float64
 }
 
-func whole(n int) number { return number{isWhole: true, whole: n, real: float64(n)} }
+func intNumber(n int) number { return number{isInt: true, asInt: n, asFloat: float64(n)} }
 
 func toNumber(operand any) (number, error) {
 	switch value := reflect.ValueOf(operand); {
 	case value.CanInt():
-		return whole(int(value.Int())), nil
+		return intNumber(int(value.Int())), nil
 	case value.CanUint():
-		return whole(int(value.Uint())), nil
+		return intNumber(int(value.Uint())), nil
 	case value.CanFloat():
-		return number{real: value.Float()}, nil
+		return number{asFloat: value.Float()}, nil
 	case value.Kind() != reflect.String:
 		return number{}, fmt.Errorf("expected a number, not %T", operand)
 	case strings.Contains(value.String(), "."):
 		parsed, err := strconv.ParseFloat(value.String(), 64)
-		return number{real: parsed}, err
+		return number{asFloat: parsed}, err
 	default:
 		parsed, err := strconv.Atoi(value.String())
-		return whole(parsed), err
+		return intNumber(parsed), err
 	}
 }
 
@@ -48,13 +50,13 @@ func add[T int | float64](a, b T) T      { return a + b }
 func subtract[T int | float64](a, b T) T { return a - b }
 func multiply[T int | float64](a, b T) T { return a * b }
 
-func arithmetic(onWhole func(a, b int) int, onReal func(a, b float64) float64) func(a, b any) (any, error) {
+func arithmetic(onInt func(a, b int) int, onFloat func(a, b float64) float64) func(a, b any) (any, error) {
 	return func(a, b any) (any, error) {
 		left, right, err := toNumbers(a, b)
-		if left.isWhole && right.isWhole {
-			return onWhole(left.whole, right.whole), err
+		if left.isInt && right.isInt {
+			return onInt(left.asInt, right.asInt), err
 		}
-		return onReal(left.real, right.real), err
+		return onFloat(left.asFloat, right.asFloat), err
 	}
 }
 
@@ -63,33 +65,33 @@ func divide(a, b any) (any, error) {
 	switch {
 	case err != nil:
 		return nil, err
-	case right.real == 0:
+	case right.asFloat == 0:
 		return nil, errors.New("division by zero")
-	case left.isWhole && right.isWhole:
-		return left.whole / right.whole, nil
+	case left.isInt && right.isInt:
+		return left.asInt / right.asInt, nil
 	}
-	return left.real / right.real, nil
+	return left.asFloat / right.asFloat, nil
 }
 
 func modulo(a, b any) (int, error) {
 	left, right, err := toNumbers(a, b)
-	if err != nil || !left.isWhole || !right.isWhole || right.whole == 0 {
+	if err != nil || !left.isInt || !right.isInt || right.asInt == 0 {
 		return 0, fmt.Errorf("expected an integer and an integer other than zero, not %v and %v", a, b)
 	}
-	return left.whole % right.whole, nil
+	return left.asInt % right.asInt, nil
 }
 
-func extreme(pick func(a, b float64) float64) func(a, b any) (float64, error) {
+func minOrMax(pick func(a, b float64) float64) func(a, b any) (float64, error) {
 	return func(a, b any) (float64, error) {
 		left, right, err := toNumbers(a, b)
-		return pick(left.real, right.real), err
+		return pick(left.asFloat, right.asFloat), err
 	}
 }
 
 func equalsAny(a, b any, more ...any) bool {
 	return slices.ContainsFunc(append([]any{b}, more...), func(other any) bool {
 		if left, right, err := toNumbers(a, other); err == nil {
-			return left.real == right.real
+			return left.asFloat == right.asFloat
 		}
 		return reflect.DeepEqual(a, other)
 	})
@@ -97,8 +99,8 @@ func equalsAny(a, b any, more ...any) bool {
 
 func ordering(holds func(a, b float64) bool) func(a, b any) bool {
 	return func(a, b any) bool {
-		left, isLeftWord := magnitude(a)
-		right, isRightWord := magnitude(b)
+		left, isLeftWord := sortValue(a)
+		right, isRightWord := sortValue(b)
 		if isLeftWord && isRightWord {
 			return holds(float64(strings.Compare(a.(string), b.(string))), 0)
 		}
@@ -106,8 +108,9 @@ func ordering(holds func(a, b float64) bool) func(a, b any) bool {
 	}
 }
 
-// magnitude is zero for a word, which is a string that is not a number.
-func magnitude(operand any) (size float64, isWord bool) {
+// sortValue returns the number by which lt, le, gt and ge compare an operand. It is zero for a word: a string that is not a
+// number.
+func sortValue(operand any) (size float64, isWord bool) {
 	switch value := operand.(type) {
 	case string:
 		parsed, err := strconv.ParseFloat(value, 64)
@@ -119,5 +122,5 @@ func magnitude(operand any) (size float64, isWord bool) {
 		return float64(value.Len()), false
 	}
 	n, _ := toNumber(operand)
-	return n.real, false
+	return n.asFloat, false
 }

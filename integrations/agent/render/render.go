@@ -16,9 +16,9 @@ func Check(name, text string) error {
 	return err
 }
 
-// Render returns the whole result, or an error. It adds the answers of `fileExists` to the probes.
-func Render(name, text string, store Store, probes Probes) ([]byte, error) {
-	parsed, err := parse(name, text, store, probes)
+// Render returns the whole result, or an error. It records the results of `fileExists` in fileChecks.
+func Render(name, text string, store Store, fileChecks FileChecks) ([]byte, error) {
+	parsed, err := parse(name, text, store, fileChecks)
 	if err != nil {
 		return nil, err
 	}
@@ -29,8 +29,8 @@ func Render(name, text string, store Store, probes Probes) ([]byte, error) {
 	return result.buffer.Bytes(), nil
 }
 
-func parse(name, text string, store Store, probes Probes) (*template.Template, error) {
-	return template.New(name).Funcs(functions(store, probes)).Parse(text)
+func parse(name, text string, store Store, fileChecks FileChecks) (*template.Template, error) {
+	return template.New(name).Funcs(functions(store, fileChecks)).Parse(text)
 }
 
 type limitedBuffer struct {

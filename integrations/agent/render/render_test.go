@@ -18,7 +18,7 @@ func TestTheAdditionsOfConfd016(t *testing.T) {
 		`{{reverse (sortKVByLength (gets "/a/b/*"))}}`:                         "[{/a/b/long 3} {/a/b/x 2}]",
 		`{{lookupIPV4 "127.0.0.1"}} {{lookupIPV6 "::1"}} {{lookupV4IP "::1"}}`: "[127.0.0.1] [::1] []",
 	} {
-		if got, err := Render("t", text, store, Probes{}); err != nil || string(got) != want {
+		if got, err := Render("t", text, store, FileChecks{}); err != nil || string(got) != want {
 			t.Errorf("%s gives %q, %v; want %q", text, got, err, want)
 		}
 	}
@@ -36,7 +36,7 @@ func TestFailures(t *testing.T) {
 		`{{seq -9223372036854775807 9223372036854775807}}`:    "more than 1000000",
 		`{{range seq 1 100}}{{printf "%1000000s" ""}}{{end}}`: "larger than 64 MiB",
 	} {
-		if got, err := Render("t", text, store, Probes{}); got != nil || err == nil || !strings.Contains(err.Error(), part) {
+		if got, err := Render("t", text, store, FileChecks{}); got != nil || err == nil || !strings.Contains(err.Error(), part) {
 			t.Errorf("%s gives %v; want %q", text, err, part)
 		}
 	}

@@ -7,7 +7,8 @@ import (
 	"strings"
 )
 
-// Store has the leaves that a template sees, by their paths below its prefix.
+// Store has the values that a template sees, by their paths below its prefix. Its methods are confd's template functions of the
+// same names.
 type Store map[string]string
 
 type pair struct {

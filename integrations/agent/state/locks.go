@@ -16,12 +16,12 @@ const (
 	setLock  = 37
 )
 
-// Purpose tells the two locks of a destination apart.
-type Purpose int64
+// LockKind tells the two locks of a destination apart.
+type LockKind int64
 
 const (
 	// Writing is held for all destinations of a run at once, while the run compares and replaces files.
-	Writing Purpose = iota
+	Writing LockKind = iota
 	// Reloading is held for all destinations of one reload command, from their comparison to the end of the command.
 	Reloading
 )
@@ -47,13 +47,13 @@ func NewLocks(folder string) Locks {
 }
 
 // Take locks all destinations or none, and does not wait. The locks end when the last process has closed the file.
-func (l Locks) Take(purpose Purpose, dests []string) (*os.File, error) {
+func (l Locks) Take(kind LockKind, dests []string) (*os.File, error) {
 	file, err := l.open()
 	if err != nil {
 		return nil, err
 	}
 	for _, dest := range dests {
-		if err := syscall.FcntlFlock(file.Fd(), setLock, byteOf(purpose, dest)); err != nil {
+		if err := syscall.FcntlFlock(file.Fd(), setLock, lockRange(kind, dest)); err != nil {
 			Release(file)
 			if errors.Is(err, syscall.EAGAIN) || errors.Is(err, syscall.EACCES) {
 				return nil, fmt.Errorf("%w %s", ErrLocked, dest)
@@ -73,15 +73,15 @@ func Release(file *os.File) {
 	}
 }
 
-// AreTaken tells whether Take would return ErrLocked. It takes no lock itself.
-func (l Locks) AreTaken(purpose Purpose, dests []string) bool {
+// AreLocked tells whether Take would return ErrLocked. It takes no lock itself.
+func (l Locks) AreLocked(kind LockKind, dests []string) bool {
 	file, err := l.open()
 	if err != nil {
 		return false
 	}
 	defer file.Close()
 	for _, dest := range dests {
-		if lock := byteOf(purpose, dest); syscall.FcntlFlock(file.Fd(), testLock, lock) == nil && lock.Type != syscall.F_UNLCK {
+		if lock := lockRange(kind, dest); syscall.FcntlFlock(file.Fd(), testLock, lock) == nil && lock.Type != syscall.F_UNLCK {
 			return true
 		}
 	}
@@ -115,7 +115,7 @@ func openPrivate(name string) (*os.File, error) {
 	return file, nil
 }
 
-func byteOf(purpose Purpose, dest string) *syscall.Flock_t {
+func lockRange(kind LockKind, dest string) *syscall.Flock_t {
 	hash := sha256.Sum256([]byte(dest))
-	return &syscall.Flock_t{Type: syscall.F_WRLCK, Start: int64(binary.BigEndian.Uint64(hash[:])>>3)*2 + int64(purpose), Len: 1}
+	return &syscall.Flock_t{Type: syscall.F_WRLCK, Start: int64(binary.BigEndian.Uint64(hash[:])>>3)*2 + int64(kind), Len: 1}
 }

@@ -1,4 +1,4 @@
-// Package state has what a run of the agent leaves for later runs, and the locks between simultaneous ones.
+// Package state has what one process of the agent (a run) leaves on disk for later runs, and the locks between simultaneous ones.
 package state
 
 import (

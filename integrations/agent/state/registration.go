@@ -12,8 +12,9 @@ import (
 // new UUID from its hypervisor.
 var identityFiles = []string{"/etc/machine-id", "/sys/class/dmi/id/product_uuid"}
 
-// Registration remembers that this machine has had a host of its own, and not only a range. So the agent notices when that
-// host is lost. The file identifies the machine, so that a clone does not inherit it. An operator may remove the file.
+// Registration remembers that the nodes have known this machine as a registered host, and not only by its address range. So the
+// agent notices when that host is removed. The file identifies the machine, so that a clone does not inherit it. An operator may
+// remove the file.
 type Registration struct {
 	File    string
 	machine string

@@ -5,7 +5,8 @@ import (
 	"strconv"
 )
 
-// Stops counts, for each destination, the attempts at its reload during which the agent was stopped.
+// Stops counts how often the agent was stopped while a reload command ran. That reveals a command which restarts the agent, and
+// would otherwise run again after each restart. Each destination file has a counter, stored as a file in Folder.
 type Stops struct {
 	Folder string
 }
