@@ -16,7 +16,7 @@ type adopted struct {
 }
 
 func adoptedByImport(state object) adopted {
-	a := adopted{Data: state["data"] != nil, Files: len(membersOf(state[checksumsName])) > 0}
+	a := adopted{Data: state["data"] != nil, Files: len(asObject(state[checksumsAttributeName])) > 0}
 	a.addAddresses(nil, state)
 	return a
 }
@@ -41,20 +41,20 @@ func (a adopted) after(planned, config object) adopted {
 	return adopted{Data: a.Data && planned["data"] != nil && config["data"] == nil, Files: a.keepsFiles(planned)}
 }
 
-// ownPart returns the state without the adopted data and leases that `config` does not manage. If `config` is nil, it returns
-// the whole state.
-func (a adopted) ownPart(prior, config object) object {
+// managedPart returns the state without the adopted data and DHCP leases that `config` does not manage. If `config` is nil, it
+// returns the whole state.
+func (a adopted) managedPart(prior, config object) object {
 	if prior == nil || config == nil {
 		return prior
 	}
 	own := maps.Clone(prior)
 	if a.Data && config["data"] == nil {
-		own["data"], own[hiddenName] = nil, object{}
+		own["data"], own[hiddenAttributeName] = nil, object{}
 	}
 	if len(a.Addresses) == 0 {
 		return own
 	}
-	addresses, networks := []any{}, slices.Clone(itemsOf(prior["networks"]))
+	addresses, networks := []any{}, slices.Clone(asList(prior["networks"]))
 	for _, address := range addressesOf(prior["addresses"]) {
 		if slices.Contains(a.Addresses, address) && mayBeLease(address, config) {
 			networks = append(networks, networkOf(address))

@@ -19,14 +19,14 @@ const (
 	addressPause = 250 * time.Millisecond
 )
 
-// batch is several operations as one write, with conditions on several paths.
+// batch is the body of POST /v1/batch, a transaction: the cluster applies all operations in Do if all conditions in If hold.
 type batch struct {
 	If []object `json:"if,omitempty"`
 	Do []object `json:"do"`
 }
 
 // require adds the condition that a path is unchanged since `read`. If that read found nothing, the path must still be absent.
-func (b *batch) require(tree, path string, read *found) {
+func (b *batch) require(tree, path string, read *remote) {
 	if read == nil || read.version == 0 {
 		b.If = append(b.If, object{"tree": tree, "path": path, "absent": true})
 	} else {
@@ -34,7 +34,7 @@ func (b *batch) require(tree, path string, read *found) {
 	}
 }
 
-// add takes the operation "put", "post" or "patch", and a route that is not escaped.
+// add appends the operation "put", "post" or "patch". The route must not be escaped yet.
 func (b *batch) add(operation, route string, value any) {
 	b.Do = append(b.Do, object{operation: targetOf(route), "value": value})
 }
@@ -51,6 +51,7 @@ func (b batch) preview() client.Write {
 	return client.Write{Method: http.MethodPost, Path: "/v1/batch-preview", Body: b}
 }
 
+// send applies the batch. If another host has one of its addresses (the remedy "takeOver"), it retries for addressWait.
 func (b batch) send(ctx context.Context, api *client.Manage) (client.Answer, error) {
 	isVersioned := !slices.ContainsFunc(b.If, func(condition object) bool { return condition["version"] == nil })
 	for end := time.Now().Add(addressWait); ; client.Sleep(ctx, addressPause) {

@@ -15,7 +15,10 @@ import (
 	"metad/integrations/provider/plain"
 )
 
-const checksumsName = "boot_files_sha256"
+// Boot files are the documents, such as user-data, that cloud-init fetches for a host. Four attributes can set them: as text or
+// in base64, and each also write-only (_wo). The state has a checksum of each file, to detect drift.
+
+const checksumsAttributeName = "boot_files_sha256"
 
 var (
 	bootFileNames      = []string{"user-data", "vendor-data", "meta-data", "network-config", "network_data.json"}
@@ -25,8 +28,8 @@ var (
 // bootFiles are the files of all attributes of a configuration.
 type bootFiles struct {
 	byName map[string]bootFile
-	// isOpen is set if a whole attribute is unknown in the plan. There may then be more files than byName has.
-	isOpen bool
+	// hasUnknownAttribute is set if a whole attribute is unknown in the plan. There may then be more files than byName has.
+	hasUnknownAttribute bool
 }
 
 type bootFile struct {
@@ -38,8 +41,8 @@ type bootFile struct {
 func bootFilesOf(config object) (bootFiles, error) {
 	files := bootFiles{byName: map[string]bootFile{}}
 	for _, attribute := range bootFileAttributes {
-		files.isOpen = files.isOpen || config[attribute] == plain.Unknown{}
-		for name, value := range membersOf(config[attribute]) {
+		files.hasUnknownAttribute = files.hasUnknownAttribute || config[attribute] == plain.Unknown{}
+		for name, value := range asObject(config[attribute]) {
 			if !slices.Contains(bootFileNames, name) {
 				return files, fmt.Errorf("%s: %q is not a boot file; expected one of %s", attribute, name, strings.Join(bootFileNames, ", "))
 			}
@@ -49,10 +52,10 @@ func bootFilesOf(config object) (bootFiles, error) {
 			if _, isRepeated := files.byName[name]; isRepeated {
 				return files, fmt.Errorf("%s: another attribute has %s too; keep one", attribute, name)
 			}
-			file := bootFile{content: []byte(textOf(value)), isKnown: plain.IsKnown(value), isWriteOnly: strings.HasSuffix(attribute, "_wo")}
+			file := bootFile{content: []byte(asString(value)), isKnown: plain.IsKnown(value), isWriteOnly: strings.HasSuffix(attribute, "_wo")}
 			if strings.Contains(attribute, "base64") {
 				var err error
-				if file.content, err = base64.StdEncoding.DecodeString(textOf(value)); err != nil {
+				if file.content, err = base64.StdEncoding.DecodeString(asString(value)); err != nil {
 					return files, fmt.Errorf("%s: %s is not standard base64, with padding", attribute, name)
 				}
 			}
@@ -62,11 +65,11 @@ func bootFilesOf(config object) (bootFiles, error) {
 	return files, nil
 }
 
-// expectNoIgnoredFile refuses an update in which `ignore_changes` covers a file whose content is not in the state. The plan
+// checkNoIgnoredFile refuses an update in which `ignore_changes` covers a file whose content is not in the state. The plan
 // can't tell that from the file's removal.
-func expectNoIgnoredFile(plan, config, prior object) error {
+func checkNoIgnoredFile(plan, config, prior object) error {
 	files, err := bootFilesOf(config)
-	planned, present := membersOf(plan[checksumsName]), membersOf(prior[checksumsName])
+	planned, present := asObject(plan[checksumsAttributeName]), asObject(prior[checksumsAttributeName])
 	for _, name := range slices.Sorted(maps.Keys(files.byName)) {
 		if planned[name] == nil && (files.byName[name].isWriteOnly || present[name] != nil) {
 			return fmt.Errorf("ignore_changes can't keep %s, because the state has only its checksum. Nothing was written. Don't ignore its attribute", name)
@@ -75,9 +78,9 @@ func expectNoIgnoredFile(plan, config, prior object) error {
 	return err
 }
 
-// textFilesForm leaves out a file that is null.
-func textFilesForm(value any, _ object) (any, error) {
-	files := maps.Clone(membersOf(value))
+// normalizeTextFiles leaves out a file that is null.
+func normalizeTextFiles(value any, _ object) (any, error) {
+	files := maps.Clone(asObject(value))
 	maps.DeleteFunc(files, func(_ string, text any) bool { return text == nil })
 	return files, nil
 }
@@ -100,7 +103,7 @@ func (f bootFiles) areKnown() bool {
 			return false
 		}
 	}
-	return !f.isOpen
+	return !f.hasUnknownAttribute
 }
 
 // plannedChecksums returns the checksums for the plan. That of a changed write-only file stays unknown, because an ephemeral
@@ -118,11 +121,11 @@ func (f bootFiles) plannedChecksums(prior object) any {
 	return checksums
 }
 
-// mayReplace tells whether writing these files may change the host's instance id. A node takes the id from meta-data whenever
-// files are written.
-func (f bootFiles) mayReplace(instanceID string, prior object) bool {
+// mayChangeInstanceID tells whether writing these files may change the host's instance id. A node takes the id from meta-data
+// whenever files are written.
+func (f bootFiles) mayChangeInstanceID(instanceID string, prior object) bool {
 	metaData, hasMetaData := f.byName["meta-data"]
-	if f.isOpen || (hasMetaData && !metaData.isKnown) {
+	if f.hasUnknownAttribute || (hasMetaData && !metaData.isKnown) {
 		return true
 	}
 	if !bytes.Contains(metaData.content, []byte("instance-id")) || (f.areKnown() && reflect.DeepEqual(f.checksums(), prior)) {

@@ -17,24 +17,26 @@ import (
 	"metad/integrations/provider/plain"
 )
 
+// This file is the resource metad_data, which owns one path of the metadata tree and everything below it.
+
 var dataKind = kind{
 	name: "data",
 	key:  "path",
 	schema: schema.Schema{
 		Description: "A value, or a branch with everything below it",
 		Attributes: map[string]schema.Attribute{
-			"path":     keyAttribute("The path of the data, such as /roles/web"),
-			"value":    schema.DynamicAttribute{Required: true, Description: "A string, number, boolean, list or object. It replaces everything at the path"},
-			hiddenName: hiddenAttribute,
+			"path":              keyAttribute("The path of the data, such as /roles/web"),
+			"value":             schema.DynamicAttribute{Required: true, Description: "A string, number, boolean, list or object. It replaces everything at the path"},
+			hiddenAttributeName: hiddenAttribute,
 		},
 	},
-	forms:      map[string]form{"path": ownedPathForm, "value": dataForm},
-	read:       readData,
-	write:      writeData,
-	owns:       ownedByData,
-	preview:    previewData,
-	expectFree: expectFreeData,
-	plan:       planData,
+	normalizers: map[string]normalizer{"path": normalizeOwnedPath, "value": normalizeData},
+	read:        readData,
+	write:       writeData,
+	owns:        ownedByData,
+	preview:     previewData,
+	checkFree:   checkDataFree,
+	plan:        planData,
 }
 
 func ownedByData(data object) []place {
@@ -46,9 +48,9 @@ func ownedByData(data object) []place {
 
 func planData(config, prior object, _ adopted) (object, []string, error) {
 	if config["path"] != prior["path"] {
-		return object{hiddenName: object{}}, nil, nil
+		return object{hiddenAttributeName: object{}}, nil, nil
 	}
-	return object{hiddenName: plannedHidden("value", config, prior)}, nil, nil
+	return object{hiddenAttributeName: plannedHidden("value", config, prior)}, nil, nil
 }
 
 func checkPath(text string) error {
@@ -58,14 +60,14 @@ func checkPath(text string) error {
 	return nil
 }
 
-func ownedPathForm(value any, _ object) (any, error) {
+func normalizeOwnedPath(value any, _ object) (any, error) {
 	if value == "/" {
 		return nil, errors.New("a resource can't own the root; give each branch its own")
 	}
-	return value, checkPath(textOf(value))
+	return value, checkPath(asString(value))
 }
 
-func dataForm(value any, _ object) (any, error) {
+func normalizeData(value any, _ object) (any, error) {
 	if value == nil {
 		return nil, nil
 	}
@@ -74,20 +76,20 @@ func dataForm(value any, _ object) (any, error) {
 
 // readTree returns the stored tree as the attribute `value`. If the path is missing, the result has no attributes, and the
 // version 0.
-func readTree(ctx context.Context, api *client.Manage, path string) (*found, error) {
+func readTree(ctx context.Context, api *client.Manage, path string) (*remote, error) {
 	answer, err := api.Read(ctx, "/v1/data"+path)
 	if err != nil || !answer.Found {
-		return &found{}, err
+		return &remote{}, err
 	}
 	tree, err := plain.Parse(answer.Body)
 	if err != nil {
 		return nil, fmt.Errorf("the answer for %s is not JSON", path)
 	}
-	return &found{attributes: object{"value": tree}, version: answer.Version}, nil
+	return &remote{attributes: object{"value": tree}, version: answer.Version}, nil
 }
 
-func readData(ctx context.Context, api *client.Manage, prior object) (*found, error) {
-	data, err := readTree(ctx, api, textOf(prior["path"]))
+func readData(ctx context.Context, api *client.Manage, prior object) (*remote, error) {
+	data, err := readTree(ctx, api, asString(prior["path"]))
 	if err != nil {
 		return nil, err
 	}
@@ -95,22 +97,22 @@ func readData(ctx context.Context, api *client.Manage, prior object) (*found, er
 	if expected, _ := plain.Stored(prior["value"]); data.version == 0 && expected != nil {
 		return nil, nil
 	}
-	hidden, err := readHiddenIn(ctx, api, textOf(prior["path"]), data)
+	hidden, err := readHiddenIn(ctx, api, asString(prior["path"]), data)
 	if err != nil {
 		return nil, err
 	}
-	data.attributes = object{"value": plain.Spelled(data.attributes["value"], prior["value"]), hiddenName: hidden}
+	data.attributes = object{"value": plain.ShapedLike(data.attributes["value"], prior["value"]), hiddenAttributeName: hidden}
 	return data, nil
 }
 
-func writeData(ctx context.Context, api *client.Manage, c change) (written, error) {
+func writeData(ctx context.Context, api *client.Manage, c change) (writeResult, error) {
 	if c.before != nil && c.key != c.priorKey {
 		return moveData(ctx, api, c)
 	}
 	// If only the spelling differs, as with 1 and "1", write nothing. A write would delete hidden values.
 	if c.before != nil {
-		if stored, err := dataForm(c.before.attributes["value"], nil); err == nil && reflect.DeepEqual(stored, c.wanted["value"]) {
-			return written{}, nil
+		if stored, err := normalizeData(c.before.attributes["value"], nil); err == nil && reflect.DeepEqual(stored, c.wanted["value"]) {
+			return writeResult{}, nil
 		}
 	}
 	hiddenChanges := watchHiddenAbove(ctx, api, c.key)
@@ -123,13 +125,13 @@ func writeData(ctx context.Context, api *client.Manage, c change) (written, erro
 }
 
 // moveData changes the path in one write.
-func moveData(ctx context.Context, api *client.Manage, c change) (written, error) {
+func moveData(ctx context.Context, api *client.Manage, c change) (writeResult, error) {
 	var b batch
 	b.require(inData, c.priorKey, c.before)
-	if !isAbove(c.priorKey, c.key) {
+	if !isAncestor(c.priorKey, c.key) {
 		free, err := readFree(ctx, api, c.key, c.priorKey)
 		if err != nil {
-			return written{}, err
+			return writeResult{}, err
 		}
 		b.require(inData, c.key, free)
 	}
@@ -137,28 +139,28 @@ func moveData(ctx context.Context, api *client.Manage, c change) (written, error
 	b.add("post", "/v1/data"+c.key, orEmpty(c.wanted["value"]))
 	hiddenChanges := watchHiddenAbove(ctx, api, min(c.key, c.priorKey))
 	otherChanges := func() []string { return nil }
-	if c.leaves {
+	if c.relocates {
 		otherChanges = watchHiddenAbove(ctx, api, max(c.key, c.priorKey))
 	}
 	answer, err := b.send(ctx, api)
 	if err != nil {
-		return written{}, err
+		return writeResult{}, err
 	}
-	return written{warnings: slices.Concat(answer.Warnings, hiddenChanges(), otherChanges())}, nil
+	return writeResult{warnings: slices.Concat(answer.Warnings, hiddenChanges(), otherChanges())}, nil
 }
 
-func previewData(t trial) client.Write {
+func previewData(t plannedWrite) client.Write {
 	var b batch
 	if t.prior != nil {
-		b.remove("/v1/data" + textOf(t.prior["path"]))
+		b.remove("/v1/data" + asString(t.prior["path"]))
 	}
-	b.add("post", "/v1/data"+textOf(t.config["path"]), orEmpty(t.wanted["value"]))
+	b.add("post", "/v1/data"+asString(t.config["path"]), orEmpty(t.wanted["value"]))
 	return b.preview()
 }
 
-func expectFreeData(ctx context.Context, api *client.Manage, t trial) error {
-	path, own := textOf(t.config["path"]), textOf(t.prior["path"])
-	if own != "" && (path == own || isAbove(own, path)) {
+func checkDataFree(ctx context.Context, api *client.Manage, t plannedWrite) error {
+	path, own := asString(t.config["path"]), asString(t.prior["path"])
+	if own != "" && (path == own || isAncestor(own, path)) {
 		return nil
 	}
 	_, err := readFree(ctx, api, path, own)
@@ -167,22 +169,22 @@ func expectFreeData(ctx context.Context, api *client.Manage, t trial) error {
 
 // readFree reads a path that a resource wants to take, and refuses if others have data there. Data at or below `own`, the
 // resource's present path, is allowed. `own` may be empty.
-func readFree(ctx context.Context, api *client.Manage, path, own string) (*found, error) {
+func readFree(ctx context.Context, api *client.Manage, path, own string) (*remote, error) {
 	data, err := readTree(ctx, api, path)
 	if err != nil || data.version == 0 {
 		return data, err
 	}
-	if !isAbove(path, own) {
+	if !isAncestor(path, own) {
 		return nil, refusal{error: errExists}
 	}
 	hidden, err := readHiddenIn(ctx, api, path, data)
 	if err != nil {
 		return nil, err
 	}
-	isFree := !slices.ContainsFunc(slices.Collect(maps.Keys(hidden)), func(at string) bool { return at != own && !isAbove(own, at) })
+	isFree := !slices.ContainsFunc(slices.Collect(maps.Keys(hidden)), func(at string) bool { return at != own && !isAncestor(own, at) })
 	tree := data.attributes["value"]
 	for name := range strings.SplitSeq(own[len(path)+1:], "/") {
-		branch := membersOf(tree)
+		branch := asObject(tree)
 		tree = branch[name]
 		isFree = isFree && len(branch) == 1 && tree != nil
 	}

@@ -13,6 +13,8 @@ import (
 	"metad/integrations/client"
 )
 
+// This file turns errors and warnings into the diagnostics that OpenTofu prints.
+
 func addError(diagnostics *diag.Diagnostics, summary string, err error) {
 	detail := err.Error()
 	_, isUntrusted := errors.AsType[x509.UnknownAuthorityError](err)

@@ -15,7 +15,8 @@ import (
 	"metad/integrations/provider/plain"
 )
 
-// A grant is the mapping and the rules of a host or a range.
+// A grant says which metadata a host or a range sees. It has two parts: the mapping links keys below /self to paths of the
+// data, and the rules allow or forbid reading paths.
 
 var (
 	mappingAttribute = schema.DynamicAttribute{
@@ -27,8 +28,8 @@ var (
 	}
 )
 
-// mappingForm leaves out empty objects, as a node does.
-func mappingForm(value any, all object) (any, error) {
+// normalizeMapping leaves out empty objects, as a node does.
+func normalizeMapping(value any, all object) (any, error) {
 	keys, isObject := value.(object)
 	if value != nil && !isObject {
 		return nil, errors.New(`expected an object such as { role = "/roles/web" }`)
@@ -39,11 +40,11 @@ func mappingForm(value any, all object) (any, error) {
 			return nil, err
 		}
 		if _, isBranch := target.(object); isBranch {
-			branch, err := mappingForm(target, all)
+			branch, err := normalizeMapping(target, all)
 			if err != nil {
 				return nil, err
 			}
-			if len(membersOf(branch)) > 0 {
+			if len(asObject(branch)) > 0 {
 				mapping[key] = branch
 			}
 			continue
@@ -52,7 +53,7 @@ func mappingForm(value any, all object) (any, error) {
 		if !isList {
 			layers = []any{target}
 		}
-		if len(layers) == 0 || slices.ContainsFunc(layers, func(layer any) bool { return !strings.HasPrefix(textOf(layer), "/") }) {
+		if len(layers) == 0 || slices.ContainsFunc(layers, func(layer any) bool { return !strings.HasPrefix(asString(layer), "/") }) {
 			return nil, fmt.Errorf(`the key %q needs a path that starts with "/", or a list of such paths`, key)
 		}
 		mapping[key] = target
@@ -60,13 +61,13 @@ func mappingForm(value any, all object) (any, error) {
 	return mapping, nil
 }
 
-// rulesForm keeps null distinct from an empty map. Null allows the targets of the mapping, and an empty map allows nothing.
-func rulesForm(value any, _ object) (any, error) {
+// normalizeRules keeps null distinct from an empty map. Null allows the targets of the mapping, and an empty map allows nothing.
+func normalizeRules(value any, _ object) (any, error) {
 	if value == nil {
 		return nil, nil
 	}
 	rules := object{}
-	for written, mode := range membersOf(value) {
+	for written, mode := range asObject(value) {
 		clean := path.Clean("/" + written)
 		switch {
 		case !strings.HasPrefix(written, "/"):
@@ -86,12 +87,12 @@ func grantOf(document object) object {
 	grant := object{"mapping": document["mapping"], "rules": nil}
 	if document["rules"] != nil {
 		rules := object{}
-		for _, item := range itemsOf(document["rules"]) {
-			rule, mode := membersOf(item), "forbid"
+		for _, item := range asList(document["rules"]) {
+			rule, mode := asObject(item), "forbid"
 			if rule["mode"] == json.Number("1") {
 				mode = "allow"
 			}
-			rules[textOf(rule["path"])] = mode
+			rules[asString(rule["path"])] = mode
 		}
 		grant["rules"] = rules
 	}

@@ -17,9 +17,10 @@ import (
 	"metad/integrations/provider/plain"
 )
 
-// A value is hidden when a branch is written at its path. A write of data deletes the hidden values at and below its path.
+// If /a has a value and somebody writes /a/b, metad keeps the value of /a, but hides it from guests. A write of data deletes the
+// hidden values at and below its path.
 // This computed attribute lists them, so the plan shows their deletion, and the apply stops if another has appeared since.
-const hiddenName = "hidden_sha256"
+const hiddenAttributeName = "hidden_sha256"
 
 var hiddenAttribute = schema.MapAttribute{
 	Computed: true, ElementType: types.StringType,
@@ -38,24 +39,24 @@ func tokensOf(checksums object, withholder plain.Withholder) object {
 
 // plannedHidden keeps the hidden values unless the attribute with the data changes its meaning.
 func plannedHidden(attribute string, config, prior object) any {
-	if len(membersOf(prior[hiddenName])) == 0 {
+	if len(asObject(prior[hiddenAttributeName])) == 0 {
 		return object{}
 	}
 	if !plain.IsKnown(config[attribute]) {
 		return plain.Unknown{}
 	}
-	before, _ := dataForm(prior[attribute], nil)
-	if after, _ := dataForm(config[attribute], nil); reflect.DeepEqual(before, after) {
-		return prior[hiddenName]
+	before, _ := normalizeData(prior[attribute], nil)
+	if after, _ := normalizeData(config[attribute], nil); reflect.DeepEqual(before, after) {
+		return prior[hiddenAttributeName]
 	}
 	return object{}
 }
 
 // readHiddenIn returns the checksums of the hidden values at and below a path. Call it after reading `data`: a write that is
 // conditional on that version then deletes exactly these values.
-func readHiddenIn(ctx context.Context, api *client.Manage, path string, data *found) (object, error) {
+func readHiddenIn(ctx context.Context, api *client.Manage, path string, data *remote) (object, error) {
 	checksums := object{}
-	if data == nil || len(membersOf(data.attributes["value"])) == 0 {
+	if data == nil || len(asObject(data.attributes["value"])) == 0 {
 		return checksums, nil
 	}
 	for cursor := ""; ; {
@@ -63,12 +64,12 @@ func readHiddenIn(ctx context.Context, api *client.Manage, path string, data *fo
 		if err != nil {
 			return nil, err
 		}
-		for hidden, value := range membersOf(page["values"]) {
-			if !isAbove(hidden, path) {
-				checksums[hidden] = checksumOf([]byte(textOf(value)))
+		for hidden, value := range asObject(page["values"]) {
+			if !isAncestor(hidden, path) {
+				checksums[hidden] = checksumOf([]byte(asString(value)))
 			}
 		}
-		if cursor = textOf(page["cursor"]); cursor == "" {
+		if cursor = asString(page["cursor"]); cursor == "" {
 			return checksums, nil
 		}
 	}
@@ -83,14 +84,14 @@ func watchHiddenAbove(ctx context.Context, api *client.Manage, path string) func
 		if firstErr != nil || err != nil {
 			return nil
 		}
-		before, after := membersOf(first["values"]), membersOf(second["values"])
+		before, after := asObject(first["values"]), asObject(second["values"])
 		for _, hidden := range slices.Sorted(maps.Keys(before)) {
-			if _, isLeft := after[hidden]; !isLeft && isAbove(hidden, path) {
+			if _, isLeft := after[hidden]; !isLeft && isAncestor(hidden, path) {
 				warnings = append(warnings, fmt.Sprintf("the hidden value of %s is visible again, because nothing is left below it", hidden))
 			}
 		}
 		for _, hidden := range slices.Sorted(maps.Keys(after)) {
-			if _, wasHidden := before[hidden]; !wasHidden && isAbove(hidden, path) {
+			if _, wasHidden := before[hidden]; !wasHidden && isAncestor(hidden, path) {
 				warnings = append(warnings, fmt.Sprintf("%s hides the value of %s, until everything below that is deleted", path, hidden))
 			}
 		}
@@ -98,7 +99,7 @@ func watchHiddenAbove(ctx context.Context, api *client.Manage, path string) func
 	}
 }
 
-func isAbove(upper, path string) bool {
+func isAncestor(upper, path string) bool {
 	return strings.HasPrefix(path, upper+"/")
 }
 

@@ -15,6 +15,8 @@ import (
 	"metad/integrations/provider/plain"
 )
 
+// This file defines the resource metad_host, a machine that reads metadata. The other host_*.go files read and write it.
+
 // If an import id ends with this, the resource does not manage the host's data at /nodes/NAME.
 const withoutData = "/without-data"
 
@@ -24,19 +26,19 @@ var hostKind = kind{
 	name:   "host",
 	key:    "name",
 	schema: hostSchema,
-	forms: map[string]form{
-		"name": nameForm, "addresses": addressesForm, "macs": macsForm, "networks": networksForm, "tenant": tenantForm, "mapping": hostMappingForm,
-		"rules": rulesForm, "data": dataForm, "session": sessionForm, "identity": identityForm, "boot_files": textFilesForm,
+	normalizers: map[string]normalizer{
+		"name": normalizeName, "addresses": normalizeAddresses, "macs": normalizeMACs, "networks": normalizeNetworks, "tenant": normalizeTenant, "mapping": normalizeHostMapping,
+		"rules": normalizeRules, "data": normalizeData, "session": normalizeSession, "identity": normalizeIdentity, "boot_files": normalizeTextFiles,
 	},
-	read:       readHost,
-	write:      writeHost,
-	imported:   importedHost,
-	owns:       ownedByHost,
-	preview:    previewHost,
-	expectFree: expectFreeHost,
-	checkNew:   checkHostName,
-	plan:       planHost,
-	checkPlan:  expectNoIgnoredFile,
+	read:      readHost,
+	write:     writeHost,
+	imported:  importedHost,
+	owns:      ownedByHost,
+	preview:   previewHost,
+	checkFree: checkHostFree,
+	checkNew:  checkHostName,
+	plan:      planHost,
+	checkPlan: checkNoIgnoredFile,
 }
 
 var hostSchema = schema.Schema{
@@ -71,7 +73,7 @@ var hostSchema = schema.Schema{
 		"boot_files_sha256":    schema.MapAttribute{Computed: true, ElementType: types.StringType, Description: "The SHA-256 checksum of each boot file, by name"},
 		"instance_id":          schema.StringAttribute{Optional: true, Computed: true, Description: "cloud-init's instance-id. Default: that in meta-data, or a random one"},
 		"id":                   schema.StringAttribute{Computed: true, Description: "The id of the host. A host that is removed and added again gets another"},
-		hiddenName:             hiddenAttribute,
+		hiddenAttributeName:    hiddenAttribute,
 		"differs": schema.MapAttribute{
 			Computed: true, ElementType: types.StringType,
 			Description: "Addresses that were given another mapping or other rules than the host's. An apply makes them equal again",
@@ -109,34 +111,34 @@ func ownedByHost(host object) []place {
 }
 
 func adviceToKeepData(prior object) string {
-	return fmt.Sprintf("To leave the data of the host to others, run `tofu state rm` for it, and import it as %q", textOf(prior["name"])+withoutData)
+	return fmt.Sprintf("To leave the data of the host to others, run `tofu state rm` for it, and import it as %q", asString(prior["name"])+withoutData)
 }
 
-func tenantForm(value any, _ object) (any, error) {
-	return textOf(value), nil
+func normalizeTenant(value any, _ object) (any, error) {
+	return asString(value), nil
 }
 
-func hostMappingForm(value any, host object) (any, error) {
+func normalizeHostMapping(value any, host object) (any, error) {
 	if value == nil {
-		return object{"node": dataPathOf(textOf(host["name"]))}, nil
+		return object{"node": dataPathOf(asString(host["name"]))}, nil
 	}
-	return mappingForm(value, host)
+	return normalizeMapping(value, host)
 }
 
-func identityForm(value any, _ object) (any, error) {
+func normalizeIdentity(value any, _ object) (any, error) {
 	if value == nil {
 		return nil, nil
 	}
-	identity, claims := membersOf(value), object{}
-	maps.Copy(claims, membersOf(identity["claims"]))
-	audiences, err := setForm(identity["audiences"], nil)
+	identity, claims := asObject(value), object{}
+	maps.Copy(claims, asObject(identity["claims"]))
+	audiences, err := normalizeSet(identity["audiences"], nil)
 	return object{"audiences": audiences, "claims": claims}, err
 }
 
 func importedHost(id string) object {
-	name, leavesData := strings.CutSuffix(id, withoutData)
+	name, omitsData := strings.CutSuffix(id, withoutData)
 	host := object{"name": name, "addresses": []any{}, "macs": []any{}}
-	if !leavesData {
+	if !omitsData {
 		host["data"] = []any{}
 	}
 	return host
@@ -150,23 +152,23 @@ func planHost(config, prior object, a adopted) (computed object, warnings []stri
 	if err != nil {
 		return nil, nil, err
 	}
-	computed = object{"differs": object{}, checksumsName: files.plannedChecksums(membersOf(prior[checksumsName]))}
-	computed[hiddenName] = plannedHidden("data", config, prior)
+	computed = object{"differs": object{}, checksumsAttributeName: files.plannedChecksums(asObject(prior[checksumsAttributeName]))}
+	computed[hiddenAttributeName] = plannedHidden("data", config, prior)
 	if prior == nil {
 		return computed, nil, nil
 	}
 	computed["id"] = prior["id"]
 	if config["instance_id"] == nil {
 		computed["instance_id"] = prior["instance_id"]
-		if files.mayReplace(textOf(prior["instance_id"]), membersOf(prior[checksumsName])) {
+		if files.mayChangeInstanceID(asString(prior["instance_id"]), asObject(prior[checksumsAttributeName])) {
 			computed["instance_id"] = plain.Unknown{}
 		}
 	}
-	if a.keepsFiles(config) && len(membersOf(prior[checksumsName])) > 0 {
-		computed[checksumsName] = prior[checksumsName]
+	if a.keepsFiles(config) && len(asObject(prior[checksumsAttributeName])) > 0 {
+		computed[checksumsAttributeName] = prior[checksumsAttributeName]
 		warnings = append(warnings, fmt.Sprintf("the host %q keeps its imported boot files; to remove them, set boot_files = {}", prior["name"]))
 	}
-	if path := dataPathOf(textOf(prior["name"])); config["data"] == nil && a.Data {
+	if path := dataPathOf(asString(prior["name"])); config["data"] == nil && a.Data {
 		warnings = append(warnings, fmt.Sprintf("the host %q leaves its imported data to others, so %s stays", prior["name"], path))
 	} else if config["data"] == nil && prior["data"] != nil {
 		warnings = append(warnings, fmt.Sprintf("removing data from the host %q deletes %s. %s", prior["name"], path, adviceToKeepData(prior)))

@@ -12,8 +12,8 @@ import (
 
 const defaultNetwork = "default"
 
-func addressesForm(value any, _ object) (any, error) {
-	addresses, err := textsOf(value)
+func normalizeAddresses(value any, _ object) (any, error) {
+	addresses, err := asStrings(value)
 	for i, written := range addresses {
 		text, _, _ := strings.Cut(written, "@")
 		if _, isMAC := canonicalMAC(text); isMAC {
@@ -35,20 +35,20 @@ func addressesForm(value any, _ object) (any, error) {
 
 // addressesOf returns the canonical addresses of a set; none if it is unknown.
 func addressesOf(value any) []string {
-	form, _ := addressesForm(value, nil)
-	addresses, _ := form.([]string)
+	normalized, _ := normalizeAddresses(value, nil)
+	addresses, _ := normalized.([]string)
 	return addresses
 }
 
-func networksForm(value any, all object) (any, error) {
-	for _, item := range itemsOf(value) {
+func normalizeNetworks(value any, all object) (any, error) {
+	for _, item := range asList(value) {
 		if name, isText := item.(string); isText {
 			if err := checkNetworkName(name); err != nil {
 				return nil, err
 			}
 		}
 	}
-	return setForm(value, all)
+	return normalizeSet(value, all)
 }
 
 func inNetwork(name, network string) string {
@@ -67,7 +67,7 @@ func networkOf(address string) string {
 
 // mayBeLease tells whether the resource lets a DHCP server bind this address.
 func mayBeLease(address string, host object) bool {
-	return slices.Contains(itemsOf(host["networks"]), any(networkOf(address)))
+	return slices.Contains(asList(host["networks"]), any(networkOf(address)))
 }
 
 // readAddresses sets the attributes `addresses` and `networks`. Neither changes when a lease comes or goes.
@@ -118,14 +118,14 @@ func addressesAfter(c change) ([]string, error) {
 func addressWarnings(config, prior object, a adopted) (warnings []string) {
 	var kept, left []string
 	for _, address := range addressesOf(prior["addresses"]) {
-		isOthers := config["addresses"] == nil || slices.Contains(a.Addresses, address)
-		if isOthers && mayBeLease(address, config) && !slices.Contains(addressesOf(config["addresses"]), address) {
+		isUnmanaged := config["addresses"] == nil || slices.Contains(a.Addresses, address)
+		if isUnmanaged && mayBeLease(address, config) && !slices.Contains(addressesOf(config["addresses"]), address) {
 			kept = append(kept, address)
 		}
 	}
 	named := networksOf(config)
 	for _, network := range networksOf(prior) {
-		if !slices.Contains(named, network) && (config["addresses"] == nil || slices.Contains(itemsOf(prior["networks"]), any(network))) {
+		if !slices.Contains(named, network) && (config["addresses"] == nil || slices.Contains(asList(prior["networks"]), any(network))) {
 			left = append(left, network)
 		}
 	}
@@ -142,7 +142,7 @@ func addressWarnings(config, prior object, a adopted) (warnings []string) {
 
 // networksOf returns the networks that a resource names, also by its addresses.
 func networksOf(host object) []string {
-	networks, _ := textsOf(host["networks"])
+	networks, _ := asStrings(host["networks"])
 	for _, address := range addressesOf(host["addresses"]) {
 		networks = append(networks, networkOf(address))
 	}

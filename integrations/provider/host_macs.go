@@ -8,6 +8,7 @@ import (
 	"strings"
 )
 
+// This file handles the MAC addresses by which a gateway on a hypervisor recognizes a host.
 // A resource manages the MAC addresses of its host only if it has the attribute `macs`.
 
 var unseparatedMAC = regexp.MustCompile(`^([[:xdigit:]]{4})([[:xdigit:]]{4})([[:xdigit:]]{4})$`)
@@ -18,8 +19,8 @@ func canonicalMAC(text string) (string, bool) {
 	return mac.String(), err == nil && len(mac) == 6
 }
 
-func macsForm(value any, _ object) (any, error) {
-	macs, err := textsOf(value)
+func normalizeMACs(value any, _ object) (any, error) {
+	macs, err := asStrings(value)
 	for i, written := range macs {
 		text, _, _ := strings.Cut(written, "@")
 		mac, isValid := canonicalMAC(text)
@@ -38,8 +39,8 @@ func macsForm(value any, _ object) (any, error) {
 
 // macsOf returns the canonical MAC addresses of a set; none if it is unknown.
 func macsOf(value any) []string {
-	form, _ := macsForm(value, nil)
-	macs, _ := form.([]string)
+	normalized, _ := normalizeMACs(value, nil)
+	macs, _ := normalized.([]string)
 	return macs
 }
 
@@ -64,7 +65,7 @@ func addMACs(c change, document object) error {
 	return nil
 }
 
-// macWarnings says that MAC addresses stay although the plan shows them as removed.
+// macWarnings warns if `macs` was removed from the configuration. The plan then shows the addresses as removed, but they stay.
 func macWarnings(config, prior object) []string {
 	kept := macsOf(prior["macs"])
 	if config["macs"] != nil || len(kept) == 0 {

@@ -12,9 +12,12 @@ import (
 	"metad/integrations/provider/plain"
 )
 
-// readHost reads the host before its files. So if a condition on its version holds, the files are those that were read.
-func readHost(ctx context.Context, api *client.Manage, prior object) (*found, error) {
-	name := textOf(prior["name"])
+// This file reads a host from the cluster, and converts it to the attributes of metad_host.
+
+// readHost returns nil if the host is gone. It reads the host before its boot files, so a write that is conditional on the host's
+// version also fails if a file has changed since.
+func readHost(ctx context.Context, api *client.Manage, prior object) (*remote, error) {
+	name := asString(prior["name"])
 	host, err := readDocument(ctx, api, "/v1/hosts/"+name)
 	// A host that somebody has added under the same name is not this resource.
 	if host == nil || (prior["id"] != nil && prior["id"] != host.attributes["id"]) {
@@ -39,20 +42,20 @@ func readHost(ctx context.Context, api *client.Manage, prior object) (*found, er
 		if host.data, err = readTree(ctx, api, dataPathOf(name)); err != nil {
 			return nil, err
 		}
-		host.attributes["data"] = plain.Spelled(host.data.attributes["value"], prior["data"])
+		host.attributes["data"] = plain.ShapedLike(host.data.attributes["value"], prior["data"])
 	}
-	if host.attributes[hiddenName], err = readHiddenIn(ctx, api, dataPathOf(name), host.data); err != nil {
+	if host.attributes[hiddenAttributeName], err = readHiddenIn(ctx, api, dataPathOf(name), host.data); err != nil {
 		return nil, err
 	}
 	return host, nil
 }
 
 func identityOf(stored object) any {
-	identity := membersOf(stored["identity"])
+	identity := asObject(stored["identity"])
 	if identity == nil {
 		return nil
 	}
-	if len(membersOf(identity["claims"])) == 0 {
+	if len(asObject(identity["claims"])) == 0 {
 		delete(identity, "claims")
 	}
 	return identity
@@ -63,8 +66,8 @@ func identityOf(stored object) any {
 func differingGrants(stored object) object {
 	differs, own := object{}, grantOf(stored)
 	for member, prefix := range map[string]string{"differs": "", "macsDiffer": "", "next": "@"} {
-		for name, document := range membersOf(stored[member]) {
-			if grant := grantOf(membersOf(document)); !reflect.DeepEqual(grant, own) {
+		for name, document := range asObject(stored[member]) {
+			if grant := grantOf(asObject(document)); !reflect.DeepEqual(grant, own) {
 				text, _ := json.Marshal(grant)
 				differs[prefix+name] = string(text)
 			}
@@ -77,9 +80,9 @@ func differingGrants(stored object) object {
 // `boot_files`, because any other file may be a secret.
 func readBootFiles(ctx context.Context, api *client.Manage, prior, stored, attributes object) error {
 	checksums, texts := object{}, object{}
-	for _, item := range itemsOf(stored["files"]) {
-		name := textOf(item)
-		file, err := api.Read(ctx, "/v1/hosts/"+textOf(prior["name"])+"/files/"+name)
+	for _, item := range asList(stored["files"]) {
+		name := asString(item)
+		file, err := api.Read(ctx, "/v1/hosts/"+asString(prior["name"])+"/files/"+name)
 		if err != nil {
 			return err
 		}
@@ -87,11 +90,11 @@ func readBootFiles(ctx context.Context, api *client.Manage, prior, stored, attri
 			continue
 		}
 		checksums[name] = checksumOf(file.Body)
-		if membersOf(prior["boot_files"])[name] != nil && utf8.Valid(file.Body) {
+		if asObject(prior["boot_files"])[name] != nil && utf8.Valid(file.Body) {
 			texts[name] = norm.NFC.String(string(file.Body))
 		}
 	}
-	attributes[checksumsName] = checksums
+	attributes[checksumsAttributeName] = checksums
 	if prior["boot_files"] != nil {
 		attributes["boot_files"] = texts
 	}

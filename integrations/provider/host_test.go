@@ -36,7 +36,7 @@ func nodeWithHost(t *testing.T, addresses, networks string, files ...any) *canne
 
 // hostState is the state that an apply of this configuration has left.
 func hostState(config object) object {
-	state := object{"id": "h-1", "instance_id": "i-1", "differs": object{}, checksumsName: object{}, hiddenName: object{}}
+	state := object{"id": "h-1", "instance_id": "i-1", "differs": object{}, checksumsAttributeName: object{}, hiddenAttributeName: object{}}
 	maps.Copy(state, config)
 	return state
 }
@@ -44,8 +44,8 @@ func hostState(config object) object {
 // sentHost returns the document of the host in the only write.
 func sentHost(node *cannedNode) object {
 	sent, _ := plain.Parse([]byte(strings.TrimPrefix(node.written(), "POST /v1/batch ")))
-	if operations := itemsOf(membersOf(sent)["do"]); len(operations) == 1 {
-		return membersOf(membersOf(operations[0])["value"])
+	if operations := asList(asObject(sent)["do"]); len(operations) == 1 {
+		return asObject(asObject(operations[0])["value"])
 	}
 	return nil
 }

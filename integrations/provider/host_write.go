@@ -11,29 +11,29 @@ import (
 )
 
 // writeHost creates, changes or removes a host and its data at /nodes/NAME, in one batch.
-func writeHost(ctx context.Context, api *client.Manage, c change) (result written, err error) {
+func writeHost(ctx context.Context, api *client.Manage, c change) (result writeResult, err error) {
 	var b batch
-	if c.leaves {
+	if c.relocates {
 		// A host can't be renamed, so the batch removes it and adds another.
 		b.require(inHosts, "/"+c.priorKey, c.before)
 		b.remove("/v1/hosts/" + c.priorKey)
 		if _, err := addData(ctx, api, change{key: c.priorKey, before: c.before}, &b); err != nil {
-			return written{}, err
+			return writeResult{}, err
 		}
 		c.before = nil
 	}
 	b.require(inHosts, "/"+c.key, c.before)
 	files, err := bootFilesOf(c.config)
 	if err != nil {
-		return written{}, err
+		return writeResult{}, err
 	}
 	if c.wanted == nil {
 		b.remove("/v1/hosts/" + c.key)
 	} else if err := addHost(c, files, &b); err != nil {
-		return written{}, err
+		return writeResult{}, err
 	}
 	if result.warnings, err = addData(ctx, api, c, &b); err != nil {
-		return written{}, err
+		return writeResult{}, err
 	}
 	hiddenChanges := func() []string { return nil }
 	if writesData := len(b.Do) > 1; writesData {
@@ -41,7 +41,7 @@ func writeHost(ctx context.Context, api *client.Manage, c change) (result writte
 	}
 	answer, err := b.send(ctx, api)
 	if err != nil {
-		return written{}, err
+		return writeResult{}, err
 	}
 	result.warnings = slices.Concat(result.warnings, answer.Warnings, hiddenChanges())
 	if c.wanted != nil {
@@ -71,16 +71,16 @@ func addHost(c change, files bootFiles, b *batch) error {
 	return nil
 }
 
-func previewHost(t trial) client.Write {
+func previewHost(t plannedWrite) client.Write {
 	var b batch
-	c := change{key: textOf(t.config["name"]), config: t.config, wanted: t.wanted}
-	if old := textOf(t.prior["name"]); t.replaces() {
+	c := change{key: asString(t.config["name"]), config: t.config, wanted: t.wanted}
+	if old := asString(t.prior["name"]); t.replaces() {
 		b.remove("/v1/hosts/" + old)
 		if t.prior["data"] != nil {
 			b.remove("/v1/data" + dataPathOf(old))
 		}
 	} else if !t.isNew {
-		c.before = &found{attributes: t.prior, macs: macsOf(t.prior["macs"])}
+		c.before = &remote{attributes: t.prior, macs: macsOf(t.prior["macs"])}
 	}
 	// Neither call can fail here: the plan has already refused invalid files, and the preview knows of no leases.
 	files, _ := bootFilesOf(t.config)
@@ -91,10 +91,10 @@ func previewHost(t trial) client.Write {
 	return b.preview()
 }
 
-func expectFreeHost(ctx context.Context, api *client.Manage, t trial) error {
-	name := textOf(t.config["name"])
+func checkHostFree(ctx context.Context, api *client.Manage, t plannedWrite) error {
+	name := asString(t.config["name"])
 	if name != t.prior["name"] {
-		if err := expectAbsent(ctx, api, "/v1/hosts/"+name); err != nil {
+		if err := checkAbsent(ctx, api, "/v1/hosts/"+name); err != nil {
 			return err
 		}
 	}
@@ -111,7 +111,7 @@ func expectFreeHost(ctx context.Context, api *client.Manage, t trial) error {
 // hostDocument returns the host for the API. It omits an unchanged session mode, identity or set of boot files, because
 // the credential may lack the scope to write them.
 func hostDocument(c change, files bootFiles) object {
-	before := object{checksumsName: object{}}
+	before := object{checksumsAttributeName: object{}}
 	if c.before != nil {
 		before = c.before.attributes
 	}
@@ -120,12 +120,12 @@ func hostDocument(c change, files bootFiles) object {
 	if c.wanted["session"] != before["session"] {
 		document["session"] = c.wanted["session"]
 	}
-	if identity, _ := identityForm(before["identity"], nil); !reflect.DeepEqual(identity, c.wanted["identity"]) {
+	if identity, _ := normalizeIdentity(before["identity"], nil); !reflect.DeepEqual(identity, c.wanted["identity"]) {
 		document["identity"] = c.wanted["identity"]
 	}
 	// Write the files only if they differ. If the planned checksums equal the present ones, the plan keeps the files, such as
 	// imported ones.
-	if present := before[checksumsName]; !reflect.DeepEqual(files.checksums(), present) && !reflect.DeepEqual(c.config[checksumsName], present) {
+	if present := before[checksumsAttributeName]; !reflect.DeepEqual(files.checksums(), present) && !reflect.DeepEqual(c.config[checksumsAttributeName], present) {
 		document["cloudInit"] = files.document()
 	}
 	// With files, always send the id, so that the node refuses a meta-data that names another. Without files, omit an
@@ -139,7 +139,7 @@ func hostDocument(c change, files bootFiles) object {
 // addData adds the change of /nodes/NAME, if the resource owns that path before or after the write.
 func addData(ctx context.Context, api *client.Manage, c change, b *batch) (warnings []string, err error) {
 	path, wanted := dataPathOf(c.key), c.wanted["data"]
-	var data *found
+	var data *remote
 	if c.before != nil {
 		data = c.before.data
 	}
@@ -168,7 +168,7 @@ func addData(ctx context.Context, api *client.Manage, c change, b *batch) (warni
 // instead, so that nobody is advised to delete that host's data.
 func refuseOtherData(ctx context.Context, api *client.Manage, c change) error {
 	if c.before == nil {
-		if err := expectAbsent(ctx, api, "/v1/hosts/"+c.key); err != nil {
+		if err := checkAbsent(ctx, api, "/v1/hosts/"+c.key); err != nil {
 			return err
 		}
 	}
@@ -181,8 +181,8 @@ func otherDataError(host string) error {
 
 // readIDs returns the computed attributes after a write. On an error, it still returns those that it knows.
 func readIDs(ctx context.Context, api *client.Manage, c change, files bootFiles) (object, error) {
-	computed := object{checksumsName: files.checksums()}
-	if c.before != nil && !files.mayReplace(textOf(c.before.attributes["instance_id"]), membersOf(c.before.attributes[checksumsName])) {
+	computed := object{checksumsAttributeName: files.checksums()}
+	if c.before != nil && !files.mayChangeInstanceID(asString(c.before.attributes["instance_id"]), asObject(c.before.attributes[checksumsAttributeName])) {
 		computed["instance_id"] = c.before.attributes["instance_id"]
 		return computed, nil
 	}

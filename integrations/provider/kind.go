@@ -19,26 +19,27 @@ import (
 // object has the attributes of a resource, or the members of a document of the API.
 type object = plain.Object
 
-// kind is what one type of resource adds to the lifecycle.
+// kind describes one resource type, such as metad_host: its schema, and how to read and write it. `lifecycle` does the rest,
+// which is the same for all types. In this package, `prior` is a resource's state, and `config` its configuration.
 type kind struct {
 	// name follows `metad_` in the name of the type.
 	name string
 	// key is the attribute that identifies a resource in the cluster.
 	key    string
 	schema schema.Schema
-	// forms has a function for each attribute that needs validation or has several spellings.
-	forms map[string]form
+	// normalizers has a function for each attribute that needs validation or has several spellings.
+	normalizers map[string]normalizer
 	// read returns nil if the resource is gone. `prior` says which parts it manages, and how they are spelled.
-	read func(ctx context.Context, api *client.Manage, prior object) (*found, error)
+	read func(ctx context.Context, api *client.Manage, prior object) (*remote, error)
 	// write sends one write, which fails with 412 unless the resource is still as in `before`.
-	write func(ctx context.Context, api *client.Manage, c change) (written, error)
+	write func(ctx context.Context, api *client.Manage, c change) (writeResult, error)
 	// owns returns the places that a resource owns, as far as they are known. The first is the place of its key. If the key is
 	// unknown, the list is empty.
 	owns func(resource object) []place
 	// preview returns a request that the cluster refuses if it would refuse the write.
-	preview func(t trial) client.Write
-	// expectFree returns a refusal if the write would overwrite something that the resource does not own.
-	expectFree func(ctx context.Context, api *client.Manage, t trial) error
+	preview func(t plannedWrite) client.Write
+	// checkFree returns a refusal if the write would overwrite something that the resource does not own.
+	checkFree func(ctx context.Context, api *client.Manage, t plannedWrite) error
 
 	// The rest is optional.
 
@@ -52,36 +53,37 @@ type kind struct {
 	checkPlan func(plan, config, prior object) error
 }
 
-// form returns the canonical form of a known attribute. Other attributes in `all` may be unknown.
-type form func(value any, all object) (any, error)
+// normalizer validates a known attribute, and returns its canonical form: the one spelling in which values are compared. Other
+// attributes in `all` may be unknown.
+type normalizer func(value any, all object) (any, error)
 
-// found is a resource as the cluster has it.
-type found struct {
+// remote is a resource as it was read from the cluster.
+type remote struct {
 	attributes object
 	// version is that of the read. It is 0 if the resource is empty, so that nothing is stored.
 	version uint64
 	// Only a host has these. `addresses` and `macs` also have those that the resource does not manage.
 	addresses []string
 	macs      []string
-	data      *found
+	data      *remote
 }
 
 // change is a write to make.
 type change struct {
 	// priorKey differs from key if an update moves the resource.
 	key, priorKey string
-	// leaves is set if key and priorKey name places that don't overlap.
-	leaves bool
+	// relocates is set if the resource moves to an unrelated key: one that is neither above nor below priorKey.
+	relocates bool
 	// before is nil for a new resource.
-	before *found
+	before *remote
 	// wanted has the canonical forms of the configuration. It is nil for a removal.
 	wanted object
 	// config is the configuration as the user has spelled it. Unlike `wanted`, it distinguishes null from empty.
 	config object
 }
 
-// written is the result of a write that was applied.
-type written struct {
+// writeResult is the outcome of a write that was applied.
+type writeResult struct {
 	warnings []string
 	// computed has values for the attributes that the plan has left unknown.
 	computed object
@@ -99,9 +101,9 @@ func (k kind) overlap(a, b object) bool {
 	return len(first) > 0 && len(second) > 0 && first[0].overlaps(second[0])
 }
 
-// leaves tells whether the resource may move to an unrelated place: the key of `config` is unknown, or does not overlap that
+// relocates tells whether the resource may move to an unrelated place: the key of `config` is unknown, or does not overlap that
 // of `prior`.
-func (k kind) leaves(prior, config object) bool {
+func (k kind) relocates(prior, config object) bool {
 	return prior[k.key] != config[k.key] && !k.overlap(prior, config)
 }
 
@@ -115,9 +117,9 @@ func (k kind) removedBy(prior, config object) []place {
 // canonical returns the canonical form of each attribute.
 func (k kind) canonical(resource object) (object, error) {
 	result := maps.Clone(resource)
-	for name, form := range k.forms {
+	for name, normalize := range k.normalizers {
 		var err error
-		if result[name], err = form(resource[name], resource); err != nil {
+		if result[name], err = normalize(resource[name], resource); err != nil {
 			return nil, fmt.Errorf("%s: %w", name, err)
 		}
 	}
@@ -128,31 +130,32 @@ func (k kind) canonical(resource object) (object, error) {
 func (k kind) differences(prior, fresh object) object {
 	changed := object{}
 	for name, value := range fresh {
-		if !k.meanTheSame(name, prior[name], value, prior) {
+		if !k.areEquivalent(name, prior[name], value, prior) {
 			changed[name] = value
 		}
 	}
 	return changed
 }
 
-func (k kind) meanTheSame(name string, a, b any, all object) bool {
-	if form := k.forms[name]; form != nil {
-		formA, errA := form(a, all)
-		formB, errB := form(b, all)
+func (k kind) areEquivalent(name string, a, b any, all object) bool {
+	if normalize := k.normalizers[name]; normalize != nil {
+		normalA, errA := normalize(a, all)
+		normalB, errB := normalize(b, all)
 		if errA == nil && errB == nil {
-			a, b = formA, formB
+			a, b = normalA, normalB
 		}
 	}
 	return reflect.DeepEqual(a, b)
 }
 
-// keyAttribute has no plan modifier: ModifyPlan decides whether another key replaces the resource.
+// keyAttribute returns the attribute that identifies a resource. It has no plan modifier: ModifyPlan decides whether a new key
+// replaces the resource.
 func keyAttribute(description string) schema.Attribute {
 	return schema.StringAttribute{Required: true, Description: description}
 }
 
-// expectAbsent returns a refusal if the API already has something at this route.
-func expectAbsent(ctx context.Context, api *client.Manage, route string) error {
+// checkAbsent returns a refusal if the API already has something at this route.
+func checkAbsent(ctx context.Context, api *client.Manage, route string) error {
 	answer, err := api.Read(ctx, route)
 	if err == nil && answer.Found {
 		return refusal{error: errExists}
@@ -161,7 +164,7 @@ func expectAbsent(ctx context.Context, api *client.Manage, route string) error {
 }
 
 // readDocument returns nil if the path is missing.
-func readDocument(ctx context.Context, api *client.Manage, path string) (*found, error) {
+func readDocument(ctx context.Context, api *client.Manage, path string) (*remote, error) {
 	answer, err := api.Read(ctx, path)
 	if err != nil {
 		return nil, err
@@ -169,7 +172,7 @@ func readDocument(ctx context.Context, api *client.Manage, path string) (*found,
 	return documentOf(path, answer)
 }
 
-func documentOf(path string, answer client.Answer) (*found, error) {
+func documentOf(path string, answer client.Answer) (*remote, error) {
 	if !answer.Found {
 		return nil, nil
 	}
@@ -178,19 +181,19 @@ func documentOf(path string, answer client.Answer) (*found, error) {
 	if err != nil || !ok {
 		return nil, fmt.Errorf("the answer for %s is not a JSON object", path)
 	}
-	return &found{attributes: document, version: answer.Version}, nil
+	return &remote{attributes: document, version: answer.Version}, nil
 }
 
 // putDocument writes a document at the route plus its key. If the key changes, it creates the new document, and then removes
 // the old one. That takes two writes, because a batch can't contain networks.
-func putDocument(ctx context.Context, api *client.Manage, c change, route string, document object) (written, error) {
+func putDocument(ctx context.Context, api *client.Manage, c change, route string, document object) (writeResult, error) {
 	write := client.Write{Method: http.MethodPut, Path: route + c.key, Body: document}
-	if !c.leaves {
+	if !c.relocates {
 		return writeDocument(ctx, api, c, write)
 	}
 	result, err := writeDocument(ctx, api, change{wanted: c.wanted}, write)
 	if err != nil {
-		return written{}, err
+		return writeResult{}, err
 	}
 	removed, err := writeDocument(ctx, api, change{before: c.before}, client.Write{Path: route + c.priorKey})
 	if err != nil {
@@ -201,7 +204,7 @@ func putDocument(ctx context.Context, api *client.Manage, c change, route string
 }
 
 // writeDocument replaces or removes the document at a path, on the condition that it is still as in `c.before`.
-func writeDocument(ctx context.Context, api *client.Manage, c change, write client.Write) (written, error) {
+func writeDocument(ctx context.Context, api *client.Manage, c change, write client.Write) (writeResult, error) {
 	if c.before != nil {
 		write.IfVersion = c.before.version
 	}
@@ -210,34 +213,34 @@ func writeDocument(ctx context.Context, api *client.Manage, c change, write clie
 		write.Method, write.Body = http.MethodDelete, nil
 	}
 	answer, err := api.Write(ctx, write)
-	return written{warnings: answer.Warnings}, err
+	return writeResult{warnings: answer.Warnings}, err
 }
 
 // objectOf returns nil for a null value.
 func objectOf(value tftypes.Value) object {
-	return membersOf(plain.Of(value))
+	return asObject(plain.Of(value))
 }
 
-// membersOf, itemsOf and textOf return the zero value for null, and for another type.
+// asObject, asList and asString return the zero value for null, and for another type.
 
-func membersOf(value any) object {
+func asObject(value any) object {
 	members, _ := value.(object)
 	return members
 }
 
-func itemsOf(value any) []any {
+func asList(value any) []any {
 	items, _ := value.([]any)
 	return items
 }
 
-func textOf(value any) string {
+func asString(value any) string {
 	text, _ := value.(string)
 	return text
 }
 
-func textsOf(list any) ([]string, error) {
+func asStrings(list any) ([]string, error) {
 	texts := []string{}
-	for _, item := range itemsOf(list) {
+	for _, item := range asList(list) {
 		text, ok := item.(string)
 		if !ok {
 			return nil, errors.New("expected only strings, and no null")
@@ -247,9 +250,9 @@ func textsOf(list any) ([]string, error) {
 	return texts, nil
 }
 
-// setForm is the form of a set of strings. Null is the empty set.
-func setForm(value any, _ object) (any, error) {
-	texts, err := textsOf(value)
+// normalizeSet sorts a set of strings. Null is the empty set.
+func normalizeSet(value any, _ object) (any, error) {
+	texts, err := asStrings(value)
 	slices.Sort(texts)
 	return slices.Compact(texts), err
 }
@@ -257,7 +260,7 @@ func setForm(value any, _ object) (any, error) {
 // distinct removes duplicates from a list of the API, so that it can be the value of a set.
 func distinct(list any) []any {
 	items := []any{}
-	for _, item := range itemsOf(list) {
+	for _, item := range asList(list) {
 		if !slices.Contains(items, item) {
 			items = append(items, item)
 		}
@@ -265,11 +268,11 @@ func distinct(list any) []any {
 	return items
 }
 
-func nameForm(value any, _ object) (any, error) {
-	return value, plain.CheckName(textOf(value))
+func normalizeName(value any, _ object) (any, error) {
+	return value, plain.CheckName(asString(value))
 }
 
-func sessionForm(value any, _ object) (any, error) {
+func normalizeSession(value any, _ object) (any, error) {
 	if !slices.Contains([]any{nil, "off", "reported", "required"}, value) {
 		return nil, fmt.Errorf(`expected "off", "reported" or "required", not %q`, value)
 	}

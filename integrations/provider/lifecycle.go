@@ -24,9 +24,9 @@ import (
 
 // How often `apply` tries a write. It tries again if the write's condition fails although the resource is still as the plan
 // saw it.
-const maxRounds = 5
+const maxAttempts = 5
 
-var roundPause = client.Backoff{First: 50 * time.Millisecond, Max: time.Second}
+var attemptBackoff = client.Backoff{First: 50 * time.Millisecond, Max: time.Second}
 
 var errExists = errors.New("it exists. Nothing was written. To manage it here, import it")
 
@@ -68,13 +68,13 @@ func (l *lifecycle) ValidateConfig(_ context.Context, req resource.ValidateConfi
 	// Record this for ignoresAll. OpenTofu validates a resource just before it plans it, and only that call sees the
 	// configuration before `ignore_changes` is applied.
 	if id, hasID := config["instance_id"]; hasID && id == nil && l.owners != nil {
-		l.owners.omitsInstanceID.Store(textOf(config["name"]), true)
+		l.owners.omitsInstanceID.Store(asString(config["name"]), true)
 	}
-	for name, form := range l.forms {
+	for name, normalize := range l.normalizers {
 		if !plain.IsKnown(config[name]) {
 			continue
 		}
-		if _, err := form(config[name], config); err != nil {
+		if _, err := normalize(config[name], config); err != nil {
 			resp.Diagnostics.AddAttributeError(path.Root(name), "Invalid "+name, printable(err.Error()))
 		}
 	}
@@ -82,8 +82,8 @@ func (l *lifecycle) ValidateConfig(_ context.Context, req resource.ValidateConfi
 
 // Read keeps the state's spelling of each attribute whose meaning has not changed.
 func (l *lifecycle) Read(ctx context.Context, req resource.ReadRequest, resp *resource.ReadResponse) {
-	n := notesOf(ctx, req.Private, &resp.Diagnostics)
-	prior := n.revealed(req.State.Raw)
+	private := loadPrivateData(ctx, req.Private, &resp.Diagnostics)
+	prior := private.revealed(req.State.Raw)
 	fresh, err := l.read(ctx, l.api, prior)
 	switch {
 	case err != nil:
@@ -92,14 +92,14 @@ func (l *lifecycle) Read(ctx context.Context, req resource.ReadRequest, resp *re
 		resp.State.RemoveResource(ctx)
 	default:
 		l.owners.noteState(l.owns(prior))
-		changed, withholder := l.differences(prior, fresh.attributes), n.Withheld.Withholder()
-		if checksums, hasHidden := fresh.attributes[hiddenName]; hasHidden {
-			changed[hiddenName] = tokensOf(membersOf(checksums), withholder)
+		changed, withholder := l.differences(prior, fresh.attributes), private.Withheld.Withholder()
+		if checksums, hasHidden := fresh.attributes[hiddenAttributeName]; hasHidden {
+			changed[hiddenAttributeName] = tokensOf(asObject(checksums), withholder)
 		}
 		resp.State.Raw = withholder.With(req.State.Raw, changed)
-		n.Withheld = withholder.Table(plain.Of(resp.State.Raw))
-		n.Adopted.addAddresses(prior, fresh.attributes)
-		n.save(ctx, resp.Private, &resp.Diagnostics)
+		private.Withheld = withholder.Table(plain.Of(resp.State.Raw))
+		private.Adopted.addAddresses(prior, fresh.attributes)
+		private.save(ctx, resp.Private, &resp.Diagnostics)
 	}
 }
 
@@ -108,8 +108,8 @@ func (l *lifecycle) ImportState(ctx context.Context, req resource.ImportStateReq
 	if l.imported != nil {
 		seed = l.imported(req.ID)
 	}
-	var fresh *found
-	_, err := l.forms[l.key](seed[l.key], seed)
+	var fresh *remote
+	_, err := l.normalizers[l.key](seed[l.key], seed)
 	if err == nil {
 		fresh, err = l.read(ctx, l.api, seed)
 	}
@@ -124,12 +124,12 @@ func (l *lifecycle) ImportState(ctx context.Context, req resource.ImportStateReq
 	for name, value := range fresh.attributes {
 		// Omit optional attributes that have their default value, as a configuration would.
 		attribute := l.schema.Attributes[name]
-		if attribute.IsComputed() || attribute.IsRequired() || !l.meanTheSame(name, nil, value, seed) {
+		if attribute.IsComputed() || attribute.IsRequired() || !l.areEquivalent(name, nil, value, seed) {
 			state[name] = value
 		}
 	}
 	resp.State.Raw = plain.As(l.schema.Type().TerraformType(ctx), state)
-	notes{Adopted: adoptedByImport(state)}.save(ctx, resp.Private, &resp.Diagnostics)
+	privateData{Adopted: adoptedByImport(state)}.save(ctx, resp.Private, &resp.Diagnostics)
 }
 
 func (l *lifecycle) Create(ctx context.Context, req resource.CreateRequest, resp *resource.CreateResponse) {
@@ -143,19 +143,19 @@ func (l *lifecycle) Create(ctx context.Context, req resource.CreateRequest, resp
 }
 
 func (l *lifecycle) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
-	n := notesOf(ctx, req.Private, &resp.Diagnostics)
-	prior := n.revealed(req.State.Raw)
-	var result written
-	planned, err := l.planned(n.revealed(req.Plan.Raw), objectOf(req.Config.Raw), prior)
+	private := loadPrivateData(ctx, req.Private, &resp.Diagnostics)
+	prior := private.revealed(req.State.Raw)
+	var result writeResult
+	planned, err := l.planned(private.revealed(req.Plan.Raw), objectOf(req.Config.Raw), prior)
 	if err == nil {
-		result, err = l.change(ctx, n, n.Adopted.ownPart(prior, planned), planned)
+		result, err = l.change(ctx, private, private.Adopted.managedPart(prior, planned), planned)
 	}
-	left := notes{Adopted: n.Adopted, Withheld: n.Withheld}
+	next := privateData{Adopted: private.Adopted, Withheld: private.Withheld}
 	if err == nil {
-		left = notes{Adopted: n.Adopted.after(planned, objectOf(req.Config.Raw)), Withheld: n.Withheld.UsedBy(plain.Of(req.Plan.Raw))}
-		left.Adopted.Files = left.Adopted.Files && !l.leaves(prior, planned)
+		next = privateData{Adopted: private.Adopted.after(planned, objectOf(req.Config.Raw)), Withheld: private.Withheld.UsedBy(plain.Of(req.Plan.Raw))}
+		next.Adopted.Files = next.Adopted.Files && !l.relocates(prior, planned)
 	}
-	left.save(ctx, resp.Private, &resp.Diagnostics)
+	next.save(ctx, resp.Private, &resp.Diagnostics)
 	if err != nil {
 		addError(&resp.Diagnostics, "Cannot change "+l.describe(prior), err)
 		return
@@ -174,7 +174,7 @@ func (l *lifecycle) planned(plan, config, prior object) (object, error) {
 	result := object{}
 	for name, value := range plan {
 		if (name == "value" || name == "data") && plain.IsKnown(value) {
-			if at := plain.StrayNull(value, config[name], prior[name]); at != "" {
+			if at := plain.UnexpectedNull(value, config[name], prior[name]); at != "" {
 				return nil, fmt.Errorf("ignore_changes can't keep %s%s, because its type can't hold what the cluster has. "+
 					"Nothing was written. Correct the data there, or ignore all of %[1]s", name, at)
 			}
@@ -188,14 +188,14 @@ func (l *lifecycle) planned(plan, config, prior object) (object, error) {
 }
 
 func (l *lifecycle) Delete(ctx context.Context, req resource.DeleteRequest, resp *resource.DeleteResponse) {
-	n := notesOf(ctx, req.Private, &resp.Diagnostics)
-	prior := n.revealed(req.State.Raw)
-	notes{Adopted: n.Adopted, Withheld: n.Withheld}.save(ctx, resp.Private, &resp.Diagnostics)
-	own := n.Adopted.ownPart(prior, n.Successor)
-	var result written
-	err := l.expectSuccessor(ctx, own, n.Successor)
+	private := loadPrivateData(ctx, req.Private, &resp.Diagnostics)
+	prior := private.revealed(req.State.Raw)
+	privateData{Adopted: private.Adopted, Withheld: private.Withheld}.save(ctx, resp.Private, &resp.Diagnostics)
+	own := private.Adopted.managedPart(prior, private.Successor)
+	var result writeResult
+	err := l.checkSuccessor(ctx, own, private.Successor)
 	if err == nil {
-		result, err = l.change(ctx, n, own, nil)
+		result, err = l.change(ctx, private, own, nil)
 	}
 	if err != nil {
 		addError(&resp.Diagnostics, "Cannot remove "+l.describe(prior), err)
@@ -204,10 +204,10 @@ func (l *lifecycle) Delete(ctx context.Context, req resource.DeleteRequest, resp
 }
 
 // change updates or removes a resource. It refuses if that would empty a place that another resource of this apply owns.
-func (l *lifecycle) change(ctx context.Context, n notes, prior, config object) (written, error) {
-	end, err := l.owners.beginRemoval(l.removedBy(prior, config), l.ownerOf(cmp.Or(n.Ticket, rand.Text()), prior, config))
+func (l *lifecycle) change(ctx context.Context, private privateData, prior, config object) (writeResult, error) {
+	end, err := l.owners.beginRemoval(l.removedBy(prior, config), l.ownerOf(cmp.Or(private.CorrelationID, rand.Text()), prior, config))
 	if err != nil {
-		return written{}, err
+		return writeResult{}, err
 	}
 	defer end()
 	return l.apply(ctx, prior, config)
@@ -218,49 +218,49 @@ func (l *lifecycle) change(ctx context.Context, n notes, prior, config object) (
 // `prior` is what the plan has seen. The resource is read again and compared with it, and the write is conditional on the
 // version of that read. The plan's own version would not do: a node can look back only so many versions, and a lease from
 // DHCP changes a host's version.
-func (l *lifecycle) apply(ctx context.Context, prior, config object) (result written, err error) {
+func (l *lifecycle) apply(ctx context.Context, prior, config object) (result writeResult, err error) {
 	// An interrupt must not cut a write off, or the state would miss it. The client has its own time limit.
 	ctx = context.WithoutCancel(ctx)
-	c := change{key: textOf(prior[l.key]), priorKey: textOf(prior[l.key]), config: config}
+	c := change{key: asString(prior[l.key]), priorKey: asString(prior[l.key]), config: config}
 	if config != nil {
-		c.key, c.leaves = textOf(config[l.key]), prior != nil && l.leaves(prior, config)
+		c.key, c.relocates = asString(config[l.key]), prior != nil && l.relocates(prior, config)
 		if c.wanted, err = l.canonical(config); err != nil {
-			return written{}, err
+			return writeResult{}, err
 		}
 	}
-	for round := range maxRounds {
-		client.Sleep(ctx, roundPause.After(round))
+	for attempt := range maxAttempts {
+		client.Sleep(ctx, attemptBackoff.After(attempt))
 		if prior != nil {
 			if c.before, err = l.read(ctx, l.api, prior); err != nil || (c.before == nil && config == nil) {
-				return written{}, err
+				return writeResult{}, err
 			}
-			if err = l.expectUnchanged(prior, c.before); err != nil {
-				return written{}, err
+			if err = l.checkUnchanged(prior, c.before); err != nil {
+				return writeResult{}, err
 			}
 		}
 		result, err = l.write(ctx, l.api, c)
 		if !client.HasStatus(err, http.StatusPreconditionFailed) || errors.Is(err, client.ErrUnknownOutcome) {
 			return result, err
 		}
-		if prior == nil || c.leaves {
+		if prior == nil || c.relocates {
 			// The resource to be created may exist by now. If it does not, a host's condition on its data has failed, so try
 			// again.
 			if present, err := l.read(ctx, l.api, config); err != nil || (present != nil && present.version != 0) {
-				return written{}, cmp.Or(err, errExists)
+				return writeResult{}, cmp.Or(err, errExists)
 			}
 		}
 	}
-	return written{}, errors.New("others keep changing it. Nothing was written. Apply again")
+	return writeResult{}, errors.New("others keep changing it. Nothing was written. Apply again")
 }
 
-func (l *lifecycle) expectUnchanged(prior object, fresh *found) error {
+func (l *lifecycle) checkUnchanged(prior object, fresh *remote) error {
 	const advice = "Nothing was written. Make a new plan, which shows the change"
 	if fresh == nil {
 		return errors.New("it was removed after the plan. " + advice)
 	}
 	// When OpenTofu removes a tainted resource, it does not pass the private state. The withheld values are then unknown, so
 	// assume that they are unchanged.
-	prior = membersOf(plain.Assumed(prior, fresh.attributes))
+	prior = asObject(plain.FillTokensFrom(prior, fresh.attributes))
 	if changed := slices.Sorted(maps.Keys(l.differences(prior, fresh.attributes))); len(changed) > 0 {
 		return fmt.Errorf("it has changed after the plan: %s. %s", strings.Join(changed, ", "), advice)
 	}
@@ -268,7 +268,7 @@ func (l *lifecycle) expectUnchanged(prior object, fresh *found) error {
 }
 
 // finish returns the new state. It has the planned values, so that a later change by others shows as drift.
-func (l *lifecycle) finish(plan tftypes.Value, result written, diagnostics *diag.Diagnostics) tftypes.Value {
+func (l *lifecycle) finish(plan tftypes.Value, result writeResult, diagnostics *diag.Diagnostics) tftypes.Value {
 	planned, computed := objectOf(plan), object{}
 	for name, value := range planned {
 		if !plain.IsKnown(value) {

@@ -14,6 +14,8 @@ import (
 	"metad/integrations/client"
 )
 
+// This file is the resource metad_network.
+
 var networkKind = kind{
 	name: "network",
 	key:  "name",
@@ -24,20 +26,20 @@ var networkKind = kind{
 			"proxies": schema.SetAttribute{Optional: true, ElementType: types.StringType, Description: "Addresses and ranges of the proxies that may ask for its clients"},
 			"max_lag": schema.NumberAttribute{Optional: true, Description: "Seconds that a node may be behind and still serve the network"},
 			"session": schema.StringAttribute{Optional: true, Description: `Session mode of its clients: "off", "reported" or "required"`},
-			"neutron": switchAttribute("Whether OpenStack's metadata proxy may ask for its hosts"),
-			"reports": switchAttribute("Whether its hosts may report their boot, SSH host keys and password"),
+			"neutron": falseByDefault("Whether OpenStack's metadata proxy may ask for its hosts"),
+			"reports": falseByDefault("Whether its hosts may report their boot, SSH host keys and password"),
 			"hold_unregistered": schema.BoolAttribute{
 				Optional:    true,
 				Description: "Whether a guest without a host gets 503 at its boot, and so waits. Without this attribute, the setting is left to others",
 			},
 		},
 	},
-	forms:      map[string]form{"name": networkNameForm, "proxies": setForm, "max_lag": secondsForm, "session": sessionForm},
-	read:       readNetwork,
-	write:      writeNetwork,
-	owns:       ownedByNetwork,
-	preview:    previewNetwork,
-	expectFree: expectFreeNetwork,
+	normalizers: map[string]normalizer{"name": normalizeNetworkName, "proxies": normalizeSet, "max_lag": normalizeSeconds, "session": normalizeSession},
+	read:        readNetwork,
+	write:       writeNetwork,
+	owns:        ownedByNetwork,
+	preview:     previewNetwork,
+	checkFree:   checkNetworkFree,
 }
 
 var networkName = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,62}$`)
@@ -49,8 +51,8 @@ func checkNetworkName(name string) error {
 	return nil
 }
 
-func networkNameForm(value any, _ object) (any, error) {
-	return value, checkNetworkName(textOf(value))
+func normalizeNetworkName(value any, _ object) (any, error) {
+	return value, checkNetworkName(asString(value))
 }
 
 func ownedByNetwork(network object) []place {
@@ -60,20 +62,20 @@ func ownedByNetwork(network object) []place {
 	return nil
 }
 
-func switchAttribute(description string) schema.Attribute {
+func falseByDefault(description string) schema.Attribute {
 	return schema.BoolAttribute{Optional: true, Computed: true, Default: booldefault.StaticBool(false), Description: description}
 }
 
-// secondsForm compares seconds as a float64, which is how a node stores them.
-func secondsForm(value any, _ object) (any, error) {
+// normalizeSeconds compares seconds as a float64, which is how a node stores them.
+func normalizeSeconds(value any, _ object) (any, error) {
 	if number, ok := value.(json.Number); ok {
 		return number.Float64()
 	}
 	return nil, nil
 }
 
-func readNetwork(ctx context.Context, api *client.Manage, prior object) (*found, error) {
-	network, err := readDocument(ctx, api, "/v1/networks/"+textOf(prior["name"]))
+func readNetwork(ctx context.Context, api *client.Manage, prior object) (*remote, error) {
+	network, err := readDocument(ctx, api, "/v1/networks/"+asString(prior["name"]))
 	if network == nil {
 		return nil, err
 	}
@@ -100,17 +102,17 @@ func networkDocument(wanted object) object {
 	return document
 }
 
-func writeNetwork(ctx context.Context, api *client.Manage, c change) (written, error) {
+func writeNetwork(ctx context.Context, api *client.Manage, c change) (writeResult, error) {
 	return putDocument(ctx, api, c, "/v1/networks/", networkDocument(c.wanted))
 }
 
-func previewNetwork(t trial) client.Write {
-	return client.Write{Method: http.MethodPut, Path: "/v1/networks-preview/" + textOf(t.config["name"]), Body: networkDocument(t.wanted)}
+func previewNetwork(t plannedWrite) client.Write {
+	return client.Write{Method: http.MethodPut, Path: "/v1/networks-preview/" + asString(t.config["name"]), Body: networkDocument(t.wanted)}
 }
 
-func expectFreeNetwork(ctx context.Context, api *client.Manage, t trial) error {
+func checkNetworkFree(ctx context.Context, api *client.Manage, t plannedWrite) error {
 	if t.config["name"] == t.prior["name"] {
 		return nil
 	}
-	return expectAbsent(ctx, api, "/v1/networks/"+textOf(t.config["name"]))
+	return checkAbsent(ctx, api, "/v1/networks/"+asString(t.config["name"]))
 }

@@ -16,7 +16,8 @@ const (
 	inAddresses = "address"
 )
 
-// place is a part of the cluster that has one owner. Its name is canonical.
+// place is something in the cluster that only one resource may own: a data path, a host, a range, a network or an address. Its
+// name is canonical.
 type place struct {
 	tree, name string
 }
@@ -73,16 +74,16 @@ func (index placeIndex) add(places []place, by *owner) {
 	}
 }
 
-// find returns the first of `places` that overlaps a place of an owner for which `counts` is true, and that owner. The owner
+// find returns the first of `places` that overlaps a place of an owner for which `matches` is true, and that owner. The owner
 // is nil if there is no overlap.
-func (index placeIndex) find(places []place, counts func(*owner) bool) (place, *owner) {
+func (index placeIndex) find(places []place, matches func(*owner) bool) (place, *owner) {
 	for _, p := range places {
 		lists := [][]*owner{index.at[p], index.below[p]}
 		for _, up := range p.above() {
 			lists = append(lists, index.at[up])
 		}
 		for _, list := range lists {
-			if i := slices.IndexFunc(list, counts); i >= 0 {
+			if i := slices.IndexFunc(list, matches); i >= 0 {
 				return p, list[i]
 			}
 		}
@@ -103,7 +104,7 @@ func (index placeIndex) find(places []place, counts func(*owner) bool) (place, *
 type owners struct {
 	mutex                     sync.Mutex
 	claimed, removed, inState placeIndex
-	byTicket                  map[string]*owner
+	byCorrelationID           map[string]*owner
 	// omitsInstanceID has the names of the hosts whose written configuration has no instance_id.
 	omitsInstanceID sync.Map
 	// failure says why a creation will fail, and remover is a resource that removes something. A plan with both is refused,
@@ -113,17 +114,17 @@ type owners struct {
 }
 
 func newOwners() *owners {
-	return &owners{claimed: newPlaceIndex(), removed: newPlaceIndex(), inState: newPlaceIndex(), byTicket: map[string]*owner{}}
+	return &owners{claimed: newPlaceIndex(), removed: newPlaceIndex(), inState: newPlaceIndex(), byCorrelationID: map[string]*owner{}}
 }
 
 // ownerOf returns the owner with this ticket. If there is none yet, it registers and returns `fresh`.
-func (o *owners) ownerOf(ticket string, fresh *owner) *owner {
+func (o *owners) ownerOf(correlationID string, fresh *owner) *owner {
 	o.mutex.Lock()
 	defer o.mutex.Unlock()
-	if o.byTicket[ticket] == nil {
-		o.byTicket[ticket] = fresh
+	if o.byCorrelationID[correlationID] == nil {
+		o.byCorrelationID[correlationID] = fresh
 	}
-	return o.byTicket[ticket]
+	return o.byCorrelationID[correlationID]
 }
 
 // claim records the places that a configuration names, and fails if another resource claims or removes one. They stay recorded
@@ -165,7 +166,7 @@ func (o *owners) planRemoval(places []place, by *owner) error {
 		return err
 	}
 	o.remover = by
-	return o.expectNoLoss()
+	return o.checkRemovalWithFailure()
 }
 
 // beginRemoval is called before the write that empties the places, and `end` after it.
@@ -200,16 +201,17 @@ func handoverError(p place, from, to *owner) error {
 	return fmt.Errorf("%s passes from one resource to another: %s. Nothing was written. %s", p, cause, from.advice)
 }
 
-// willFail records that a resource can't be created now. It returns an error only if the plan also removes something. Any
+// recordFailure records that a resource can't be created now. It returns an error only if the plan also removes something. Any
 // other plan loses nothing if its apply fails, and the place may be free by then.
-func (o *owners) willFail(by *owner, cause error) error {
+func (o *owners) recordFailure(by *owner, cause error) error {
 	o.mutex.Lock()
 	defer o.mutex.Unlock()
 	o.failure = fmt.Errorf("the apply would fail for %s: %w", by.after, cause)
-	return o.expectNoLoss()
+	return o.checkRemovalWithFailure()
 }
 
-func (o *owners) expectNoLoss() error {
+// checkRemovalWithFailure refuses a plan that both removes something and has a creation that will fail.
+func (o *owners) checkRemovalWithFailure() error {
 	if o.failure == nil || o.remover == nil {
 		return nil
 	}

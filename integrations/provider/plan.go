@@ -12,39 +12,42 @@ import (
 	"metad/integrations/provider/plain"
 )
 
+// This file plans the changes of all resource types. It chooses between an update and a replacement, and refuses a plan whose
+// apply would lose data.
+
 // ModifyPlan is called for each resource that is kept, created or removed. For a replacement it is called twice: like an update, and
-// then like a creation, with the notes of the first call.
+// then like a creation, with the private data of the first call.
 func (l *lifecycle) ModifyPlan(ctx context.Context, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) {
 	prior, config := objectOf(req.State.Raw), objectOf(req.Config.Raw)
-	n := notesOf(ctx, req.Private, &resp.Diagnostics)
-	if prior != nil || n.Ticket == "" {
-		n = notes{Ticket: rand.Text(), Adopted: n.Adopted, Withheld: n.Withheld}
+	private := loadPrivateData(ctx, req.Private, &resp.Diagnostics)
+	if prior != nil || private.CorrelationID == "" {
+		private = privateData{CorrelationID: rand.Text(), Adopted: private.Adopted, Withheld: private.Withheld}
 	}
-	self := l.ownerOf(n.Ticket, prior, config)
+	self := l.ownerOf(private.CorrelationID, prior, config)
 	var err error
 	switch {
 	case config == nil:
 		err = l.owners.planRemoval(l.removedBy(prior, nil), self)
 	case prior == nil:
 		// Any creation may be the replacement of a tainted resource, and OpenTofu does not say so. That resource's Delete gets
-		// these notes, and checks the successor.
-		n.Successor = knownPart(config)
-		maps.DeleteFunc(n.Successor, func(name string, _ any) bool { return l.schema.Attributes[name].IsWriteOnly() })
-		err = l.planCreation(ctx, self, n.Adopted, config, resp)
+		// this private data, and checks the successor.
+		private.Successor = knownPart(config)
+		maps.DeleteFunc(private.Successor, func(name string, _ any) bool { return l.schema.Attributes[name].IsWriteOnly() })
+		err = l.planCreation(ctx, self, private.Adopted, config, resp)
 	case l.mustReplace(prior, config):
 		resp.RequiresReplace = path.Paths{path.Root(l.key)}
 	case req.Plan.Raw.Equal(req.State.Raw) && l.ignoresAll(config):
 		err = l.owners.claim(l.owns(config), self)
 	default:
-		err = l.planUpdate(ctx, self, n.Adopted, config, req, resp)
+		err = l.planUpdate(ctx, self, private.Adopted, config, req, resp)
 	}
 	if err != nil {
 		addError(&resp.Diagnostics, "Cannot plan "+self.after, err)
 	}
-	n.save(ctx, resp.Private, &resp.Diagnostics)
+	private.save(ctx, resp.Private, &resp.Diagnostics)
 }
 
-func (l *lifecycle) ownerOf(ticket string, prior, config object) *owner {
+func (l *lifecycle) ownerOf(correlationID string, prior, config object) *owner {
 	before, after := l.describe(prior), l.describe(config)
 	switch {
 	case config == nil:
@@ -56,7 +59,7 @@ func (l *lifecycle) ownerOf(ticket string, prior, config object) *owner {
 	if prior["data"] != nil {
 		advice += ". " + adviceToKeepData(prior)
 	}
-	return l.owners.ownerOf(ticket, &owner{before: before, after: after, prior: prior, advice: advice})
+	return l.owners.ownerOf(correlationID, &owner{before: before, after: after, prior: prior, advice: advice})
 }
 
 // mustReplace tells whether a changed key replaces the resource: first a removal, then a creation. In the following cases, the
@@ -67,13 +70,13 @@ func (l *lifecycle) ownerOf(ticket string, prior, config object) *owner {
 //   - The resource was not refreshed. That happens when an apply plans such an update again, now with a known key, and the
 //     result must again be an update.
 func (l *lifecycle) mustReplace(prior, config object) bool {
-	return plain.IsKnown(config[l.key]) && l.leaves(prior, config) && l.owners.areInState(l.owns(prior)[:1])
+	return plain.IsKnown(config[l.key]) && l.relocates(prior, config) && l.owners.areInState(l.owns(prior)[:1])
 }
 
 // ignoresAll recognizes `ignore_changes = all` for a host. OpenTofu then passes the state as the configuration, with an instance_id
 // that the written one lacks. Boot files of which the state has only a checksum would otherwise look removed.
 func (l *lifecycle) ignoresAll(config object) bool {
-	_, omitsID := l.owners.omitsInstanceID.Load(textOf(config["name"]))
+	_, omitsID := l.owners.omitsInstanceID.Load(asString(config["name"]))
 	return omitsID && config["instance_id"] != nil && config["boot_files_wo"] == nil && config["boot_files_base64_wo"] == nil
 }
 
@@ -89,14 +92,14 @@ func (l *lifecycle) planCreation(ctx context.Context, self *owner, a adopted, co
 	if err := l.owners.claim(l.owns(config), self); err != nil {
 		return err
 	}
-	replaced := a.ownPart(self.prior, config)
+	replaced := a.managedPart(self.prior, config)
 	if err := l.owners.planRemoval(l.removedBy(replaced, nil), self); err != nil {
 		return err
 	}
 	if _, err := l.planComputed(config, nil, adopted{}, resp); err != nil {
 		return err
 	}
-	return l.tryInPlan(ctx, self, trial{config: knownPart(config), prior: replaced, isNew: true}, &resp.Diagnostics)
+	return l.dryRunInPlan(ctx, self, plannedWrite{config: knownPart(config), prior: replaced, isNew: true}, &resp.Diagnostics)
 }
 
 func (l *lifecycle) checkNewKey(config object) error {
@@ -120,18 +123,18 @@ func (l *lifecycle) planMove(ctx context.Context, self *owner, prior, config obj
 	if _, err := l.planComputed(config, nil, adopted{}, resp); err != nil {
 		return err
 	}
-	return l.tryInPlan(ctx, self, trial{config: knownPart(config), prior: prior, isNew: true}, &resp.Diagnostics)
+	return l.dryRunInPlan(ctx, self, plannedWrite{config: knownPart(config), prior: prior, isNew: true}, &resp.Diagnostics)
 }
 
 func (l *lifecycle) planUpdate(ctx context.Context, self *owner, a adopted, config object, req resource.ModifyPlanRequest, resp *resource.ModifyPlanResponse) error {
 	if err := l.owners.claim(l.owns(config), self); err != nil {
 		return err
 	}
-	prior := a.ownPart(self.prior, config)
+	prior := a.managedPart(self.prior, config)
 	if err := l.owners.planRemoval(l.removedBy(prior, config), self); err != nil {
 		return err
 	}
-	if l.leaves(prior, config) {
+	if l.relocates(prior, config) {
 		return l.planMove(ctx, self, prior, config, resp)
 	}
 	computed, err := l.planComputed(config, self.prior, a, resp)
@@ -139,8 +142,8 @@ func (l *lifecycle) planUpdate(ctx context.Context, self *owner, a adopted, conf
 		return err
 	}
 	planned := knownPart(config)
-	planned[checksumsName] = computed[checksumsName]
-	return l.tryInPlan(ctx, self, trial{config: planned, prior: prior}, &resp.Diagnostics)
+	planned[checksumsAttributeName] = computed[checksumsAttributeName]
+	return l.dryRunInPlan(ctx, self, plannedWrite{config: planned, prior: prior}, &resp.Diagnostics)
 }
 
 func (l *lifecycle) planComputed(config, prior object, a adopted, resp *resource.ModifyPlanResponse) (object, error) {

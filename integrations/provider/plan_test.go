@@ -13,11 +13,11 @@ import (
 )
 
 func dataAt(path any) object {
-	return object{"path": path, "value": "1", hiddenName: nil}
+	return object{"path": path, "value": "1", hiddenAttributeName: nil}
 }
 
 func storedAt(path string) object {
-	return object{"path": path, "value": "1", hiddenName: object{}}
+	return object{"path": path, "value": "1", hiddenAttributeName: object{}}
 }
 
 func hostNamed(name string, data any, addresses ...any) object {
@@ -211,14 +211,14 @@ func TestAStateHasNoChecksumOfAHiddenValue(t *testing.T) {
 	for _, isTainted := range []bool{false, true} {
 		node := newCannedNode(t, object{"/v1/data/a": object{"b": "1"}, "/v1/hidden/a": hiding("weak")})
 		// Release 0.5.0 has written such states.
-		old := object{"path": "/a", "value": object{"b": "1"}, hiddenName: object{"/a": checksumOf([]byte("weak"))}}
+		old := object{"path": "/a", "value": object{"b": "1"}, hiddenAttributeName: object{"/a": checksumOf([]byte("weak"))}}
 		resource, plan := &instance{kind: dataKind, state: old}, start(t, node)
 		plan.refresh(resource)
-		first := membersOf(resource.state[hiddenName])["/a"]
-		if plan.refreshAndPlan(resource); first == checksumOf([]byte("weak")) || first != membersOf(resource.state[hiddenName])["/a"] {
+		first := asObject(resource.state[hiddenAttributeName])["/a"]
+		if plan.refreshAndPlan(resource); first == checksumOf([]byte("weak")) || first != asObject(resource.state[hiddenAttributeName])["/a"] {
 			t.Errorf("expected one token, not %v and %v", first, resource.state)
 		}
-		want := "it has changed after the plan: " + hiddenName
+		want := "it has changed after the plan: " + hiddenAttributeName
 		if isTainted {
 			resource.plannedPrivate, want = nil, ""
 		}
@@ -240,7 +240,7 @@ func TestASavedPlanHasNoWriteOnlyFile(t *testing.T) {
 	resource := &instance{kind: hostKind, state: hostNamed("old", nil), config: config}
 	plan := start(t, newCannedNode(t, object{}))
 	answer := plan.planOnce(resource, nil, config, plan.planOnce(resource, resource.state, config, nil).PlannedPrivate)
-	saved := string(must(base64.StdEncoding.DecodeString(textOf(membersOf(must(plain.Parse(answer.PlannedPrivate)))[notesKey]))))
+	saved := string(must(base64.StdEncoding.DecodeString(asString(asObject(must(plain.Parse(answer.PlannedPrivate)))[privateDataKey]))))
 	if !strings.Contains(saved, `"name":"new"`) || strings.Contains(saved, "secret") {
 		t.Error(saved)
 	}

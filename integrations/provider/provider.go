@@ -68,18 +68,18 @@ func connect(config object) (*client.Manage, error) {
 			return nil, fmt.Errorf("%s is not known before the apply; first apply the resources that it depends on, with -target", name)
 		}
 	}
-	endpoints, err := textsOf(config["endpoints"])
+	endpoints, err := asStrings(config["endpoints"])
 	if err != nil {
 		return nil, fmt.Errorf("endpoints: %w", err)
 	}
 	settings := connection.Settings{
 		Endpoints: strings.Join(endpoints, ","),
-		Context:   textOf(config["context"]),
-		Token:     textOf(config["token"]),
-		TokenFile: textOf(config["token_file"]),
-		CA:        textOf(config["ca"]),
-		Cert:      textOf(config["cert"]),
-		Key:       textOf(config["key"]),
+		Context:   asString(config["context"]),
+		Token:     asString(config["token"]),
+		TokenFile: asString(config["token_file"]),
+		CA:        asString(config["ca"]),
+		Cert:      asString(config["cert"]),
+		Key:       asString(config["key"]),
 	}
 	if insecure, ok := config["insecure"].(bool); ok {
 		settings.Insecure = &insecure
@@ -90,11 +90,11 @@ func connect(config object) (*client.Manage, error) {
 	return connection.Open(settings)
 }
 
-func timeoutOf(config object, standard time.Duration) (time.Duration, error) {
+func timeoutOf(config object, fallback time.Duration) (time.Duration, error) {
 	if config["timeout"] == nil {
-		return standard, nil
+		return fallback, nil
 	}
-	return connection.ParseTimeout(textOf(config["timeout"]))
+	return connection.ParseTimeout(asString(config["timeout"]))
 }
 
 func (metadProvider) Resources(context.Context) []func() resource.Resource {

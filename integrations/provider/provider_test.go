@@ -40,17 +40,17 @@ func TestApplyWritesOnlyOverWhatThePlanHasSeen(t *testing.T) {
 		var version uint64
 		var conditions []uint64
 		resource := lifecycle{kind: dataKind}
-		resource.read = func(context.Context, *client.Manage, object) (*found, error) {
+		resource.read = func(context.Context, *client.Manage, object) (*remote, error) {
 			if version++; c.values[version-1] == nil {
 				return nil, nil
 			}
-			return &found{attributes: object{"value": c.values[version-1]}, version: version}, nil
+			return &remote{attributes: object{"value": c.values[version-1]}, version: version}, nil
 		}
-		resource.write = func(_ context.Context, _ *client.Manage, sent change) (written, error) {
+		resource.write = func(_ context.Context, _ *client.Manage, sent change) (writeResult, error) {
 			if conditions = append(conditions, sent.before.version); sent.before.version < uint64(len(c.values)) {
-				return written{}, &client.Refusal{Status: http.StatusPreconditionFailed}
+				return writeResult{}, &client.Refusal{Status: http.StatusPreconditionFailed}
 			}
-			return written{}, nil
+			return writeResult{}, nil
 		}
 		_, err := resource.apply(t.Context(), object{"path": "/a", "value": "80"}, object{"path": "/a", "value": "90"})
 		if (err == nil) != (c.err == "") || (err != nil && !strings.Contains(err.Error(), c.err)) || !reflect.DeepEqual(conditions, c.conditions) {
@@ -77,7 +77,7 @@ func TestThePlanOfAHost(t *testing.T) {
 		"meta-data with another id":  {"boot_files", object{"meta-data": "instance-id: i-2"}, object{"meta-data": sum("instance-id: i-2")}, unknown},
 	} {
 		computed, _, err := planHost(object{"addresses": []any{}, c.attribute: c.files}, prior, adopted{})
-		want := object{"id": "h-1", "instance_id": c.instanceID, "boot_files_sha256": c.checksums, "differs": object{}, hiddenName: object{}}
+		want := object{"id": "h-1", "instance_id": c.instanceID, "boot_files_sha256": c.checksums, "differs": object{}, hiddenAttributeName: object{}}
 		if err != nil || !reflect.DeepEqual(computed, want) {
 			t.Errorf("%s: %v, %v", name, computed, err)
 		}

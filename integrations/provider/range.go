@@ -12,6 +12,8 @@ import (
 	"metad/integrations/client"
 )
 
+// This file is the resource metad_range. It says which metadata the unregistered machines of a CIDR range see.
+
 var rangeKind = kind{
 	name: "range",
 	key:  "range",
@@ -23,16 +25,16 @@ var rangeKind = kind{
 			"rules":   rulesAttribute,
 		},
 	},
-	forms:      map[string]form{"range": rangeForm, "mapping": mappingForm, "rules": rulesForm},
-	read:       readRange,
-	write:      writeRange,
-	owns:       ownedByRange,
-	preview:    previewRange,
-	expectFree: expectFreeRange,
+	normalizers: map[string]normalizer{"range": normalizeRange, "mapping": normalizeMapping, "rules": normalizeRules},
+	read:        readRange,
+	write:       writeRange,
+	owns:        ownedByRange,
+	preview:     previewRange,
+	checkFree:   checkRangeFree,
 }
 
-func rangeForm(value any, _ object) (any, error) {
-	text, _, _ := strings.Cut(textOf(value), "@")
+func normalizeRange(value any, _ object) (any, error) {
+	text, _, _ := strings.Cut(asString(value), "@")
 	prefix, err := netip.ParsePrefix(text)
 	if err != nil || prefix.Addr().Is4In6() {
 		return nil, fmt.Errorf("%q is not a range; expected one such as 10.0.8.0/24 or 10.0.8.0/24@red", value)
@@ -40,38 +42,38 @@ func rangeForm(value any, _ object) (any, error) {
 	if prefix != prefix.Masked() {
 		return nil, fmt.Errorf("%q has host bits set; the range around it is %s", value, prefix.Masked())
 	}
-	network := networkOf(textOf(value))
+	network := networkOf(asString(value))
 	return inNetwork(prefix.String(), network), checkNetworkName(network)
 }
 
 func ownedByRange(resource object) []place {
-	if name, err := rangeForm(resource["range"], nil); err == nil {
-		return []place{{inRanges, textOf(name)}}
+	if name, err := normalizeRange(resource["range"], nil); err == nil {
+		return []place{{inRanges, asString(name)}}
 	}
 	return nil
 }
 
-func readRange(ctx context.Context, api *client.Manage, prior object) (*found, error) {
-	stored, err := readDocument(ctx, api, "/v1/ranges/"+textOf(prior["range"]))
+func readRange(ctx context.Context, api *client.Manage, prior object) (*remote, error) {
+	stored, err := readDocument(ctx, api, "/v1/ranges/"+asString(prior["range"]))
 	if stored != nil {
 		stored.attributes = grantOf(stored.attributes)
 	}
 	return stored, err
 }
 
-func writeRange(ctx context.Context, api *client.Manage, c change) (written, error) {
+func writeRange(ctx context.Context, api *client.Manage, c change) (writeResult, error) {
 	return putDocument(ctx, api, c, "/v1/ranges/", grantDocument(c.wanted))
 }
 
-func previewRange(t trial) client.Write {
+func previewRange(t plannedWrite) client.Write {
 	var b batch
-	b.add("put", "/v1/ranges/"+textOf(t.wanted["range"]), grantDocument(t.wanted))
+	b.add("put", "/v1/ranges/"+asString(t.wanted["range"]), grantDocument(t.wanted))
 	return b.preview()
 }
 
-func expectFreeRange(ctx context.Context, api *client.Manage, t trial) error {
+func checkRangeFree(ctx context.Context, api *client.Manage, t plannedWrite) error {
 	if slices.Equal(ownedByRange(t.prior), ownedByRange(t.config)) {
 		return nil
 	}
-	return expectAbsent(ctx, api, "/v1/ranges/"+textOf(t.wanted["range"]))
+	return checkAbsent(ctx, api, "/v1/ranges/"+asString(t.wanted["range"]))
 }

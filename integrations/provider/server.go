@@ -18,6 +18,7 @@ func NewServer(version string) tfprotov6.ProviderServer {
 	return server{providerserver.NewProtocol6(New(version)())()}
 }
 
+// server wraps the plugin framework's server, to override PlanResourceChange.
 type server struct {
 	tfprotov6.ProviderServer
 }
@@ -46,8 +47,8 @@ func (s server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanResou
 	if err != nil {
 		return nil, err
 	}
-	stored := doubtfulNumbers(prior)
-	for digits, path := range doubtfulNumbers(plan) {
+	stored := possiblyRoundedNumbers(prior)
+	for digits, path := range possiblyRoundedNumbers(plan) {
 		resp.UnsafeToUseLegacyTypeSystem = true
 		if stored[digits] == nil && !strings.Contains(digits, ".") && len(strings.Trim(digits, "-0")) >= minRoundedDigits {
 			resp.Diagnostics = append(resp.Diagnostics, &tfprotov6.Diagnostic{
@@ -60,13 +61,13 @@ func (s server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanResou
 	return resp, nil
 }
 
-// doubtfulNumbers returns the paths of the numbers that may have been rounded on their way from OpenTofu, by their digits.
-func doubtfulNumbers(value tftypes.Value) map[string]*tftypes.AttributePath {
+// possiblyRoundedNumbers returns the paths of the numbers that may have been rounded on their way from OpenTofu, by their digits.
+func possiblyRoundedNumbers(value tftypes.Value) map[string]*tftypes.AttributePath {
 	found := map[string]*tftypes.AttributePath{}
 	// The visitor returns no error.
 	_ = tftypes.Walk(value, func(path *tftypes.AttributePath, part tftypes.Value) (bool, error) {
 		var number big.Float
-		if part.Type().Is(tftypes.Number) && !part.IsNull() && part.As(&number) == nil && isDoubtful(&number) {
+		if part.Type().Is(tftypes.Number) && !part.IsNull() && part.As(&number) == nil && mayBeRounded(&number) {
 			found[number.Text('f', -1)] = tftypes.NewAttributePathWithSteps(path.Steps())
 		}
 		return true, nil
@@ -74,11 +75,11 @@ func doubtfulNumbers(value tftypes.Value) map[string]*tftypes.AttributePath {
 	return found
 }
 
-// isDoubtful tells whether the number may have been rounded on its way from OpenTofu. That is possible if it is the short
+// mayBeRounded tells whether the number may have been rounded on its way from OpenTofu. That is possible if it is the short
 // decimal form of a float64 whose exact value has other digits. For example, 2^64 is exactly 18446744073709551616, but its
 // short form is 18446744073709550000. Integers that fit an int64, and fractions that are not exactly a float64, always arrive
 // unchanged.
-func isDoubtful(number *big.Float) bool {
+func mayBeRounded(number *big.Float) bool {
 	float, accuracy := number.Float64()
 	_, asInteger := number.Int64()
 	if number.IsInf() || (number.IsInt() && asInteger == big.Exact) || (!number.IsInt() && accuracy != big.Exact) {

@@ -15,7 +15,7 @@ func TestOnlyRoundedNumbersWaiveTheChecksOfAPlan(t *testing.T) {
 		fromText("1e20"): false, fromText("1e400"): false, fromText("0.1"): false, big.NewFloat(0.5): false,
 		fromText("18446744073709550000"): true, big.NewFloat(1.0 / (1 << 40)): true,
 	} {
-		if isDoubtful(number) != want {
+		if mayBeRounded(number) != want {
 			t.Errorf("%s: want %v", number.Text('f', -1), want)
 		}
 	}

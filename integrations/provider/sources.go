@@ -15,8 +15,11 @@ import (
 	"metad/integrations/provider/plain"
 )
 
+// This file has the data sources metad_data and metad_host. The latter can wait for a report, in which a guest tells the cluster
+// that it has booted, or posts its password.
+
 const (
-	standardReportWait = 10 * time.Minute
+	defaultReportWait = 10 * time.Minute
 	// A report does not create a version, so a long poll can't wait for it. The data source polls at this interval.
 	reportPause = time.Second
 )
@@ -45,8 +48,8 @@ func (*dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *d
 }
 
 func (s *dataSource) Read(ctx context.Context, req datasource.ReadRequest, resp *datasource.ReadResponse) {
-	path := textOf(objectOf(req.Config.Raw)["path"])
-	var data *found
+	path := asString(objectOf(req.Config.Raw)["path"])
+	var data *remote
 	err := checkPath(path)
 	if err == nil {
 		data, err = readTree(ctx, s.api, path)
@@ -104,8 +107,8 @@ func (s *hostSource) Read(ctx context.Context, req datasource.ReadRequest, resp 
 }
 
 func (s *hostSource) await(ctx context.Context, config object) (object, error) {
-	name, awaited := textOf(config["name"]), config["wait_for"]
-	timeout, err := timeoutOf(config, standardReportWait)
+	name, awaited := asString(config["name"]), config["wait_for"]
+	timeout, err := timeoutOf(config, defaultReportWait)
 	if err = errors.Join(err, plain.CheckName(name)); err != nil {
 		return nil, err
 	}
@@ -117,7 +120,7 @@ func (s *hostSource) await(ctx context.Context, config object) (object, error) {
 		if err != nil {
 			return nil, err
 		}
-		if awaited == nil || report[textOf(awaited)] != nil {
+		if awaited == nil || report[asString(awaited)] != nil {
 			host, err := s.readMembers(ctx, "/v1/hosts/"+name)
 			if err != nil {
 				return nil, err
@@ -148,7 +151,7 @@ func (s *hostSource) readMembers(ctx context.Context, path string) (object, erro
 
 // allNetworksOf adds the networks of the MAC addresses, which a node does not list.
 func allNetworksOf(host object) []any {
-	networks := slices.Clone(itemsOf(host["networks"]))
+	networks := slices.Clone(asList(host["networks"]))
 	for _, mac := range macsOf(host["macs"]) {
 		networks = append(networks, networkOf(mac))
 	}
@@ -156,11 +159,11 @@ func allNetworksOf(host object) []any {
 }
 
 func hostWithReport(host, report object) object {
-	boot := membersOf(report["boot"])
+	boot := asObject(report["boot"])
 	return object{
 		"id": host["id"], "instance_id": host["instanceId"], "tenant": host["tenant"],
 		"addresses": host["addresses"], "macs": distinct(host["macs"]), "networks": allNetworksOf(host),
 		"booted_at": boot["time"], "hostname": boot["hostname"], "fqdn": boot["fqdn"], "ssh_host_keys": boot["keys"],
-		"encrypted_password": membersOf(report["password"])["encrypted"],
+		"encrypted_password": asObject(report["password"])["encrypted"],
 	}
 }

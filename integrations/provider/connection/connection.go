@@ -1,4 +1,5 @@
-// Package connection makes a client of the manage port from the settings that metadctl takes.
+// Package connection makes a client for metad's management API (the manage port). It takes the same settings as the CLI metadctl,
+// including its contexts: named sets of endpoints and credentials.
 package connection
 
 import (

@@ -30,7 +30,7 @@ func fit(like tftypes.Value, value any, withhold func(part any) string) tftypes.
 		}
 		return true, nil
 	}))
-	return f.loosely(like.Type(), value)
+	return f.fitLoosely(like.Type(), value)
 }
 
 type fitter struct {
@@ -51,16 +51,16 @@ func setKey(set tftypes.Type, items any) string {
 // patch would.
 type unordered struct{}
 
-// loosely converts a value so that each collection keeps its kind. Members of objects and tuples may change their type. `like`
+// fitLoosely converts a value so that each collection keeps its kind. Members of objects and tuples may change their type. `like`
 // is nil for a part that the state does not have yet.
-func (f fitter) loosely(like tftypes.Type, value any) tftypes.Value {
+func (f fitter) fitLoosely(like tftypes.Type, value any) tftypes.Value {
 	object, isObject := value.(Object)
 	switch like := like.(type) {
 	case tftypes.Object:
 		if isObject {
 			types, members := map[string]tftypes.Type{}, map[string]tftypes.Value{}
 			for name, member := range object {
-				members[name] = f.loosely(like.AttributeTypes[name], member)
+				members[name] = f.fitLoosely(like.AttributeTypes[name], member)
 				types[name] = members[name].Type()
 			}
 			return tftypes.NewValue(tftypes.Object{AttributeTypes: types}, members)
@@ -70,12 +70,12 @@ func (f fitter) loosely(like tftypes.Type, value any) tftypes.Value {
 			return f.asCollection(like, object)
 		}
 	case tftypes.List, tftypes.Set, tftypes.Tuple:
-		if list := listBehind(like); list != nil && isBranch(value) {
+		if list := underlyingListType(like); list != nil && isBranch(value) {
 			return f.asCollection(list, value)
 		}
 		if f.staysInOrder(like, value) {
-			wanted, fits := definite(like, true), true
-			if items := f.exactly(wanted, value, "", func(string, any) { fits = false }); fits {
+			wanted, fits := concreteType(like, true), true
+			if items := f.fitExactly(wanted, value, "", func(string, any) { fits = false }); fits {
 				return As(wanted, items)
 			}
 		}
@@ -90,10 +90,10 @@ func (f fitter) asTuple(like tftypes.Type, value any) tftypes.Value {
 	list, rest := split(value, f.maxItems)
 	items := []tftypes.Value{}
 	for i, item := range list {
-		items = append(items, f.loosely(itemType(like, i), item))
+		items = append(items, f.fitLoosely(itemType(like, i), item))
 	}
 	if rest != nil {
-		items = append(items, f.loosely(nil, Object{restName: rest}))
+		items = append(items, f.fitLoosely(nil, Object{restName: rest}))
 	}
 	return tupleOf(items)
 }
@@ -101,8 +101,8 @@ func (f fitter) asTuple(like tftypes.Type, value any) tftypes.Value {
 // asCollection converts a map or a list, and keeps its element type. Nested sets become lists only if one of them can't hold
 // its items. A list that needs patches becomes a tuple, with the patches in an extra last item.
 func (f fitter) asCollection(like tftypes.Type, value any) tftypes.Value {
-	wanted, patches, needsLists := definite(like, true), Object{}, false
-	fitted := f.exactly(wanted, value, "", func(path string, part any) {
+	wanted, patches, needsLists := concreteType(like, true), Object{}, false
+	fitted := f.fitExactly(wanted, value, "", func(path string, part any) {
 		switch part {
 		case unordered{}:
 			needsLists = true
@@ -113,19 +113,19 @@ func (f fitter) asCollection(like tftypes.Type, value any) tftypes.Value {
 		}
 	})
 	if needsLists {
-		return f.asCollection(definite(like, false), value)
+		return f.asCollection(concreteType(like, false), value)
 	}
 	if members, isMap := fitted.(Object); isMap {
 		maps.Copy(members, patches)
 	} else if len(patches) > 0 {
-		items := mapped(fitted.([]any), func(item any) tftypes.Value { return As(itemType(wanted, 0), item) })
+		items := mapSlice(fitted.([]any), func(item any) tftypes.Value { return As(itemType(wanted, 0), item) })
 		return tupleOf(append(items, As(tftypes.DynamicPseudoType, Object{restName: patches})))
 	}
 	return As(wanted, fitted)
 }
 
-// listBehind returns the type of a list, also of one that `asCollection` has made a tuple. It is nil for any other type.
-func listBehind(like tftypes.Type) tftypes.Type {
+// underlyingListType returns the type of a list, also of one that `asCollection` has made a tuple. It is nil for any other type.
+func underlyingListType(like tftypes.Type) tftypes.Type {
 	if like.Is(tftypes.List{}) {
 		return like
 	}
@@ -142,7 +142,7 @@ func listBehind(like tftypes.Type) tftypes.Type {
 }
 
 func tupleOf(items []tftypes.Value) tftypes.Value {
-	return tftypes.NewValue(tftypes.Tuple{ElementTypes: mapped(items, tftypes.Value.Type)}, items)
+	return tftypes.NewValue(tftypes.Tuple{ElementTypes: mapSlice(items, tftypes.Value.Type)}, items)
 }
 
 // staysInOrder tells whether the value is a list that OpenTofu would return in the same order after storing it as this set
@@ -155,7 +155,7 @@ func (f fitter) staysInOrder(wanted tftypes.Type, value any) bool {
 	if !itemType(wanted, 0).Is(tftypes.String) {
 		return f.sets[setKey(wanted, items)]
 	}
-	texts := mapped(items, func(item any) string { return fmt.Sprint(item) })
+	texts := mapSlice(items, func(item any) string { return fmt.Sprint(item) })
 	for i, item := range items {
 		if item == nil || isBranch(item) || strings.HasPrefix(texts[i], placeholder) || (i > 0 && texts[i-1] >= texts[i]) {
 			return false
@@ -164,12 +164,12 @@ func (f fitter) staysInOrder(wanted tftypes.Type, value any) bool {
 	return true
 }
 
-// exactly returns a value of this type. It passes each part that the type can't hold to `patch`.
-func (f fitter) exactly(wanted tftypes.Type, value any, path string, patch func(path string, value any)) any {
+// fitExactly returns a value of this type. It passes each part that the type can't hold to `patch`.
+func (f fitter) fitExactly(wanted tftypes.Type, value any, path string, patch func(path string, value any)) any {
 	object, isObject := value.(Object)
 	// A number that drifted to a text and back is still spelled as a text. Convert it back.
 	if text, isText := value.(string); isText && !wanted.Is(tftypes.String) {
-		value = spelledLeaf(text, nil)
+		value = leafLike(text, nil)
 	}
 	switch {
 	case value == nil:
@@ -186,7 +186,7 @@ func (f fitter) exactly(wanted tftypes.Type, value any, path string, patch func(
 	case tftypes.Map:
 		if isObject {
 			for name, member := range object {
-				members[name] = f.exactly(wanted.ElementType, member, path+"/"+name, patch)
+				members[name] = f.fitExactly(wanted.ElementType, member, path+"/"+name, patch)
 			}
 			return members
 		}
@@ -197,7 +197,7 @@ func (f fitter) exactly(wanted tftypes.Type, value any, path string, patch func(
 				if !isPresent {
 					member = absent{}
 				}
-				members[name] = f.exactly(memberType, member, path+"/"+name, patch)
+				members[name] = f.fitExactly(memberType, member, path+"/"+name, patch)
 			}
 			for name, member := range object {
 				if wanted.AttributeTypes[name] == nil {
@@ -208,12 +208,12 @@ func (f fitter) exactly(wanted tftypes.Type, value any, path string, patch func(
 		}
 	case tftypes.List, tftypes.Tuple:
 		if isBranch(value) {
-			return f.exactItems(wanted, value, path, patch)
+			return f.fitItems(wanted, value, path, patch)
 		}
 	case tftypes.Set:
 		switch {
 		case f.staysInOrder(wanted, value):
-			return f.exactItems(wanted, value, path, patch)
+			return f.fitItems(wanted, value, path, patch)
 		case wanted.ElementType.Is(tftypes.String) && value != (absent{}):
 			return []any{wholePrefix + jsonOf(value)}
 		case isBranch(value):
@@ -224,7 +224,7 @@ func (f fitter) exactly(wanted tftypes.Type, value any, path string, patch func(
 	return nil
 }
 
-func (f fitter) exactItems(wanted tftypes.Type, value any, path string, patch func(path string, value any)) []any {
+func (f fitter) fitItems(wanted tftypes.Type, value any, path string, patch func(path string, value any)) []any {
 	tuple, _ := wanted.(tftypes.Tuple)
 	// The limit covers the whole tuple. Otherwise an item could be both marked as absent and listed in `rest`.
 	list, rest := split(value, max(f.maxItems, len(tuple.ElementTypes)))
@@ -239,7 +239,7 @@ func (f fitter) exactItems(wanted tftypes.Type, value any, path string, patch fu
 		if at := path + "/" + strconv.Itoa(i); itemType(wanted, i) == nil {
 			patch(at, item)
 		} else {
-			items = append(items, f.exactly(itemType(wanted, i), item, at, patch))
+			items = append(items, f.fitExactly(itemType(wanted, i), item, at, patch))
 		}
 	}
 	return items
@@ -271,31 +271,31 @@ func split(branch any, maxItems int) (items []any, rest Object) {
 	return items, rest
 }
 
-// definite replaces each dynamic type inside a type by string. A null or an empty collection has such a type, which can't hold
+// concreteType replaces each dynamic type inside a type by string. A null or an empty collection has such a type, which can't hold
 // stored data. Unless keepsSets is true, it also turns sets into lists.
-func definite(open tftypes.Type, keepsSets bool) tftypes.Type {
-	inner := func(part tftypes.Type) tftypes.Type { return definite(part, keepsSets) }
-	switch open := open.(type) {
+func concreteType(original tftypes.Type, keepsSets bool) tftypes.Type {
+	inner := func(part tftypes.Type) tftypes.Type { return concreteType(part, keepsSets) }
+	switch original := original.(type) {
 	case tftypes.Map:
-		return tftypes.Map{ElementType: inner(open.ElementType)}
+		return tftypes.Map{ElementType: inner(original.ElementType)}
 	case tftypes.List, tftypes.Set:
-		if keepsSets && open.Is(tftypes.Set{}) {
-			return tftypes.Set{ElementType: inner(itemType(open, 0))}
+		if keepsSets && original.Is(tftypes.Set{}) {
+			return tftypes.Set{ElementType: inner(itemType(original, 0))}
 		}
-		return tftypes.List{ElementType: inner(itemType(open, 0))}
+		return tftypes.List{ElementType: inner(itemType(original, 0))}
 	case tftypes.Tuple:
-		return tftypes.Tuple{ElementTypes: mapped(open.ElementTypes, inner)}
+		return tftypes.Tuple{ElementTypes: mapSlice(original.ElementTypes, inner)}
 	case tftypes.Object:
 		types := map[string]tftypes.Type{}
-		for name, member := range open.AttributeTypes {
+		for name, member := range original.AttributeTypes {
 			types[name] = inner(member)
 		}
 		return tftypes.Object{AttributeTypes: types}
 	}
-	if open.Is(tftypes.DynamicPseudoType) {
+	if original.Is(tftypes.DynamicPseudoType) {
 		return tftypes.String
 	}
-	return open
+	return original
 }
 
 func isBranch(value any) bool {
@@ -318,7 +318,7 @@ func longestList(value any) (longest int) {
 	return longest
 }
 
-func mapped[From, To any](list []From, convert func(From) To) []To {
+func mapSlice[From, To any](list []From, convert func(From) To) []To {
 	result := make([]To, len(list))
 	for i, item := range list {
 		result[i] = convert(item)

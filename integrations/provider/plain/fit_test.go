@@ -53,7 +53,7 @@ func randomOfType(random *rand.Rand, wanted tftypes.Type) any {
 		}
 		return list
 	case tftypes.Tuple:
-		return mapped(wanted.ElementTypes, func(item tftypes.Type) any { return randomOfType(random, item) })
+		return mapSlice(wanted.ElementTypes, func(item tftypes.Type) any { return randomOfType(random, item) })
 	}
 	return pick(random, slices.DeleteFunc(slices.Clone(leaves), func(leaf any) bool { return !typeOf(leaf).Equal(wanted) }))
 }
@@ -132,7 +132,7 @@ func TestEachPathOfAStateSurvivesDrift(t *testing.T) {
 		for range 4 {
 			before := state
 			tree = drifted(random, tree)
-			state = refreshed(t, state, Spelled(tree, valueIn(state)))
+			state = refreshed(t, state, ShapedLike(tree, valueIn(state)))
 			if again, err := Stored(valueIn(state)); err != nil || !reflect.DeepEqual(again, tree) {
 				t.Fatalf("%v\nwith %#v\nis %v,\nwhich is stored as %#v", before, tree, state, again)
 			}
@@ -217,7 +217,7 @@ func TestTheItemsOfAListKeepTheirTypeThroughAnyDrift(t *testing.T) {
 
 func TestANumberThatHasBeenATextFitsItsListAgain(t *testing.T) {
 	state := refreshed(t, stateOf(tftypes.List{ElementType: tftypes.Number}, parsed(t, `[1]`)), parsed(t, `["x"]`))
-	if shown := shownIn(refreshed(t, state, Spelled(Object{"0": "5"}, valueIn(state)))); shown != "[5]" {
+	if shown := shownIn(refreshed(t, state, ShapedLike(Object{"0": "5"}, valueIn(state)))); shown != "[5]" {
 		t.Error(shown)
 	}
 }

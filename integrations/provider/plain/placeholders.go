@@ -7,8 +7,9 @@ import (
 	"strings"
 )
 
-// The cluster may hold what the types of a state can't: a list with a gap, or a map whose members differ in shape. `fit` gives such
-// parts a placeholder. `Of` turns it back, so the rest of the provider never sees one, and none is ever written.
+// Data in the cluster may not fit the types in OpenTofu's state: a list may have a gap, or the members of a map may differ in
+// shape. `fit` encodes such parts as the placeholder strings below. A patch is a placeholder that says "at this path, the real
+// value differs". `Of` decodes them all, so the rest of the provider never sees one, and none is written to the cluster.
 const (
 	placeholder = "(metad: "
 	absentText  = placeholder + "absent)"
@@ -41,7 +42,7 @@ func escaped(value any) any {
 			return jsonPlaceholder(value)
 		}
 	case []any:
-		return mapped(value, escaped)
+		return mapSlice(value, escaped)
 	case Object:
 		object := make(Object, len(value))
 		for name, member := range value {
@@ -66,20 +67,20 @@ func patchName(pathAndToken ...any) string {
 	return patchPrefix + jsonOf(pathAndToken)
 }
 
-// StrayNull returns the path of a null that is in the plan, but in neither the configuration nor the state, or "". Such a null
-// appears when `ignore_changes` copies a member of a map or a list without its patch. Writing it would erase the value that
+// UnexpectedNull returns the path of a null that is in the plan, but in neither the configuration nor the state, or "". Such a
+// null appears when `ignore_changes` copies a member of a map or a list without its patch. Writing it would erase the value that
 // was to be ignored.
-func StrayNull(plan, config, state any) string {
-	configured, stored := partsOf(config), partsOf(state)
+func UnexpectedNull(plan, config, state any) string {
+	configured, stored := childrenOf(config), childrenOf(state)
 	isEmptyIn := func(parts Object, name string) bool {
 		part, isPresent := parts[name]
 		return isPresent && (part == nil || part == "")
 	}
-	for name, part := range partsOf(plan) {
+	for name, part := range childrenOf(plan) {
 		if part == nil && !isEmptyIn(configured, name) && !isEmptyIn(stored, name) {
 			return "/" + name
 		}
-		if below := StrayNull(part, configured[name], stored[name]); below != "" {
+		if below := UnexpectedNull(part, configured[name], stored[name]); below != "" {
 			return "/" + name + below
 		}
 	}

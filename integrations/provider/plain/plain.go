@@ -147,22 +147,22 @@ func Parse(text []byte) (any, error) {
 	decoder.UseNumber()
 	var value any
 	err := decoder.Decode(&value)
-	return composed(value), err
+	return normalizeNFC(value), err
 }
 
-func composed(value any) any {
+func normalizeNFC(value any) any {
 	switch value := value.(type) {
 	case string:
 		return norm.NFC.String(value)
 	case []any:
 		for i, item := range value {
-			value[i] = composed(item)
+			value[i] = normalizeNFC(item)
 		}
 	case Object:
 		object := make(Object, len(value))
 		// Two names may normalize to the same one. Sorting makes the result repeatable.
 		for _, name := range slices.Sorted(maps.Keys(value)) {
-			object[norm.NFC.String(name)] = composed(value[name])
+			object[norm.NFC.String(name)] = normalizeNFC(value[name])
 		}
 		return object
 	}

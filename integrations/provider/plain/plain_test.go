@@ -36,7 +36,7 @@ func TestEachSpellingIsStoredAsItsTree(t *testing.T) {
 	for range 20_000 {
 		value, like := randomValue(random, 3), randomValue(random, 3)
 		tree, _ := Stored(value)
-		for _, spelled := range []any{Spelled(tree, like), Spelled(tree, value), WithLists(orEmpty(tree))} {
+		for _, spelled := range []any{ShapedLike(tree, like), ShapedLike(tree, value), WithLists(orEmpty(tree))} {
 			inState := Of(As(tftypes.DynamicPseudoType, spelled))
 			if again, err := Stored(inState); err != nil || !reflect.DeepEqual(again, tree) {
 				t.Fatalf("%#v like %#v: %#v is stored as %#v", value, like, inState, again)
@@ -60,14 +60,14 @@ func parsed(t *testing.T, text string) any {
 	return value
 }
 
-func TestSpelledChangesOnlyWhatHasChanged(t *testing.T) {
+func TestShapedLikeChangesOnlyWhatHasChanged(t *testing.T) {
 	for _, c := range []struct{ tree, like, want string }{
 		{`{"a": "1", "b": "2"}`, `{"a": "1", "b": 1, "c": []}`, `{"a": "1", "b": 2, "c": []}`},
 		{`{"0": "2", "1": "x"}`, `["1"]`, `["2", "x"]`},
 		{`{"0": "a", "2": "c"}`, `["a", "b", "c"]`, `{"0": "a", "2": "c"}`},
 		{`{"0": "true", "1": "80", "2": "080", "3": "1.10"}`, `null`, `[true, 80, "080", "1.10"]`},
 	} {
-		if got := Spelled(parsed(t, c.tree), parsed(t, c.like)); !reflect.DeepEqual(got, parsed(t, c.want)) {
+		if got := ShapedLike(parsed(t, c.tree), parsed(t, c.like)); !reflect.DeepEqual(got, parsed(t, c.want)) {
 			t.Errorf("%s like %s: %#v", c.tree, c.like, got)
 		}
 	}

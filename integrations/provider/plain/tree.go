@@ -10,6 +10,9 @@ import (
 	"strings"
 )
 
+// metad stores data as a tree whose leaves are all strings, and a list as a branch with the names 0, 1, 2 and so on. This file
+// converts between such trees and typed values.
+
 // These numbers come back from OpenTofu with the same digits.
 var numberPattern = regexp.MustCompile(`^(0|-?[1-9]\d{0,14}|-?(0|[1-9]\d{0,8})\.\d{0,5}[1-9])$`)
 
@@ -55,14 +58,14 @@ func CheckName(name string) error {
 	return nil
 }
 
-// Spelled converts a stored tree, in which all leaves are strings, to a value that resembles `like` as closely as possible. So
+// ShapedLike converts a stored tree, in which all leaves are strings, to a value that resembles `like` as closely as possible. So
 // a plan shows only real changes. For parts that `like` lacks, it guesses lists, numbers and booleans.
-func Spelled(tree, like any) any {
+func ShapedLike(tree, like any) any {
 	if stored, err := Stored(like); like != nil && err == nil && reflect.DeepEqual(stored, tree) {
 		return like
 	}
 	if text, ok := tree.(string); ok {
-		return spelledLeaf(text, like)
+		return leafLike(text, like)
 	}
 	branch, _ := tree.(Object)
 	members, wasObject := like.(Object)
@@ -78,7 +81,7 @@ func Spelled(tree, like any) any {
 	}
 	for name, member := range branch {
 		if _, isKept := object[name]; !isKept {
-			object[name] = Spelled(member, members[name])
+			object[name] = ShapedLike(member, members[name])
 		}
 	}
 	if wasObject {
@@ -87,7 +90,7 @@ func Spelled(tree, like any) any {
 	return listIfIndexed(object)
 }
 
-func spelledLeaf(text string, like any) any {
+func leafLike(text string, like any) any {
 	if _, wasText := like.(string); wasText {
 		return text
 	}
@@ -113,8 +116,8 @@ func WithLists(tree any) any {
 	return listIfIndexed(object)
 }
 
-// partsOf returns the members of an object, or the items of a list by index.
-func partsOf(value any) Object {
+// childrenOf returns the members of an object, or the items of a list by index.
+func childrenOf(value any) Object {
 	if list, isList := value.([]any); isList {
 		return byIndex(list)
 	}

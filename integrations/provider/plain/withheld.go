@@ -10,8 +10,9 @@ import (
 
 var tokenPattern = regexp.MustCompile(`^\(withheld [A-Z2-7]{10}\)$`)
 
-// Withheld maps random tokens to the values that they replace in the state. These values may be secrets, and lie where
-// OpenTofu would print them. The table is kept in the private state, which no command prints.
+// Withheld keeps possible secrets out of OpenTofu's output. If a refresh finds a value at a place where OpenTofu would print it,
+// the state gets a random token instead. This table maps each token to its value. It is kept in the private state, which no
+// command prints.
 type Withheld map[string]any
 
 // Withholder builds the Withheld table during one refresh. A value keeps its earlier token, so that it does not look changed.
@@ -30,7 +31,7 @@ func (w Withheld) Withholder() Withholder {
 	return h
 }
 
-// Token returns the text that stands for a part.
+// Token returns the token for a value, and makes one if there is none yet.
 func (h Withholder) Token(part any) string {
 	if h.table.has(part) {
 		return part.(string)
@@ -59,7 +60,7 @@ func (w Withheld) Revealed(value any) any {
 	if w.has(value) {
 		return w[value.(string)]
 	}
-	return withParts(value, func(_ string, part any) any { return w.Revealed(part) })
+	return mapChildren(value, func(_ string, part any) any { return w.Revealed(part) })
 }
 
 // UsedBy returns the part of the table whose tokens are in a value; nil if there are none.
@@ -75,13 +76,13 @@ func (w Withheld) UsedBy(value any) (used Withheld) {
 	return used
 }
 
-// Assumed replaces each token by what `fresh` has in its place. It is for a state whose table is lost.
-func Assumed(state, fresh any) any {
+// FillTokensFrom replaces each token by the value at the same path in `fresh`. It is for a state whose Withheld table is lost.
+func FillTokensFrom(state, fresh any) any {
 	if isToken(state) {
 		return fresh
 	}
-	freshParts := partsOf(fresh)
-	return withParts(state, func(name string, part any) any { return Assumed(part, freshParts[name]) })
+	freshParts := childrenOf(fresh)
+	return mapChildren(state, func(name string, part any) any { return FillTokensFrom(part, freshParts[name]) })
 }
 
 func isToken(value any) bool {
@@ -89,8 +90,8 @@ func isToken(value any) bool {
 	return tokenPattern.MatchString(text)
 }
 
-// withParts converts each member or item of a branch. A leaf stays.
-func withParts(value any, convert func(name string, part any) any) any {
+// mapChildren converts each member or item of a branch. A leaf stays.
+func mapChildren(value any, convert func(name string, part any) any) any {
 	switch value := value.(type) {
 	case []any:
 		items := slices.Clone(value)
@@ -112,7 +113,7 @@ func eachLeaf(value any, visit func(leaf any)) {
 	if !isBranch(value) {
 		visit(value)
 	}
-	for _, part := range partsOf(value) {
+	for _, part := range childrenOf(value) {
 		eachLeaf(part, visit)
 	}
 }

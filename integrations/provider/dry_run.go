@@ -14,8 +14,9 @@ import (
 	"metad/integrations/provider/plain"
 )
 
-// trial is a planned write. The cluster checks it in advance, because only the cluster knows its limits and what is taken.
-type trial struct {
+// plannedWrite is a write that the provider sends as a dry run (a preview) before the apply. Only the cluster knows its limits,
+// and which names and addresses are taken.
+type plannedWrite struct {
 	// config has the known part of the configuration, and wanted its canonical forms.
 	config, wanted object
 	// prior is the resource that is updated, or replaced if isNew is set.
@@ -23,17 +24,17 @@ type trial struct {
 	isNew bool
 }
 
-func (t trial) replaces() bool {
+func (t plannedWrite) replaces() bool {
 	return t.isNew && t.prior != nil
 }
 
-// knownPart returns a configuration that can be tried. Unknown values in data become empty, so that their paths count. Other
-// attributes lose their unknown members.
+// knownPart removes from a configuration what is known only after the apply, so that it can be previewed. Unknown values in data
+// become empty strings, so that their paths are still checked. Other attributes lose their unknown members.
 func knownPart(config object) object {
 	known := object{}
 	isUnknown := func(part any) bool { return !plain.IsKnown(part) }
 	for name, value := range config {
-		switch items, members := slices.Clone(itemsOf(value)), maps.Clone(membersOf(value)); {
+		switch items, members := slices.Clone(asList(value)), maps.Clone(asObject(value)); {
 		case name == "value" || name == "data":
 			known[name] = withoutUnknown(value)
 		case plain.IsKnown(value):
@@ -69,22 +70,22 @@ func withoutUnknown(value any) any {
 	return value
 }
 
-// refusal is a reason why a write would fail, which the cluster has given or shown.
+// refusal is a reason why the cluster would not accept a write.
 type refusal struct {
 	error
 	// isInvalid is set if the configuration itself is wrong, so that no change in the cluster can make the write succeed.
 	isInvalid bool
 }
 
-// try asks the cluster whether the write would succeed. It returns nil if so, a refusal if not, and any other error if it
+// dryRun asks the cluster whether the write would succeed. It returns nil if so, a refusal if not, and any other error if it
 // could not find out.
-func (l *lifecycle) try(ctx context.Context, t trial) error {
+func (l *lifecycle) dryRun(ctx context.Context, t plannedWrite) error {
 	var err error
 	if t.wanted, err = l.canonical(t.config); err != nil {
 		return refusal{err, true}
 	}
 	_, err = l.api.Write(ctx, l.preview(t))
-	answer, status := answerIn(err), http.StatusOK
+	answer, status := rejectionIn(err), http.StatusOK
 	if answer != nil {
 		status = answer.Status
 	} else if err != nil {
@@ -93,7 +94,7 @@ func (l *lifecycle) try(ctx context.Context, t trial) error {
 	if slices.Contains([]int{http.StatusBadRequest, http.StatusRequestEntityTooLarge, http.StatusRequestURITooLong}, status) {
 		return refusal{errors.New(answer.WithoutPosition()), true}
 	}
-	if err := l.expectFree(ctx, l.api, t); err != nil {
+	if err := l.checkFree(ctx, l.api, t); err != nil {
 		return err
 	}
 	switch {
@@ -102,7 +103,8 @@ func (l *lifecycle) try(ctx context.Context, t trial) error {
 		return nil
 	case status != http.StatusConflict && status != http.StatusInsufficientStorage:
 		return answer
-	// Another write of the same apply may resolve a conflict, for example by releasing an address. A replacement can't take that risk.
+	// Another write of the same apply may resolve a conflict, for example by releasing an address. A replacement can't take that
+	// risk.
 	case !t.replaces():
 		return nil
 	case answer.Details.Remedy == "takeOver":
@@ -111,9 +113,9 @@ func (l *lifecycle) try(ctx context.Context, t trial) error {
 	return refusal{error: errors.New(answer.WithoutPosition())}
 }
 
-// answerIn returns the node's verdict on the request, or nil if the error has none, as from a node that is busy or has no
-// quorum.
-func answerIn(err error) *client.Refusal {
+// rejectionIn returns the node's rejection of the request. It returns nil if the error says nothing about the request itself, as
+// from a node that is busy or has no quorum.
+func rejectionIn(err error) *client.Refusal {
 	answer, isRefused := errors.AsType[*client.Refusal](err)
 	if !isRefused || answer.Status == http.StatusTooManyRequests || (answer.Status >= 500 && answer.Status != http.StatusInsufficientStorage) {
 		return nil
@@ -121,31 +123,31 @@ func answerIn(err error) *client.Refusal {
 	return answer
 }
 
-// tryInPlan previews a write during the plan. If no preview is possible, the plan passes: the cluster may not exist yet, or
+// dryRunInPlan previews a write during the plan. If no preview is possible, the plan passes: the cluster may not exist yet, or
 // the plan's credential may be read-only.
-func (l *lifecycle) tryInPlan(ctx context.Context, self *owner, t trial, diagnostics *diag.Diagnostics) error {
+func (l *lifecycle) dryRunInPlan(ctx context.Context, self *owner, t plannedWrite, diagnostics *diag.Diagnostics) error {
 	if t.config[l.key] == nil || l.isUnreachable.Load() {
 		return nil
 	}
-	err := l.try(ctx, t)
+	err := l.dryRun(ctx, t)
 	refused, isRefused := errors.AsType[refusal](err)
 	switch {
 	case isRefused && (refused.isInvalid || t.replaces()):
 		return refused
 	case isRefused && (t.prior != nil || !l.owners.areInState(l.owns(t.config)[:1])):
-		if err := l.owners.willFail(self, refused); err != nil {
+		if err := l.owners.recordFailure(self, refused); err != nil {
 			return err
 		}
 		addWarnings(diagnostics, []string{fmt.Sprintf("as the cluster is now, the apply would fail for %s: %v", self.after, refused)})
-	case err != nil && !isRefused && answerIn(err) == nil && !l.isUnreachable.Swap(true):
+	case err != nil && !isRefused && rejectionIn(err) == nil && !l.isUnreachable.Swap(true):
 		addWarnings(diagnostics, []string{"the cluster can't be reached, so it has not checked the planned writes"})
 	}
 	return nil
 }
 
-// expectSuccessor previews a replacement again, just before the old resource is removed. The plan may be old, or may have been
+// checkSuccessor previews a replacement again, just before the old resource is removed. The plan may be old, or may have been
 // made with a read-only credential. For a tainted resource this is the only check, because its plan has seen only a creation.
-func (l *lifecycle) expectSuccessor(ctx context.Context, prior, successor object) error {
+func (l *lifecycle) checkSuccessor(ctx context.Context, prior, successor object) error {
 	if successor == nil {
 		return nil
 	}
@@ -153,7 +155,7 @@ func (l *lifecycle) expectSuccessor(ctx context.Context, prior, successor object
 		return fmt.Errorf("it stays, because the %s of its replacement is not known yet. Run `tofu untaint` for it, or first "+
 			"apply the resources that it depends on, with -target", l.key)
 	}
-	if err := l.try(ctx, trial{config: successor, prior: prior, isNew: true}); err != nil {
+	if err := l.dryRun(ctx, plannedWrite{config: successor, prior: prior, isNew: true}); err != nil {
 		// %v, not %w: a preview writes nothing, so the caller must not see ErrUnknownOutcome.
 		return fmt.Errorf("it stays, because %s could not replace it: %v", l.describe(successor), err)
 	}

@@ -12,23 +12,24 @@ import (
 	"metad/integrations/provider/plain"
 )
 
-const notesKey = "notes"
+const privateDataKey = "notes"
 
-// notes are the private state of a resource. OpenTofu passes them from call to call, also through a saved plan and a state.
-type notes struct {
-	// Ticket is a random id that links the calls for one resource. OpenTofu plans a replacement twice, and without the ticket
+// privateData is the provider's own record of a resource. OpenTofu stores it as private state: it passes it from call to call,
+// also through a saved plan and a state, and never prints it.
+type privateData struct {
+	// CorrelationID is a random id that links the calls for one resource. OpenTofu plans a replacement twice, and without this id
 	// the second call would look like another resource.
-	Ticket string `json:"ticket,omitempty"`
+	CorrelationID string `json:"ticket,omitempty"`
 	// Successor is the known configuration of the resource that replaces this one, without write-only attributes.
 	Successor object  `json:"successor,omitempty"`
 	Adopted   adopted `json:"adopted,omitzero"`
-	// Withheld holds the real values for the tokens in the state; see plain.Withheld.
+	// Withheld holds possible secrets, for which the state has only random tokens; see plain.Withheld.
 	Withheld plain.Withheld `json:"withheld,omitempty"`
 }
 
 // revealed returns the attributes of a state or a plan, with each token replaced by its real value.
-func (n notes) revealed(value tftypes.Value) object {
-	return membersOf(n.Withheld.Revealed(plain.Of(value)))
+func (n privateData) revealed(value tftypes.Value) object {
+	return asObject(n.Withheld.Revealed(plain.Of(value)))
 }
 
 // privateState describes a type that the framework does not export.
@@ -37,8 +38,8 @@ type privateState interface {
 	SetKey(ctx context.Context, key string, value []byte) diag.Diagnostics
 }
 
-func notesOf(ctx context.Context, private privateState, diagnostics *diag.Diagnostics) (n notes) {
-	text, problems := private.GetKey(ctx, notesKey)
+func loadPrivateData(ctx context.Context, private privateState, diagnostics *diag.Diagnostics) (n privateData) {
+	text, problems := private.GetKey(ctx, privateDataKey)
 	diagnostics.Append(problems...)
 	if len(text) == 0 {
 		return n
@@ -51,13 +52,13 @@ func notesOf(ctx context.Context, private privateState, diagnostics *diag.Diagno
 	return n
 }
 
-func (n notes) save(ctx context.Context, private privateState, diagnostics *diag.Diagnostics) {
+func (n privateData) save(ctx context.Context, private privateState, diagnostics *diag.Diagnostics) {
 	var text []byte
-	if !reflect.DeepEqual(n, notes{}) {
+	if !reflect.DeepEqual(n, privateData{}) {
 		var err error
 		if text, err = json.Marshal(n); err != nil {
 			addError(diagnostics, "Cannot write the private state", err)
 		}
 	}
-	diagnostics.Append(private.SetKey(ctx, notesKey, text)...)
+	diagnostics.Append(private.SetKey(ctx, privateDataKey, text)...)
 }
