@@ -2,14 +2,16 @@ import type Database from 'better-sqlite3';
 import { ASIDE_TABLE } from '../apply/tables/state-schema.ts';
 
 /*
- * The rows that are equal on all healthy nodes at one index of the log: every column of every table below, and the
- * position. Nothing that looks unused is left out. A row's version below `version_floor` and the rows of an expired
- * version still decide whether an undo is refused. The commands themselves purge and erase rows, so all nodes do that at
- * the same entry.
+ * To detect damaged data, the nodes hash their SQLite databases at the same index of the Raft log, and compare the
+ * hashes. This file lists the tables and columns that are hashed; state-schema.ts explains them. The hash also covers
+ * the node's position in the log.
  *
- * Healthy nodes differ only in how they store these rows: in the layout of tables, row ids, the order of columns, the
- * text of the schema, and free pages. Tables that are not listed here describe the file, as a snapshot's manifest does.
- * compared-tables.test.ts fails if the state gets a table or a column that is missing here.
+ * Columns that look unused are included too. For example, the rows of an expired version still decide whether an undo
+ * is refused. Old rows are deleted only by commands of the log, so all nodes delete them at the same index.
+ *
+ * The hash omits what may differ between healthy nodes: table layout, row ids, column order, the text of the schema,
+ * free pages, and tables that describe the file itself, such as a snapshot's manifest. compared-tables.test.ts fails
+ * if the state gets a table or a column that is missing here.
  */
 
 /** `bytes` is a TEXT or a BLOB, and may be NULL. */
@@ -21,12 +23,16 @@ export interface ComparedTable {
   readonly columns: { readonly [name: string]: ColumnType };
 }
 
+/** The columns of a table that stores a tree, with one row for each path. */
 const TREE: ComparedTable = {
   key: ['path'],
   columns: { path: 'bytes', hidden: 'integer', value: 'bytes', version: 'integer' },
 };
 
-/** Nodes of two releases compare their hashes. So a change here needs a new feature level. */
+/**
+ * During an upgrade, nodes of two releases compare their hashes. So a change here needs a new feature level, which
+ * takes effect only when all nodes support it.
+ */
 export const COMPARED_TABLES = {
   data: TREE,
   mapping: TREE,
@@ -54,7 +60,10 @@ export const COMPARED_TABLES = {
   },
 } as const satisfies { readonly [table: string]: ComparedTable };
 
-/** The tables above, then the aside tables of the attached database `schema` in the order of their names. */
+/**
+ * Returns all tables to hash in the database `schema`: those above, and then its aside tables by name. An aside table
+ * keeps the rows of one very large deletion, so that it can be undone.
+ */
 export function comparedTables(db: Database.Database, schema = 'main'): Map<string, ComparedTable> {
   const aside = db
     .prepare<[], string>(`SELECT name FROM ${schema}.sqlite_schema WHERE type = 'table' ORDER BY name`)

@@ -1,40 +1,49 @@
 import { isRecord } from './documents.ts';
 
-/** The result of comparing the rows of all nodes at one index of the log, as one node sees it. */
+// To detect damaged data, each node hashes its database at the same index of the Raft log, and the nodes compare their
+// hashes. These types describe the result, as the API returns it and `metadctl check data` prints it.
+
+/** The result of one comparison, as one node sees it. */
 export interface Comparison {
+  /** The log index at which the nodes hashed their data. */
   readonly index: number;
-  /** When it began, by the cluster's time. */
+  /** When the comparison began, by the cluster's clock. */
   readonly time: string;
-  /** The voter whose rows an operator has declared to be right. Null: the majority decides. */
+  /** The id of the voter whose data an operator has declared correct. Null: the majority decides. */
   readonly trusted: number | null;
   /**
-   * - `equal`: a quorum agrees, and no node that has reported differs.
-   * - `alone`: there is nobody to compare with. SQLite's own checks have passed.
-   * - `outvoted`: a quorum agrees, and some nodes differ. They stop serving.
+   * - `equal`: a quorum agrees, and no node has sent a different hash.
+   * - `alone`: only one node has sent a hash. SQLite's integrity checks have passed.
+   * - `outvoted`: a quorum agrees, and some nodes differ. Those nodes stop serving.
    * - `disputed`: nodes differ or are corrupt, and no quorum decides which are right.
    * - `incomplete`: no difference was found, but too few voters can confirm that.
    */
   readonly result: 'equal' | 'alone' | 'outvoted' | 'disputed' | 'incomplete';
+  /** The result for each node, by its id. */
   readonly nodes: Readonly<Record<string, ComparedNode>>;
 }
 
 export interface ComparedNode {
-  /** `unconfirmed`: it has reported in an incomplete comparison. `absent`: it has not reported. */
+  /** `unconfirmed`: the node has sent a hash, but too few voters did. `absent`: it has sent none. */
   readonly verdict: 'agrees' | 'outvoted' | 'disputed' | 'unconfirmed' | 'absent';
-  /** The hash of its rows. Null if it is absent, or if SQLite reports its state as corrupt. */
+  /** The hash of the node's data. Null if it has sent none, or if SQLite finds its database corrupt. */
   readonly hash: string | null;
-  /** The node that sent it a snapshot which no quorum had confirmed. It is a witness only against that node. */
+  /**
+   * The id of the node from whose snapshot this node got its data, if no quorum has confirmed those data since. The
+   * copy would repeat any damage of its source, so its hash counts only in a vote against that source.
+   */
   readonly unconfirmed_copy_of: number | null;
 }
 
-/** How a node has replaced its damaged state. */
+/** The last time that a node replaced its damaged database. */
 export interface LastRepair {
   readonly time: string;
   readonly reason: string;
-  /** Where the node keeps the replaced state. Null: an erase has removed it. */
+  /** The file in which the node keeps the damaged database. Null if a request to erase data has deleted it. */
   readonly kept_file: string | null;
 }
 
+/** Checks the shape of a successful response, which wraps the comparison in `Ok`. */
 export function isComparisonAnswer(document: unknown): document is { readonly Ok: Comparison } {
   return (
     isRecord(document) &&

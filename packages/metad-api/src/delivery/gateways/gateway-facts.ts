@@ -3,8 +3,10 @@ import type { GatewayNic } from '../../client/managed-gateways.ts';
 import type { GatewayReport } from './gateway-report.ts';
 import { type Sender, SILENCE_MS } from './vm-reports.ts';
 
-// Turns the senders of one gateway into the fields of its status. The sender that was last heard comes first.
+// Builds the status of one gateway, the metadata proxy on a hypervisor, from its reports. A `Sender` is that gateway at
+// one source address. Callers must pass the most recently heard sender first.
 
+/** Returns the summary that the list of gateways shows. */
 export function factsOf(senders: readonly Sender[], now: number) {
   const bodies = reportsOf(senders).map(({ body }) => body);
   const [[last], [first]] = [senders, bodies];
@@ -25,6 +27,7 @@ export function factsOf(senders: readonly Sender[], now: number) {
   };
 }
 
+/** Returns the gateway's NICs, the unserved ones first, and its warnings. */
 export function detailsOf(senders: readonly Sender[], view: StateView) {
   const reports = reportsOf(senders);
   const registry = view.registry();

@@ -5,13 +5,14 @@ import {
 } from '../../client/managed-gateways.ts';
 import { type Sender, SILENCE_MS, type VmReports } from './vm-reports.ts';
 
-// Decides what is wrong with a gateway. The metrics, health and the console all show this verdict.
+// Finds the problems of a gateway, the metadata proxy on a hypervisor. The metrics, health and the console all show
+// them. A `Sender` is a gateway at one source address.
 
 /** After a migrated VM has begun to run, its old hypervisor removes the tap within this time. */
 const HAND_OVER_MS = 30_000;
 /** A NIC that is on two hypervisors for longer is a duplicate, even if it never asks. */
 const MAX_MIGRATION_MS = 3_600_000;
-const MAX_NAMED = 5;
+const MAX_LISTED_ITEMS = 5;
 
 /** Returns, by gateway, a text for each of its NICs that is also active elsewhere. */
 export function findDuplicates(reports: VmReports): Map<string, string[]> {
@@ -28,9 +29,10 @@ export function findDuplicates(reports: VmReports): Map<string, string[]> {
 }
 
 /**
- * During a live migration both taps exist, but the VM runs only at the source until the last moment. So a NIC is a
- * duplicate once its later place has made a request, and both places outlast the hand-over. If it is unknown which
- * place is the later one, both must have made a request.
+ * Whether a NIC that two hypervisors report is a duplicate, and not a live migration. During a migration both taps
+ * exist, but the VM runs only at the source until the last moment. So the NIC is a duplicate if it has made a request
+ * at the newer hypervisor, and both still report it after the hand-over. If it is unknown which is newer, it must have
+ * made a request at both.
  */
 function isDuplicate(client: string, one: Sender, other: Sender): boolean {
   const presentSince = (sender: Sender) => sender.presentSince.get(client) ?? Infinity;
@@ -42,9 +44,10 @@ function isDuplicate(client: string, one: Sender, other: Sender): boolean {
   return confirmedAt >= Math.min(bothRunSince + HAND_OVER_MS, latest + MAX_MIGRATION_MS);
 }
 
+/** Returns the problem of a gateway that no node hears any more. It names the VMs of its last report. */
 export function silenceOf(last: Sender | undefined): GatewayProblem {
   const vms = last?.report?.body.vms.map(({ name, nic }) => name || nic) ?? [];
-  return { kind: 'silent', message: listing('is silent; its VMs were', vms) || 'is silent' };
+  return { kind: 'silent', message: formatList('is silent; its VMs were', vms) || 'is silent' };
 }
 
 /** Returns the problems of a gateway that is not silent. `heard` are its senders. */
@@ -55,24 +58,24 @@ export function problemsOf(heard: readonly Sender[], duplicates: readonly string
   const refused = heard.filter(({ refusedAt }) => reports.isRecent(refusedAt));
   const messages: Partial<Record<GatewayProblemKind, string>> = {
     unguarded: bodies.some(({ guard }) => !guard) ? 'has no guard' : '',
-    key: listing(
+    key: formatList(
       'still uses a revoked or expired key, at',
       refused.map(({ address }) => address),
     ),
-    connection: listing(
+    connection: formatList(
       "can't open a new connection to",
       bodies.flatMap(({ unreachable }) => unreachable.map(({ url, reason }) => `${url} (${reason})`)),
     ),
-    clusters: listing(
+    clusters: formatList(
       'is also answered by another cluster, at',
       bodies.flatMap(({ otherClusters }) => otherClusters),
     ),
-    duplicate: listing('has NICs that are active on two hypervisors:', duplicates),
-    shared: listing(
+    duplicate: formatList('has NICs that are active on two hypervisors:', duplicates),
+    shared: formatList(
       'runs on several hypervisors, at',
-      heard.filter((one) => heard.some((other) => runSideBySide(one, other))).map(({ address }) => address),
+      heard.filter((one) => heard.some((other) => runConcurrently(one, other))).map(({ address }) => address),
     ),
-    warnings: listing(
+    warnings: formatList(
       'warns:',
       bodies.flatMap(({ warnings }) => warnings),
     ),
@@ -83,15 +86,18 @@ export function problemsOf(heard: readonly Sender[], duplicates: readonly string
   });
 }
 
-/** One hypervisor may have several addresses, but has one process, except for a moment after a restart. */
-function runSideBySide(one: Sender, other: Sender): boolean {
+/**
+ * Whether two senders are different processes that run at the same time. One hypervisor may have several addresses, but
+ * has only one process, except for a moment after a restart.
+ */
+function runConcurrently(one: Sender, other: Sender): boolean {
   const overlap = Math.min(one.confirmedAt, other.confirmedAt) - Math.max(one.runsSince, other.runsSince);
   return one.report?.body.run !== other.report?.body.run && overlap >= SILENCE_MS;
 }
 
 /** Returns '' if there are no items. */
-function listing(start: string, items: readonly string[]): string {
+function formatList(start: string, items: readonly string[]): string {
   const distinct = [...new Set(items)];
-  const more = distinct.length > MAX_NAMED ? ` and ${distinct.length - MAX_NAMED} more` : '';
-  return distinct.length === 0 ? '' : `${start} ${distinct.slice(0, MAX_NAMED).join(', ')}${more}`;
+  const more = distinct.length > MAX_LISTED_ITEMS ? ` and ${distinct.length - MAX_LISTED_ITEMS} more` : '';
+  return distinct.length === 0 ? '' : `${start} ${distinct.slice(0, MAX_LISTED_ITEMS).join(', ')}${more}`;
 }

@@ -20,15 +20,15 @@ const MAX_INVITED_PAGES = 10;
 /** After this time, the remaining reports of a member wait for the next round, so that its contacts stay fresh. */
 const FETCH_TIME_MS = 2000;
 /**
- * After a trusted node has heard a gateway, invited learners are not believed about it for this long. The time ends one
- * round before the silence would begin, so a gateway that is left with only such a learner stays up.
+ * After a trusted node has heard a gateway, hearsay about it is ignored for this long. The time ends one probe before
+ * the gateway would count as silent, so a gateway that reaches only an invited learner stays up.
  */
 const TRUSTED_CONTACT_MS = SILENCE_MS - PROBE_INTERVAL_MS;
 
 /** The time since an event, in ms. Null: never. */
 const AGE = COUNT.nullable();
 
-/** One `Sender`. */
+/** One `Sender` as members exchange it. Times are sent as ages, because the members' clocks differ. */
 const ROW = z.object({
   key: NAME,
   address: z.string().regex(/^[\w.:%-]{0,64}$/),
@@ -54,7 +54,7 @@ export interface QueryParts {
 }
 
 /** A report that a member has, and this node may lack. */
-interface Offer {
+interface RemoteReport {
   readonly key: GatewayKey;
   readonly sender: Sender;
   readonly digest: string;
@@ -63,12 +63,13 @@ interface Offer {
 }
 
 /**
- * Copies what the other members know of gateways into `VmReports`, because a gateway may use only some nodes. Members
- * also pass on what they were told, so one broken link hides nothing, and a restarted node gets the last report of a
- * silent gateway back. A report travels only to a node that lacks it.
+ * Asks the other members of the cluster which gateways (the metadata proxies on hypervisors) they have heard, and
+ * merges the answers into `VmReports`. A gateway may use only some nodes. Members also pass on what they were told, so
+ * one broken link hides nothing, and a restarted node gets the last report of a silent gateway back. A report is sent
+ * only to a node that lacks it.
  *
- * The word of an invited learner is *hearsay*, also after a trusted member has passed it on. It counts only for a gateway
- * that no trusted node hears.
+ * An invited learner is a non-voting node that is trusted less than the others. Its information is *hearsay*, even
+ * after a trusted member has passed it on. Hearsay counts only for a gateway that no trusted node hears.
  */
 export class GatewayQueries {
   readonly #parts: QueryParts;
@@ -100,6 +101,7 @@ export class GatewayQueries {
     await Promise.all(this.#running.values());
   }
 
+  /** Returns one page of this node's answer to another member's query. */
   answer(query: GatewayQuery): string {
     const { vmReports, gateways, clock } = this.#parts;
     if (query.kind === 'gatewayReport') {
@@ -114,7 +116,7 @@ export class GatewayQueries {
     for (let size = 0; size < PAGE_CHARACTERS; at += 1) {
       const sender = senders[at];
       if (sender === undefined) break;
-      // An invited learner never judges the gateways, so nothing else would drop its old senders.
+      // An invited learner never evaluates the gateways, so nothing else would drop its old senders.
       if (!vmReports.isRecent(sender.heardAt) && gateways.recall(sender.key) === null) vmReports.drop(sender);
       const row = JSON.stringify(rowOf(sender, query.nics, clock.now()));
       rows.push(row);
@@ -131,13 +133,13 @@ export class GatewayQueries {
   /** `nics` are those that several gateways report. */
   async #ask(node: number, nics: string[]): Promise<void> {
     const isLearnerInvited = isInvited(this.#parts.replica.status(), node);
-    const offers = new Map<Sender, Offer>();
+    const remotes = new Map<Sender, RemoteReport>();
     const failure = await this.#query(node, { kind: 'gateways', nics, from: 0 }, (text, askedAt) => {
       // After a stop, the state may be closed.
       const page = this.#parts.feed.isLive ? parseWithSchema(SENDER_PAGE, text) : null;
       for (const row of page?.rows ?? []) {
-        const offer = this.#merge({ ...row, hearsay: row.hearsay || isLearnerInvited }, askedAt);
-        if (offer !== null) offers.set(offer.sender, offer);
+        const remote = this.#merge({ ...row, hearsay: row.hearsay || isLearnerInvited }, askedAt);
+        if (remote !== null) remotes.set(remote.sender, remote);
       }
       return page ?? MALFORMED_ANSWER;
     });
@@ -146,16 +148,16 @@ export class GatewayQueries {
     const deadline = performance.now() + FETCH_TIME_MS;
     // Otherwise an invited learner could keep this thread busy with ever new reports.
     let budget = isLearnerInvited ? MAX_REPORT_BYTES : Infinity;
-    for (const offer of offers.values())
-      if (budget > 0 && performance.now() < deadline && this.#wants(offer))
-        budget -= await this.#fetch(node, offer);
+    for (const remote of remotes.values())
+      if (budget > 0 && performance.now() < deadline && this.#wants(remote))
+        budget -= await this.#fetch(node, remote);
   }
 
   /**
-   * Takes over the times of a row. Returns an offer if the member has another report than this node. An age counts from
-   * `askedAt`, the earliest possible time, so a contact gets no younger by being passed around.
+   * Merges the times of a row into its sender. Returns the member's report if it differs from ours. An age counts from
+   * `askedAt`, the earliest possible time, so passing a contact around never makes it look more recent.
    */
-  #merge(row: Row, askedAt: number): Offer | null {
+  #merge(row: Row, askedAt: number): RemoteReport | null {
     const timeOf = (age: number | null) => (age === null ? -Infinity : askedAt - age);
     const heardAt = Math.max(timeOf(row.accepted), timeOf(row.refused));
     const key = heardAt === -Infinity ? null : this.#parts.gateways.recall(row.key);
@@ -193,8 +195,11 @@ export class GatewayQueries {
     return sender;
   }
 
-  /** An offer must be clearly newer than the report of this node, so that the gateway's own word to this node wins. */
-  #wants({ sender, confirmedAt, isHearsay }: Offer): boolean {
+  /**
+   * Whether to fetch a member's report. It must be clearly newer than ours, so that a report straight from the gateway
+   * wins.
+   */
+  #wants({ sender, confirmedAt, isHearsay }: RemoteReport): boolean {
     const isCurrent = this.#parts.vmReports.at(sender.name, sender.address) === sender;
     return (
       isCurrent && sender.isHearsay === isHearsay && confirmedAt > sender.confirmedAt + PROBE_INTERVAL_MS
@@ -202,8 +207,8 @@ export class GatewayQueries {
   }
 
   /** Returns the length of the text that the member has sent. */
-  async #fetch(node: number, offer: Offer): Promise<number> {
-    const { key, sender, digest, confirmedAt } = offer;
+  async #fetch(node: number, remote: RemoteReport): Promise<number> {
+    const { key, sender, digest, confirmedAt } = remote;
     let whole = '';
     await this.#query(node, { kind: 'gatewayReport', name: key.name, digest, from: 0 }, (text) => {
       const page = parseWithSchema(REPORT_PAGE, text);
@@ -211,7 +216,7 @@ export class GatewayQueries {
       return page !== null && whole.length <= MAX_REPORT_BYTES ? page : MALFORMED_ANSWER;
     });
     const report = readReport(whole, digest, key);
-    if (report.type === 'ok' && this.#wants(offer))
+    if (report.type === 'ok' && this.#wants(remote))
       this.#parts.vmReports.put(sender, report.value, confirmedAt);
     return whole.length;
   }

@@ -5,7 +5,8 @@ import { MAX_VM_NAME_BYTES, UUID } from '../../http/gateway-protocol.ts';
 import { badRequest, type Checked, ok, refuse } from '../../http/problem.ts';
 import { parseWithSchema } from '../peer-queries/parse-json.ts';
 
-// The body in which a gateway reports its condition and its NICs. All its texts are untrusted.
+// Parses the report that a gateway, the metadata proxy on a hypervisor, sends to the nodes: its VMs' NICs, and its
+// warnings. All its texts are untrusted. integrations/gateway/relay/report.go writes it.
 
 const MAX_NICS_PER_REPORT = 2000;
 const MAX_WARNINGS = 32;
@@ -46,9 +47,11 @@ const REPORT = z
     vms: listOf(SERVED_NIC, MAX_NICS_PER_REPORT),
     unserved: listOf(UNSERVED_NIC, MAX_NICS_PER_REPORT),
     release: TEXT,
-    /** Differs for each process. */
+    /** A random id of the gateway's process. */
     run: TEXT.default(''),
+    /** Whether the nftables rules are in place that keep guests from posing as the metadata service. */
     guard: z.boolean(),
+    /** The SHA-256 of each CA certificate that the gateway trusts. */
     authorities: listOf(z.string().regex(/^[\da-f]{64}$/), 32),
     warnings: listOf(REASON, MAX_WARNINGS),
     unreachable: listOf(z.object({ url: TEXT, reason: REASON }), 64),
@@ -61,7 +64,7 @@ export type ServedNic = Readonly<z.output<typeof SERVED_NIC>>;
 export interface GatewayReport {
   readonly digest: string;
   readonly body: Readonly<z.output<typeof REPORT>>;
-  /** The served NICs, by the names of their clients. */
+  /** The served NICs, by the client name under which the nodes know each. */
   readonly served: ReadonlyMap<string, ServedNic>;
   /** The length of its text. */
   readonly size: number;

@@ -25,7 +25,7 @@ import type { Sender } from './vm-reports.ts';
 /** An admin has this long to shut a hypervisor down after marking it as off. A later contact ends the mark. */
 const SHUTDOWN_MS = 3_600_000;
 /** A request waits this long for the members. Then it uses their earlier answers. */
-const PEER_PATIENCE_MS = 500;
+const PEER_TIMEOUT_MS = 500;
 
 interface WatchParts extends QueryParts {
   readonly freshness: Freshness;
@@ -34,8 +34,8 @@ interface WatchParts extends QueryParts {
   readonly onError?: (error: unknown, requestId: string) => void;
 }
 
-/** One gateway, by the state and by its contacts. */
-interface Known {
+/** What the replicated state and the recent contacts say about one gateway. */
+interface KnownGateway {
   readonly name: string;
   /** The senders that are heard, or else the last one of a gateway that should run. The one that was last heard comes first. */
   readonly senders: readonly Sender[];
@@ -47,8 +47,9 @@ interface Known {
 }
 
 /**
- * Decides the state of each gateway, from what all members have heard. Two notes are stored, because they must outlast a
- * restart of all nodes: that a gateway was heard once, and that it is marked as off. They make no version.
+ * Decides whether each gateway, the metadata proxy on a hypervisor, is up, silent or off. It uses the probes that all
+ * members have received. Two facts, called notes, are replicated, because they must survive a restart of all nodes:
+ * that a gateway was heard once, and that an admin has marked it as off. Writing them creates no new version.
  */
 export class GatewayWatch {
   readonly #parts: WatchParts;
@@ -75,9 +76,9 @@ export class GatewayWatch {
     this.#servingSince = freshness.findProblem() === null ? (this.#servingSince ?? clock.now()) : null;
     await this.refresh();
     if (!feed.isLive || freshness.findProblem() !== null) return;
-    const gateways = feed.read((view) => this.#recall(view));
+    const gateways = feed.read((view) => this.#collect(view));
     for (const { name, wasHeard } of gateways) vmReports.dropSilent(name, { keepsLast: wasHeard });
-    const notes = feed.read(hasNotes) ? gateways.flatMap((one) => one.notes) : [];
+    const notes = feed.read(supportsNotes) ? gateways.flatMap((one) => one.notes) : [];
     // A node that is out of touch would write notes for an old state, and could remove a newer mark.
     if (notes.length === 0 || !replica.status().isVoter || freshness.isStale || this.#isWriting) return;
     this.#isWriting = true;
@@ -91,26 +92,29 @@ export class GatewayWatch {
   async refresh(): Promise<void> {
     const { feed, queries, freshness } = this.#parts;
     if (freshness.findProblem() !== null || !feed.read(hasHadGateways)) return;
-    await Promise.race([queries.askAll(), sleep(PEER_PATIENCE_MS, null, { ref: false })]);
+    await Promise.race([queries.askAll(), sleep(PEER_TIMEOUT_MS, null, { ref: false })]);
   }
 
   list(view: StateView): GatewayStatusList {
     // Release 0.6.0 answers an unknown query like a node that does not serve.
-    const doubt = hasNotes(view) ? '' : ', or its release is too old';
+    const otherCause = supportsNotes(view) ? '' : ', or its release is too old';
     const unresponsive = this.#parts.queries.unresponsive.map((one) => ({
       ...one,
-      reason: one.reason + doubt,
+      reason: one.reason + otherCause,
     }));
-    return { gateways: this.#judge(view, this.#recall(view)), unresponsive };
+    return { gateways: this.#statusesOf(view, this.#collect(view)), unresponsive };
   }
 
   show(view: StateView, name: string): GatewayDetails | null {
-    const known = this.#recall(view, name);
-    const [status] = this.#judge(view, known);
+    const known = this.#collect(view, name);
+    const [status] = this.#statusesOf(view, known);
     return status ? { ...status, ...detailsOf(known[0]?.senders ?? [], view) } : null;
   }
 
-  /** Returns a mark as off. It names the gateway's processes, because a restart of all nodes would forget them. */
+  /**
+   * Returns the note that marks a gateway as off. It lists the ids of the gateway's processes, so that a new process
+   * ends the mark even after all nodes have restarted.
+   */
   async newMark(name: string): Promise<GatewayNotes['off']> {
     const { replica, vmReports } = this.#parts;
     await this.refresh();
@@ -118,8 +122,8 @@ export class GatewayWatch {
     return { at: clusterTimeOf(replica), runs };
   }
 
-  /** Returns one gateway, or else all by name. */
-  #recall(view: StateView, only?: string): Known[] {
+  /** Returns the gateway named `only`, or else all gateways, sorted by name. */
+  #collect(view: StateView, only?: string): KnownGateway[] {
     const { vmReports } = this.#parts;
     const keysByName = Map.groupBy(gatewayKeysIn(view), ({ name }) => name);
     const [heardOnce, marks] = [gatewayNotesIn(view, 'heard'), gatewayNotesIn(view, 'off')];
@@ -146,14 +150,14 @@ export class GatewayWatch {
   }
 
   /** A removed gateway has a status only while it is heard. */
-  #judge(view: StateView, gateways: readonly Known[]): GatewayStatus[] {
+  #statusesOf(view: StateView, gateways: readonly KnownGateway[]): GatewayStatus[] {
     const { vmReports, clock } = this.#parts;
     const duplicates = findDuplicates(vmReports);
-    const areNoted = hasNotes(view);
+    const canStoreNotes = supportsNotes(view);
     return gateways.flatMap((known) => {
       const { name, senders, removed, markedOff } = known;
       if (removed && senders.length === 0) return [];
-      const state = this.#stateOf(known, areNoted);
+      const state = this.#stateOf(known, canStoreNotes);
       const problems =
         state === 'silent'
           ? [silenceOf(senders[0])]
@@ -174,7 +178,7 @@ export class GatewayWatch {
     );
   }
 
-  #stateOf({ senders, wasHeard, markedOff }: Known, areNoted: boolean): GatewayState {
+  #stateOf({ senders, wasHeard, markedOff }: KnownGateway, canStoreNotes: boolean): GatewayState {
     const { replica, vmReports, queries, freshness, clock } = this.#parts;
     this.#servingSince ??= clock.now();
     if (senders.some((one) => vmReports.isRecent(one.heardAt)))
@@ -183,12 +187,12 @@ export class GatewayWatch {
     // An invited learner can't ask the members.
     if (isInvited(replica.status())) return 'unknown';
     // The members that don't answer may hear it: this node is cut off, or they have release 0.6.0.
-    if (queries.unresponsive.length > 0 && (freshness.isStale || !areNoted)) return 'unknown';
-    if (!wasHeard) return areNoted ? 'new' : 'unknown';
+    if (queries.unresponsive.length > 0 && (freshness.isStale || !canStoreNotes)) return 'unknown';
+    if (!wasHeard) return canStoreNotes ? 'new' : 'unknown';
     return vmReports.isRecent(this.#servingSince) ? 'unknown' : 'silent';
   }
 }
 
-function hasNotes(view: StateView): boolean {
+function supportsNotes(view: StateView): boolean {
   return view.featureLevel() >= GATEWAY_NOTES_LEVEL;
 }

@@ -4,14 +4,15 @@ import { isForOtherAgent } from '../../boot/user-data/other-agents.ts';
 import type { HostVm, RebootState } from '../../client/delivery-vms.ts';
 import type { Vm, VmReports } from './vm-reports.ts';
 
-// At each boot, cloud-init checks whether its disk is still that of the same instance. Only its OpenStack source can do
-// so without a request: it compares the last instance id with the VM's UUID, in any case.
+// Finds the VMs that cloud-init would set up anew if they rebooted while metad is unreachable. At each boot, cloud-init
+// checks whether it still runs on the same instance. Only its OpenStack source can do so without a request: it compares
+// the last instance id with the VM's UUID, ignoring case.
 
 /** As the product or as the asset tag, these select the OpenStack source. */
 const OPENSTACK_NAMES = ['OpenStack Nova', 'OpenStack Compute'];
 export const PROTECTION = 'docs/operations/reboots.md#protect-existing-vms';
 
-/** What a host offers to a VM that boots. */
+/** The instance id and the boot files that a VM gets from its host, which is its record in metad. */
 export interface BootOffer {
   readonly instanceId: string;
   readonly hasFiles: boolean;

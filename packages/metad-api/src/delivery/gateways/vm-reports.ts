@@ -3,6 +3,9 @@ import type { GatewayKey } from '../../credentials/gateway-keys.ts';
 import type { Clock } from '../../wait/deadlines.ts';
 import { type GatewayReport, type ServedNic, shortened } from './gateway-report.ts';
 
+// A gateway is the metadata proxy on a hypervisor. It probes the nodes, and reports its running VMs to them. This file
+// keeps those reports, indexed by gateway and by NIC. A NIC is identified by its client name.
+
 /** A gateway probes each node that it uses at least this often. */
 export const PROBE_INTERVAL_MS = 5000;
 /** A gateway that no node has heard for this long is silent. */
@@ -29,7 +32,7 @@ export class Sender {
   acceptedAt = -Infinity;
   /** When it last came with a key that is revoked or has expired. */
   refusedAt = -Infinity;
-  /** Whether only an invited learner says that it has heard this sender. */
+  /** Whether only an invited learner, which is trusted less than other nodes, says that it has heard this sender. */
   isHearsay = false;
   report: GatewayReport | null = null;
   /** When it last said that `report` is still current. */
@@ -51,7 +54,7 @@ export class Sender {
   }
 }
 
-/** The last contact and the last report of each gateway. They are only in memory, and make no version. */
+/** The last contact and the last report of each gateway. They are kept only in this node's memory. */
 export class VmReports {
   readonly #clock: Clock;
   readonly #byName = new Map<string, Sender[]>();
