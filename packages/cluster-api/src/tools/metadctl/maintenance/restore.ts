@@ -6,7 +6,7 @@ import { printable } from '../../shared/text.ts';
 import { findMember, updated, withMembers, withNodesAt } from '../bootstrap/cluster-plan.ts';
 import { waitForNodes } from '../bootstrap/form-cluster.ts';
 import { word } from '../bootstrap/machine.ts';
-import { clusterAddressOf, endpointOf } from '../bootstrap/node-settings.ts';
+import { clusterAddressOf, endpointOf, OWN_SETTINGS_ADVICE } from '../bootstrap/node-settings.ts';
 import { MemberChanges } from '../cluster/member-changes.ts';
 import { CommandError, conflict, EXIT } from '../framework/command-error.ts';
 import { type ClusterRecord, type RecordedNode, votersOf } from '../setup/cluster-record.ts';
@@ -83,6 +83,7 @@ export async function restore(
       await begin({ source, file, manifest, floor }, { before, installed }, cluster);
     });
   await formRestoredCluster(installed, cluster);
+  if ([...installed.values()].includes(null)) cluster.print(OWN_SETTINGS_ADVICE);
   await finish(schedule, cluster);
 }
 
@@ -122,7 +123,8 @@ async function begin(
   // `setup` would refuse a new machine that has the folder already.
   if (installed.get(first.address) === null) await steps.shift()?.();
 
-  const { machine, dataDir } = await InstalledNode.expect(first.address, cluster);
+  const { machine, dataDir } =
+    installed.get(first.address) ?? (await InstalledNode.expect(first.address, cluster));
   // Release 0.6.0 lacks this flag, so it is passed only if it matters.
   const isAhead = Math.floor(floor / VERSION_STEP) > Math.floor(manifest.version / VERSION_STEP);
   const flags = `--id ${first.id} --advertise_cluster "${clusterAddressOf(first)}" ${isAhead ? `--after_version ${floor}` : ''}`;
@@ -176,7 +178,7 @@ async function formRestoredCluster(installed: Installed, cluster: KnownCluster):
   const setAside = (node: InstalledNode) =>
     node.setDataAside(isNew(node) ? () => undefined : cluster.options.print);
 
-  const founder = await InstalledNode.expect(first.address, cluster);
+  const founder = installed.get(first.address) ?? (await InstalledNode.expect(first.address, cluster));
   const { machine, dataDir } = founder;
   const staged = word(`${dataDir}/restoring-${id}`);
   if (await machine.test(`[ -d ${staged} ]`)) {
@@ -194,7 +196,7 @@ async function formRestoredCluster(installed: Installed, cluster: KnownCluster):
   await tellHypervisors(', unless a voter has kept its address', cluster);
 
   for (const { address } of others) {
-    const node = await InstalledNode.expect(address, cluster);
+    const node = installed.get(address) ?? (await InstalledNode.expect(address, cluster));
     if (!emptied.includes(node.id)) {
       await setAside(node);
       emptied.push(node.id);
@@ -229,7 +231,7 @@ async function finish(schedule: Schedule | null, cluster: KnownCluster): Promise
   }
   for (const learner of cluster.record.learners ?? [])
     await cluster.attempt(
-      InstalledNode.expect(learner.address, cluster).then(() => setUpLearner(learner, cluster)),
+      InstalledNode.expect(learner.address, cluster).then((node) => setUpLearner(learner, node, cluster)),
       `the learner at ${learner.address} may serve old data; stop it, or run metadctl cluster add-learner ${learner.address}`,
     );
   const advice = 'scheduled backups do not work; run metadctl cluster schedule-backups';
