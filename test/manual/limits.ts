@@ -59,6 +59,7 @@ const DATA: readonly Row[] = [
 
 const HOSTS: readonly Row[] = [
   ['addresses, or networks, of a host', count(REGISTRY, 'MAX_HOST_ADDRESSES'), '400'],
+  ['profiles of a host', count(REGISTRY.replace('registry', 'profile'), 'MAX_HOST_PROFILES'), '400'],
   [
     'keys and rules that one write gives to hosts',
     `${count(REGISTRY, 'MAX_HOST_ROWS')}, with ${size(REGISTRY, 'MAX_HOST_CHARACTERS')}`,

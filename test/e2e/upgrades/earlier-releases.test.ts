@@ -247,6 +247,47 @@ async function patchNetworkLate(release: Release): Promise<void> {
   });
 }
 
+/** Node 1 is new, and node 2 is old. */
+async function useProfileEarly(): Promise<void> {
+  await expect(cluster.client([1]).profiles.put('web', {})).rejects.toThrow('needs feature level 7');
+  await cluster.client([1]).data.merge('/profiles/web', { port: '80' });
+  await cluster.client([1]).hosts.put('shared', { addresses: ['10.0.8.1'], profiles: [] });
+  for (const id of [1, 2]) expect((await cluster.metadata(id, '/self/profile', '10.0.8.1')).status).toBe(404);
+}
+
+/** All nodes are new. The old metadctl neither drops a host's profiles, nor copies their files into it. */
+async function useProfileLate(release: Release): Promise<void> {
+  const manage = cluster.client([1]);
+  await manage.profiles.put('web', { cloudInit: { 'user-data': '#cloud-config\nweb: 1\n' } });
+  await manage.hosts.patch('shared', { profiles: ['web'] });
+  const folder = cluster.scratch('older-tool');
+  writeFileSync(join(folder, 'meta-data'), 'role: web\n');
+  writeFileSync(join(folder, 'hosts.csv'), 'name,address\nshared,10.0.8.1\n');
+  const older = async (line: string) => {
+    const tool = new ScriptProcess(buildMetadctl(release), [...line.split(' '), ...cluster.endpoints(2)]);
+    return { code: (await tool.exited).code, log: tool.log };
+  };
+  for (const line of [
+    'host show shared',
+    `host edit shared --path role=/roles/web --cloud-init ${folder}/meta-data`,
+    'host add shared 10.0.8.2',
+    'host remove 10.0.8.2',
+    `apply ${folder}/hosts.csv --yes`,
+    'history',
+  ])
+    expect(await older(line), line).toMatchObject({ code: 0 });
+  expect(await older(`export ${folder}/export`)).toEqual({
+    code: 1,
+    log: expect.stringContaining('profiles'),
+  });
+  expect(await manage.hosts.get('shared')).toMatchObject({
+    value: { profiles: ['web'], files: ['meta-data'] },
+  });
+  await cluster.converged();
+  expect((await cluster.metadata(3, '/nocloud/user-data', '10.0.8.1')).text).toContain('web: 1');
+  expect((await cluster.metadata(3, '/self/profile/port', '10.0.8.1')).text).toContain('80');
+}
+
 test.for(releases)(
   'a cluster of release %s is upgraded, and can go back until the last node',
   ROLLING,
@@ -318,6 +359,7 @@ test.for(releases)(
       }
     }
 
+    if (release === '0.6.0') await useProfileEarly();
     await replace(1, old);
     await writeEveryKind('back', [1, 2]);
     await replace(1, METAD);
@@ -331,6 +373,7 @@ test.for(releases)(
     await highestLevel();
     await served();
     if (release === '0.6.0') await patchNetworkLate(release);
+    if (release === '0.6.0') await useProfileLate(release);
     await backUpLate(folder);
     await stream.stop();
     const { content } = await agreedState(cluster);
