@@ -23,6 +23,7 @@ import { gatewayCommand } from './gateways/gateway.ts';
 import { withOptionHint } from './habits.ts';
 import { explainCommand } from './hosts/explain.ts';
 import { hostCommand } from './hosts/host-command.ts';
+import { profileCommand } from './hosts/profile-command.ts';
 import { identityCommand } from './identity/identity.ts';
 import { importCommand } from './imports/import-command.ts';
 import { clusterCommand, updatingKeys, warningOfRestore } from './maintenance/commands.ts';
@@ -37,7 +38,7 @@ import { tokenCommand } from './setup/token.ts';
 const GROUPS: Readonly<Record<string, Readonly<Record<string, (options: ProgramOptions) => Command>>>> = {
   'Data:': DATA_COMMANDS,
   'History:': { history: historyCommand, undo: undoCommand, diff: diffCommand, erase: eraseCommand },
-  'Hosts:': { host: hostCommand, explain: explainCommand },
+  'Hosts:': { host: hostCommand, profile: profileCommand, explain: explainCommand },
   'Delivery:': { readers: readersCommand, requests: requestsCommand, rollout: rolloutCommand },
   'Networks:': { range: rangeCommand, network: networkCommand, gateway: gatewayCommand },
   'Files:': { export: exportCommand, apply: applyCommand, import: importCommand },

@@ -41,7 +41,7 @@ export function documentOf(path: string, values: Values): MetadataValue {
 
 /** Returns the URL path by which a batch operation names its target. */
 export function targetOf(
-  tree: '/v1/data' | '/v1/mapping' | '/v1/hosts' | '/v1/ranges',
+  tree: '/v1/data' | '/v1/mapping' | '/v1/hosts' | '/v1/profiles' | '/v1/ranges',
   path: string,
 ): string {
   return `${tree}${path.split('/').map(encodeURIComponent).join('/')}`;

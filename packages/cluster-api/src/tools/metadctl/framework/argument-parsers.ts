@@ -1,5 +1,5 @@
 import { isIP } from 'node:net';
-import { HOST_NAME } from '@metad/kv-store/internal/host-model';
+import { HOST_NAME, MAX_HOST_PROFILES, PROFILE_NAME } from '@metad/kv-store/internal/host-model';
 import { clientInAnySpelling, NETWORK_NAME, readRange } from '@metad/metad-api/internal';
 import { InvalidArgumentError } from 'commander';
 import { printable } from '../../shared/text.ts';
@@ -22,6 +22,20 @@ export function parseHostName(text: string): string {
 export function parseListedHostName(text: string): string {
   if (isHostName(text)) return text;
   throw new InvalidArgumentError(`${NAME_RULE}.`);
+}
+
+export function parseProfileName(text: string): string {
+  if (PROFILE_NAME.test(text)) return text;
+  throw new InvalidArgumentError(
+    'A profile has up to 63 letters, digits, ".", "_" and "-", and starts with a letter or a digit.',
+  );
+}
+
+/** Parses a list such as `base,web`, and adds it to the earlier ones. */
+export function parseProfiles(text: string, earlier: readonly string[] = []): string[] {
+  const names = [...earlier, ...(text.match(/[^\s,;]+/g) ?? []).map(parseProfileName)];
+  if (names.length <= MAX_HOST_PROFILES && new Set(names).size === names.length) return names;
+  throw new InvalidArgumentError(`Expected at most ${MAX_HOST_PROFILES} profiles, and each only once.`);
 }
 
 export function parseAddress(text: string): string {

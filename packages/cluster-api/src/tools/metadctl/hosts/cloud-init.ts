@@ -2,7 +2,14 @@ import { isUtf8 } from 'node:buffer';
 import { hash } from 'node:crypto';
 import { join } from 'node:path';
 import { dataPathOf } from '@metad/kv-store/internal/host-model';
-import type { BatchPatch, BootFile, ManagedHost, MetadataTree, MetadataValue } from '@metad/metad-api/client';
+import type {
+  BatchPatch,
+  BootFile,
+  ManagedHost,
+  MetadataTree,
+  MetadataValue,
+  MetadManageClient,
+} from '@metad/metad-api/client';
 import { translateNetwork } from '@metad/metad-api/internal';
 import { bootFileSubject, differencesBetween } from '../../shared/differences.ts';
 import type { Grant } from '../../shared/grant.ts';
@@ -11,10 +18,11 @@ import { exists, type Host } from '../../shared/hosts/host.ts';
 import type { BootChange } from '../../shared/hosts/host-changes.ts';
 import { targetOf } from '../../shared/values.ts';
 import { type BootFiles, instanceIdIn } from '../framework/boot-files.ts';
-import { CommandError } from '../framework/command-error.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
 import { parseContent } from '../framework/document-file.ts';
 import { needsUpgrade } from '../framework/feature-level.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
+import { type MetaValues, withMetaValues } from '../framework/meta-values.ts';
 import { leavesOf } from '../framework/output.ts';
 
 // Plans the write of the boot files, such as user-data, for `--cloud-init` of `host add` and `host edit`.
@@ -64,13 +72,25 @@ export function withSeedKey(grant: Grant, host: Host, files: BootFiles | null): 
  */
 export async function planBoot(
   host: Host,
-  { files, instanceId }: { readonly files: BootFiles | null; readonly instanceId: string | undefined },
+  { files, ...edits }: { readonly files: BootFiles | null } & BootEdits,
   session: ManageSession,
 ): Promise<BootChange | null> {
-  if (files === null) return null;
+  const { client, signal } = session;
+  if (files === null && edits.meta === undefined) return null;
+  const name = String(host.name);
+  const stored = await readStoredFiles(client.hosts, host.record, signal);
+  const wanted = { content: new Map(), isSingleFile: true, ...files, ...edits };
+  const change = planBootFiles(name, { record: host.record, stored }, wanted);
+  if (files === null) {
+    if (!host.addressGrants.some(({ mapping }) => mapping.has(SEED_KEY))) return change;
+    throw new CommandError(
+      `--meta: ${name} gets its boot files through the mapping key cloud-init; add --cloud-init FOLDER`,
+      EXIT.conflict,
+    );
+  }
   const path = seedPathOf(host);
   const target = targetOf('/v1/data', path);
-  const state = await session.client.data.get(path, { signal: session.signal });
+  const state = await client.data.get(path, { signal });
   const seed = new Map(state.found ? leavesOf(state.value) : []);
   const inSeed = (below: string) => ({ kind: 'data', place: path + below }) as const;
   if (host.isLegacyCluster) {
@@ -79,39 +99,56 @@ export async function planBoot(
     const differences = differencesBetween(seed, new Map(leavesOf(value)), inSeed);
     return { differences, warnings: complete.warnings, operations: [{ post: target, value }] };
   }
-  const stored = await readStoredFiles(host, session);
-  const change = planBootFiles(String(host.name), { record: host.record, stored }, { ...files, instanceId });
   return {
     ...change,
     differences: [...change.differences, ...differencesBetween(seed, new Map(), inSeed)],
-    warnings: [...files.warnings, ...warningsOfLostUserData(stored, files)],
+    warnings: warningsOfFiles('host', stored, files),
     operations: [...change.operations, ...(state.found ? [{ delete: target }] : [])],
   };
 }
 
 type StoredFiles = ReadonlyMap<BootFile, Uint8Array>;
 
-function warningsOfLostUserData(stored: StoredFiles, { source, content, isSingleFile }: BootFiles): string[] {
-  if (isSingleFile || content.has('user-data') || !stored.has('user-data')) return [];
+interface BootEdits {
+  /** The id that the same write sets, if any. */
+  readonly instanceId?: string | undefined;
+  readonly meta?: MetaValues | undefined;
+}
+
+export function warningsOfFiles(
+  owner: 'host' | 'profile',
+  stored: StoredFiles,
+  { source, content, isSingleFile, warnings }: BootFiles,
+): readonly string[] {
+  if (isSingleFile || content.has('user-data') || !stored.has('user-data')) return warnings;
   return [
-    `${source} has no user-data, so the host loses its own; to keep the other boot files, name a file instead of its folder`,
+    ...warnings,
+    `${source} has no user-data, so the ${owner} loses its own; to keep the other boot files, name a file instead of its folder`,
   ];
 }
 
 /**
- * Plans the write of a host's boot files. The API replaces them all, so the others are sent again with a single file.
- * `instanceId` is the id that the same write sets, if any.
+ * Plans the write of boot files. The API replaces them all, so the others are sent again with a single file. `name` is
+ * the name of a host, or the path of a profile.
  */
 export function planBootFiles(
   name: string,
   { record, stored }: { readonly record: ManagedHost | null; readonly stored: StoredFiles },
-  wanted: Pick<BootFiles, 'content' | 'isSingleFile'> & { readonly instanceId?: string | undefined },
+  wanted: Pick<BootFiles, 'content' | 'isSingleFile'> & BootEdits,
 ): BootChange {
   const kept = new Map(wanted.isSingleFile ? [...stored].filter(([file]) => !wanted.content.has(file)) : []);
-  const files = [...kept, ...wanted.content];
+  const files = new Map([...kept, ...wanted.content]);
+  if (wanted.meta !== undefined) {
+    const metaData = withMetaValues(name, files.get('meta-data') ?? Buffer.alloc(0), wanted.meta);
+    if (metaData.length > 0) files.set('meta-data', metaData);
+    else files.delete('meta-data');
+  }
   const summaries = (all: Iterable<readonly [BootFile, Uint8Array]>) =>
     new Map([...all].map(([file, bytes]) => [file, summaryOf(bytes)]));
-  const encoded = files.map(([file, bytes]) => [file, { base64: Buffer.from(bytes).toString('base64') }]);
+  const encoded = [...files].map(([file, bytes]) => [
+    file,
+    { base64: Buffer.from(bytes).toString('base64') },
+  ]);
   return {
     differences: differencesBetween(summaries(stored), summaries(files), (file) =>
       bootFileSubject(name, file),
@@ -128,11 +165,15 @@ function keepInstanceId({ name, instanceId }: ManagedHost, kept: StoredFiles): B
   return [{ patch: targetOf('/v1/hosts', `/${name}`), value: { instanceId } }];
 }
 
-async function readStoredFiles({ record }: Host, { client, signal }: ManageSession): Promise<StoredFiles> {
+export async function readStoredFiles(
+  owners: MetadManageClient['hosts' | 'profiles'],
+  record: Pick<ManagedHost, 'name' | 'files'> | null,
+  signal: AbortSignal,
+): Promise<StoredFiles> {
   const files = new Map<BootFile, Uint8Array>();
   if (record === null) return files;
   for (const name of record.files) {
-    const file = await client.hosts.file(record.name, name, { signal });
+    const file = await owners.file(record.name, name, { signal });
     if (file.found) files.set(name, file.value);
   }
   return files;

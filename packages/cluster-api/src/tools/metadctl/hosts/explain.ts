@@ -22,6 +22,7 @@ import {
 } from '../framework/manage-command.ts';
 import { formatTable } from '../framework/output.ts';
 import { HOST_ARGUMENT, type SelectedHost, selectHost } from './find-host.ts';
+import { filesWithOrigins } from './profiles.ts';
 
 // The terms of the output. A grant is the mapping and the access rules of an address. A mapping key with layers merges
 // several paths, and a value is "shadowed" if another layer's value takes its place. "Hidden" here means that the grant
@@ -91,13 +92,14 @@ interface ClientView {
   /** The range that serves the address, if any. `grant` is then the grant of the range. */
   readonly range: string | null;
   readonly grant: Grant;
+  readonly ownFiles: readonly string[] | undefined;
   readonly explanations: readonly Explanation[];
   /** Whether all values outside the explained paths are hidden. */
   readonly hidesRest: boolean;
 }
 
 async function readView(
-  { name }: Host,
+  { name, record }: Host,
   addressGrant: AddressGrant,
   path: string | undefined,
   { client, signal }: ManageSession,
@@ -118,7 +120,15 @@ async function readView(
   }
   const coversAll = [...targetsOf(grant), ...allowed].includes('/');
   const hidesRest = path === undefined && !coversAll;
-  return { name, address: addressGrant.address, range, grant, explanations, hidesRest };
+  return {
+    name,
+    address: addressGrant.address,
+    range,
+    grant,
+    ownFiles: record?.files,
+    explanations,
+    hidesRest,
+  };
 }
 
 function visiblePaths({ explanations }: ClientView): string[] {
@@ -159,13 +169,21 @@ function adviseBootFiles({ name, address }: ClientView): string {
   return `To give it boot files, run metadctl host ${command} --cloud-init FOLDER.`;
 }
 
-function formatContent({ name, address, range, grant, explanations, hidesRest }: ClientView): string {
+function formatContent({
+  name,
+  address,
+  range,
+  grant,
+  ownFiles,
+  explanations,
+  hidesRest,
+}: ClientView): string {
   const addressLabel = range === null ? address : `${address} (in the range ${range})`;
   const title = name === null ? addressLabel : `${printable(name)} (${address})`;
-  const [{ bootFiles, answer } = { answer: null }] = explanations;
+  const [{ bootFiles, profileFiles, answer } = { answer: null }] = explanations;
   if (bootFiles !== undefined)
     return answer?.status === 200
-      ? `${title} gets this path from its boot files: ${printable(bootFiles.join(', '))}. No rule applies to them.`
+      ? `${title} gets this path from its boot files: ${printable(filesWithOrigins((profileFiles && ownFiles) ?? bootFiles, profileFiles).join(', '))}. No rule applies to them.`
       : `${title} sees nothing there: its boot files have no such path.`;
   if (isEmpty(grant)) {
     const remedy = range !== null ? `range edit ${range}` : `host edit ${address}`;

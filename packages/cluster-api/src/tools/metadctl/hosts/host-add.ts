@@ -14,6 +14,7 @@ import { type PlannedWrite, writeCommand, writeRetrying } from '../framework/wri
 import { planBoot, withSeedKey } from './cloud-init.ts';
 import { readHost } from './find-host.ts';
 import { addHostOptions, expectUsable, type HostFlags, readOwners, settingsOf } from './host-flags.ts';
+import { readProfiles } from './profiles.ts';
 import { addressesToReach, warningsOfUnreached } from './unreached-networks.ts';
 
 interface Addition {
@@ -55,6 +56,7 @@ async function planAddition(
   const before = await readHost(name, session);
   expectUsable(flags, before);
   expectSameTenant(flags, before);
+  const profiles = await readProfiles(flags.profile, session);
   const hostHasAddress = (address: string) => before.addressGrants.some((one) => one.address === address);
   const newAddresses = addresses.filter((address) => !flags.take_over || !hostHasAddress(address));
   const owners = await readOwners(newAddresses, flags, session);
@@ -84,11 +86,12 @@ async function planAddition(
     initialGrant,
     owners,
     settings: settingsOf({ ...flags, ...(network && { network }) }, addressGrants, before),
-    boot: await planBoot(before, { files, instanceId: flags.instance_id }, session),
+    boot: await planBoot(before, { files, instanceId: flags.instance_id, meta: flags.meta }, session),
   });
   const all = addressGrants.map(({ address }) => address);
   const hasSeed = addressGrants.some(({ mapping }) => mapping.has('/cloud-init'));
-  const bare = before.record === null && files === null && !hasSeed ? [{ name, addresses }] : [];
+  const hasFiles = files !== null || hasSeed || profiles.some((one) => one.files.length > 0);
+  const bare = before.record === null && !hasFiles ? [{ name, addresses }] : [];
   const warnings = [
     ...(plan.warnings ?? []),
     ...(await warningsOfUnreached(addressesToReach(newAddresses, all), session)),

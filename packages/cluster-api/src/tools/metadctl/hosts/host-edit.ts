@@ -14,6 +14,7 @@ import { planBoot, withSeedKey } from './cloud-init.ts';
 import { type SelectedHost, selectExistingHost } from './find-host.ts';
 import { REMOVE_RULE } from './grant-flags.ts';
 import { addHostOptions, expectUsable, type HostFlags, readOwners, settingsOf } from './host-flags.ts';
+import { readProfiles } from './profiles.ts';
 import {
   adviseOnSize,
   expectShareable,
@@ -62,7 +63,8 @@ export function editCommand(options: ProgramOptions): Command {
         );
       const only = texts.length === 1 ? texts[0] : undefined;
       if (only === undefined) expectShareable(flags, files);
-      return withClient(command, options, (session) => {
+      return withClient(command, options, async (session) => {
+        await readProfiles(flags.profile, session);
         const planOne = (host: SelectedHost) => planEdit(host, { flags, files }, session);
         const plan = async () =>
           only === undefined
@@ -106,7 +108,7 @@ async function planEdit(
     edit: selected.isByAddress ? undefined : edit,
     owners: await readOwners(address === null ? [] : [address], flags, session),
     settings: settingsOf({ ...flags, ...(network && { network }) }, addressGrants, before),
-    boot: await planBoot(before, { files, instanceId: flags.instance_id }, session),
+    boot: await planBoot(before, { files, instanceId: flags.instance_id, meta: flags.meta }, session),
   });
   const toReach = addressesToReach(
     address === null ? [] : [address],

@@ -6,10 +6,11 @@ import type { GrantFlags } from '../../shared/grant-edit.ts';
 import { type AddressGrant, exists, type Host } from '../../shared/hosts/host.ts';
 import type { Settings } from '../../shared/hosts/host-changes.ts';
 import { printable } from '../../shared/text.ts';
-import { collect, parseNetwork } from '../framework/argument-parsers.ts';
+import { collect, parseNetwork, parseProfiles } from '../framework/argument-parsers.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import { needsUpgrade } from '../framework/feature-level.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
+import { collectMeta, type MetaValues } from '../framework/meta-values.ts';
 import type { WriteFlags } from '../framework/write.ts';
 import { readOwner } from './find-host.ts';
 import { addGrantOptions, hasLayers } from './grant-flags.ts';
@@ -17,6 +18,8 @@ import { addGrantOptions, hasLayers } from './grant-flags.ts';
 /** The options that `host add` and `host edit` share. Each of `HOST_MEMBERS` has one, too. */
 export interface HostFlags extends WriteFlags, GrantFlags {
   readonly cloud_init?: readonly string[];
+  readonly profile?: readonly string[];
+  readonly meta?: MetaValues;
   readonly instance_id?: string;
   readonly tenant?: string;
   readonly network?: readonly string[];
@@ -30,16 +33,29 @@ export interface HostFlags extends WriteFlags, GrantFlags {
 
 export const TAKE_OVER = ['--take_over', 'Take an address from its present owner'] as const;
 
+export const CLOUD_INIT_OPTION = [
+  '--cloud_init <file|folder>',
+  'Its user-data or another boot file, or a folder that replaces them all; - is standard input (repeatable)',
+  collect(String),
+] as const;
+
 export function sessionOption(flag: string, help: string): Option {
   return new Option(`${flag} <mode>`, help).choices(['off', 'reported', 'required', 'default']);
 }
 
 export function addHostOptions(command: Command): Command {
-  addGrantOptions(command).option(
-    '--cloud_init <file|folder>',
-    'Its user-data or another boot file, or a folder that replaces them all; - is standard input (repeatable)',
-    collect(String),
-  );
+  addGrantOptions(command)
+    .option(...CLOUD_INIT_OPTION)
+    .option(
+      '--profile <list>',
+      'Its profiles, such as base,web; later ones win; empty for none',
+      parseProfiles,
+    )
+    .option(
+      '--meta <key=value>',
+      'Set a key of its own meta-data; an empty value removes it (repeatable)',
+      collectMeta,
+    );
   for (const [, { type, flag, argument, help }] of HOST_MEMBERS)
     command.addOption(
       type === 'session' ? sessionOption(flag, help) : new Option(`${flag} <${argument}>`, help),
@@ -106,7 +122,9 @@ export function settingsOf(
     networkNameOf,
   );
   const networks = network && [...new Set([...network, ...networksOfAddresses])].sort();
-  return { ...members, networks, identity: identityOf(flags, record) };
+  // Only a change is sent, because a node up to release 0.6.0 refuses this member.
+  const profiles = flags.profile?.join() === (record?.profiles ?? []).join() ? undefined : flags.profile;
+  return { ...members, networks, profiles, identity: identityOf(flags, record) };
 }
 
 /**
@@ -115,9 +133,16 @@ export function settingsOf(
  */
 export function expectUsable(flags: HostFlags, { name, isLegacyCluster, addressGrants }: Host): void {
   const ofMembers = HOST_MEMBERS.map(([, member]) => member.flag.slice(2));
-  const flag = [...ofMembers, 'network', 'audience', 'claim', 'remove_identity', 'take_over'].find(
-    (one) => Reflect.get(flags, one) !== undefined,
-  );
+  const flag = [
+    ...ofMembers,
+    'network',
+    'profile',
+    'meta',
+    'audience',
+    'claim',
+    'remove_identity',
+    'take_over',
+  ].find((one) => Reflect.get(flags, one) !== undefined);
   if (isLegacyCluster && flag !== undefined) throw needsUpgrade(`--${flag}`);
   if (isLegacyCluster && hasLayers(flags)) throw needsUpgrade('--path with layers');
   const unusable = flag ?? (flags.cloud_init === undefined ? undefined : 'cloud_init');

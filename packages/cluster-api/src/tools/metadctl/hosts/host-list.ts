@@ -7,7 +7,7 @@ import { grantOf } from '../../shared/grant.ts';
 import { type AddressGrant, firstGrant, type Host, hostOf, nameIn } from '../../shared/hosts/host.ts';
 import { describeReboot } from '../../shared/hosts/reboots.ts';
 import { plural, printable } from '../../shared/text.ts';
-import { collect, parseNetwork } from '../framework/argument-parsers.ts';
+import { collect, parseNetwork, parseProfileName } from '../framework/argument-parsers.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import { needsUpgrade, nullBelowLevel3 } from '../framework/feature-level.ts';
 import { Listing, parseLimit } from '../framework/listing.ts';
@@ -20,6 +20,7 @@ import {
 import { readMappings } from './find-host.ts';
 import { GRANT_HEADINGS, grantCells } from './grant-output.ts';
 import { documentsOf } from './host-show.ts';
+import { readExistingProfile } from './profiles.ts';
 
 /**
  * The value of `--cursor`. The output joins two lists of the API: the hosts, and then the addresses without a host.
@@ -35,6 +36,7 @@ interface ListFlags {
   readonly network?: string;
   readonly instance_id?: string;
   readonly tenant?: string;
+  readonly profile?: string;
   readonly state?: StateFilter;
   readonly reboot?: RebootState;
   readonly limit?: number;
@@ -60,6 +62,7 @@ export function listCommand(options: ProgramOptions): Command {
     .option('--network <network>', 'Only hosts and addresses in this network', parseNetwork)
     .option('--instance_id <id>', 'Only hosts with this instance-id')
     .option('--tenant <id>', 'Only hosts of this tenant')
+    .option('--profile <profile>', 'Only hosts that have this profile', parseProfileName)
     .addOption(
       new Option('--state <state>', 'Only hosts whose guest is in this state').choices(STATE_FILTERS),
     )
@@ -88,6 +91,7 @@ export function listCommand(options: ProgramOptions): Command {
 }
 
 async function listHosts(flags: ListFlags, session: ManageSession): Promise<void> {
+  if (flags.profile !== undefined) await readExistingProfile(flags.profile, session);
   const printer = await printerFor(flags, session);
   let left = flags.limit ?? Number.POSITIVE_INFINITY;
   let position: ListPosition | null = flags.cursor ?? { list: 'hosts', cursor: null };
@@ -146,6 +150,7 @@ async function printerFor(flags: ListFlags, session: ManageSession) {
       network ??
       flags.instance_id ??
       flags.tenant ??
+      flags.profile ??
       flags.state ??
       flags.reboot ??
       flags.cursor) !== undefined;
@@ -165,7 +170,7 @@ async function readPage(
   session: ManageSession,
 ): Promise<HostPage> {
   const { client, signal } = session;
-  const { prefix, network, instance_id: instanceId } = flags;
+  const { prefix, network, profile, instance_id: instanceId } = flags;
   if ((flags.tenant ?? flags.state ?? flags.reboot) !== undefined)
     return await readPageWithStates(cursor, pageSize, flags, session);
   if (list === 'clients') {
@@ -177,22 +182,22 @@ async function readPage(
     };
   }
   const page = await nullBelowLevel3(
-    client.hosts.page({ prefix, network, instanceId, cursor, pageSize, signal }),
+    client.hosts.page({ prefix, network, profile, instanceId, cursor, pageSize, signal }),
   );
   if (page === null) return { hosts: await readHostsBelowLevel3(flags, session), next: null };
   const hosts = page.items.map((record) => hostOf(record, page.version));
   if (page.cursor !== null) return { hosts, next: { list, cursor: page.cursor } };
   const listsAddressesWithoutHost =
-    (prefix ?? instanceId) === undefined &&
+    (prefix ?? profile ?? instanceId) === undefined &&
     (await client.clients.page({ macs: true, pageSize: 1, signal })).items.length > 0;
   return { hosts, next: listsAddressesWithoutHost ? { list: 'clients', cursor: null } : null };
 }
 
-/** Reads a page of the host list, which has the filters by tenant, state and reboot, but none by prefix or instance id. */
+/** Reads a page of the host list, which has the filters by tenant, state and reboot, but none by prefix, profile or instance id. */
 async function readPageWithStates(
   cursor: string | null,
   pageSize: number,
-  { prefix = '', instance_id: instanceId, network, tenant, state, reboot }: ListFlags,
+  { prefix = '', instance_id: instanceId, network, profile, tenant, state, reboot }: ListFlags,
   { client, signal, warn }: ManageSession,
 ): Promise<HostPage> {
   const search = instanceId ?? (prefix || undefined);
@@ -211,6 +216,7 @@ async function readPageWithStates(
   return {
     hosts: page.hosts
       .filter((host) => host.name.startsWith(prefix) && (instanceId ?? host.instanceId) === host.instanceId)
+      .filter(({ profiles }) => profile === undefined || profiles?.includes(profile))
       // A node of release 0.6.0 ignores that filter.
       .filter(({ vm }) => reboot === undefined || reboot === (vm?.reboot ?? 'unknown'))
       .map((host) => hostOf(host, client.version)),

@@ -1,8 +1,8 @@
-import { allNetworksOf } from '@metad/kv-store/internal';
-import type { HostVm } from '@metad/metad-api/client';
+import { allNetworksOf, PROFILE_KEY, profilePathOf } from '@metad/kv-store/internal';
+import type { HostVm, ManagedHost } from '@metad/metad-api/client';
 import { HOST_MEMBERS, membersOf } from '@metad/metad-api/internal/host-members';
 import type { Command } from 'commander';
-import { releasedGrantsOf } from '../../shared/grant.ts';
+import { type Grant, releasedGrantsOf } from '../../shared/grant.ts';
 import { type AddressGrant, firstGrant, grantsDiffer, type Host } from '../../shared/hosts/host.ts';
 import { identityFields } from '../../shared/hosts/host-changes.ts';
 import { describeReboot, REBOOT_RISK } from '../../shared/hosts/reboots.ts';
@@ -17,6 +17,7 @@ import { formatTable } from '../framework/output.ts';
 import { HOST_ARGUMENT, selectExistingHost } from './find-host.ts';
 import { formatGrant, shownGrant } from './grant-output.ts';
 import { formatLastRequest, type LastRequest, readLastRequest } from './last-request.ts';
+import { filesWithOrigins } from './profiles.ts';
 
 /** `host show`: everything about one host. */
 export function showCommand(options: ProgramOptions): Command {
@@ -24,8 +25,9 @@ export function showCommand(options: ProgramOptions): Command {
     .argument(...HOST_ARGUMENT)
     .action((text: string, _flags: unknown, command: Command) =>
       withClient(command, options, async (session) => {
-        const { host, addressGrants } = await selectExistingHost(text, session);
-        const warnings = await readWarnings(host, session);
+        const { host: listed, addressGrants } = await selectExistingHost(text, session);
+        const host = { ...listed, record: await withBootDetails(listed, session) };
+        const warnings = [...(host.record?.warnings ?? []), ...(host.record?.macWarnings ?? [])];
         const [last, vm] = await Promise.all([readLastRequest(host, session), readVm(host, session)]);
         const risk = vm?.reboot === 'at-risk' ? [`${REBOOT_RISK}; ${vm.remedy}`] : [];
         const documents = documentsOf(host, addressGrants).map((one) => ({
@@ -47,13 +49,16 @@ export function showCommand(options: ProgramOptions): Command {
 }
 
 /**
- * Reads the node's warnings on a host's boot files. That takes another request: the host was found through a list,
- * which has no warnings.
+ * Adds the node's warnings on a host's boot files, and the files of its profiles. That takes another request: the host
+ * was found through a list, which has neither.
  */
-async function readWarnings({ record }: Host, { client, signal }: ManageSession): Promise<readonly string[]> {
-  if (record === null || record.files.length === 0) return [];
+async function withBootDetails(
+  { record }: Host,
+  { client, signal }: ManageSession,
+): Promise<ManagedHost | null> {
+  if (record === null || (record.files.length === 0 && record.profiles === undefined)) return record;
   const state = await client.hosts.get(record.name, { signal });
-  return state.found ? [...(state.value.warnings ?? []), ...(state.value.macWarnings ?? [])] : [];
+  return state.found ? state.value : record;
 }
 
 /** Reads the running VM of a host. Undefined if no gateway reports one. */
@@ -85,7 +90,9 @@ export function documentsOf(host: Host, addressGrants: readonly AddressGrant[]):
     addresses: record.addresses,
     ...(record.macs && { macs: record.macs }),
     networks: allNetworksOf(record),
+    ...(record.profiles && { profiles: record.profiles }),
     files: record.files,
+    ...(record.profileFiles && { profileFiles: record.profileFiles }),
     differs: Object.keys({ ...record.differs, ...record.macsDiffer }),
     ...(record.next && {
       next: Object.fromEntries(
@@ -102,6 +109,9 @@ function formatHost(host: Host, seen: Seen): string {
   const { addressGrants } = host;
   const name = printable(host.name ?? '-');
   const title = `${name}  ${addressGrants.map(({ address }) => address).join(' ') || '(no address)'}`;
+  const layers = host.record?.profiles?.map(profilePathOf);
+  const linesOf = (grant: Grant) =>
+    formatGrant(layers ? { ...grant, mapping: new Map([...grant.mapping, [PROFILE_KEY, layers]]) } : grant);
   // A host remembers the grant (mapping and rules) of an address that it has released. Its next address in that network
   // gets no more access than that.
   const next = [...releasedGrantsOf(host.record)].flatMap(([network, grant]) => [
@@ -110,11 +120,11 @@ function formatHost(host: Host, seen: Seen): string {
     ...formatGrant(grant),
   ]);
   if (!grantsDiffer(addressGrants))
-    return [title, ...formatGrant(firstGrant(host)), ...formatRecord(host, seen), ...next].join('\n');
+    return [title, ...linesOf(firstGrant(host)), ...formatRecord(host, seen), ...next].join('\n');
   return [
     title,
     ...formatRecord(host, seen),
-    ...addressGrants.flatMap((one) => ['', one.address, ...formatGrant(one)]),
+    ...addressGrants.flatMap((one) => ['', one.address, ...linesOf(one)]),
     ...next,
     '',
     `The addresses differ. To make them equal, run metadctl host edit ${name} --like ADDRESS.`,
@@ -124,7 +134,8 @@ function formatHost(host: Host, seen: Seen): string {
 function formatRecord({ record }: Host, { last, vm }: Seen): string[] {
   const lastAsked = last === null ? '' : formatLastRequest(last);
   if (record === null) return lastAsked === '' ? [] : [`  last asked:  ${printable(lastAsked)}`];
-  const { id, files } = record;
+  const { id, profiles = [] } = record;
+  const files = filesWithOrigins(record.files, record.profileFiles);
   const members = Object.entries(membersOf(record)).map(([name, value]) => {
     const member = HOST_MEMBERS.find(([one]) => one === name)?.[1];
     return [member?.row ?? member?.heading.toLowerCase() ?? printable(name), value] as const;
@@ -137,7 +148,8 @@ function formatRecord({ record }: Host, { last, vm }: Seen): string[] {
     audiences: audiences.join(' '),
     claims: claims.join(' '),
     networks: networks.join() === 'default' ? '' : networks.join(' '),
-    'boot files': files.join(' '),
+    profiles: profiles.join(','),
+    'boot files': files.join(record.profileFiles ? ', ' : ' '),
     vm: vm ? `${vm.name} on ${vm.gateway}` : '',
     uuid: vm?.uuid ?? '',
     product: vm?.product ?? '',

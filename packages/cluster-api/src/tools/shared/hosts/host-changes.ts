@@ -25,7 +25,7 @@ import { type AddressGrant, firstGrant, grantsDiffer, type Host, waitingNetworks
 // for the next address in the same network. A host "awaits an address" if it has none, or none in one of its networks.
 
 /** The settings of a host, which all its addresses share. An omitted setting stays unchanged. */
-export type Settings = Pick<HostPatch, keyof HostMembers | 'networks' | 'identity'>;
+export type Settings = Pick<HostPatch, keyof HostMembers | 'networks' | 'identity' | 'profiles'>;
 
 /** New boot files (cloud-init's `user-data` and the like), and the changes of the data that go with them. */
 export interface BootChange {
@@ -80,14 +80,14 @@ export function planChange(change: HostChange): BatchPlan {
 export function planRemoval(host: Host): BatchPlan {
   const { record, conditions } = host;
   if (record === null) return planChange({ before: host, addressGrants: [] });
-  const { name, identity, files } = record;
+  const { name, identity, profiles, files } = record;
   return {
     differences: [
       ...addressDifferences({ before: host, addressGrants: [], edit: () => NO_GRANT }),
       ...releasedGrantDifferences({ before: host, addressGrants: [], edit: () => NO_GRANT }),
       ...recordDifferences(
         `host ${name}`,
-        { ...membersOf(record), ...identityFields(identity), files },
+        { ...membersOf(record), ...identityFields(identity), profiles, files },
         null,
       ),
     ],

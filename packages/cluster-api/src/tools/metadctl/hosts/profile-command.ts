@@ -1,0 +1,163 @@
+import { BOOT_FILES, profilePathOf } from '@metad/kv-store/internal/host-model';
+import type { BootFile, ManagedProfile } from '@metad/metad-api/client';
+import { Command, Option } from 'commander';
+import type { Parsed } from '../../shared/files/tree.ts';
+import { printable } from '../../shared/text.ts';
+import { valuesAt } from '../../shared/values.ts';
+import { planChanges } from '../data/data-changes.ts';
+import { readContent } from '../data/selection.ts';
+import { parseProfileName } from '../framework/argument-parsers.ts';
+import { type BootFiles, readFlaggedBootFiles } from '../framework/boot-files.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
+import { readDocument } from '../framework/document-file.ts';
+import { Listing } from '../framework/listing.ts';
+import {
+  type ManageSession,
+  manageCommand,
+  type ProgramOptions,
+  withClient,
+} from '../framework/manage-command.ts';
+import { formatTable, withoutControls } from '../framework/output.ts';
+import { type PlannedWrite, type WriteFlags, writeCommand, writeRetrying } from '../framework/write.ts';
+import { planBootFiles, readStoredFiles, warningsOfFiles } from './cloud-init.ts';
+import { CLOUD_INIT_OPTION, type HostFlags } from './host-flags.ts';
+import { firstProfiles, planProfile, readExistingProfile } from './profiles.ts';
+
+interface SetFlags extends WriteFlags, Pick<HostFlags, 'cloud_init' | 'tenant'> {
+  readonly data?: string;
+}
+
+const PROFILE = ['<profile>', 'Name of the profile, such as web', parseProfileName] as const;
+
+const SET_NOTES = `
+Boot files reach only first boots. Hosts read the data at /self/profile.
+
+  metadctl profile set base --cloud-init vendor-data
+  metadctl host edit --prefix web- --profile base`;
+
+/** `profile`: manages the boot files and the data that many hosts share. */
+export function profileCommand(options: ProgramOptions): Command {
+  const profile = new Command('profile').description('Manage the boot files and data that hosts share.');
+  for (const make of [setCommand, listCommand, showCommand, removeCommand]) profile.addCommand(make(options));
+  return profile;
+}
+
+function setCommand(options: ProgramOptions): Command {
+  return writeCommand('set', 'Create a profile, or change some of its parts. The others stay.')
+    .argument(...PROFILE)
+    .option(...CLOUD_INIT_OPTION)
+    .option('--data <file>', 'Replace /profiles/NAME with this JSON or YAML file; - is standard input')
+    .option('--tenant <name>', 'Its owner; giving it to a host of another one warns; empty for none')
+    .addHelpText('after', SET_NOTES)
+    .action((name: string, flags: SetFlags, command: Command) => {
+      if (flags.data === '-' && flags.cloud_init?.includes('-'))
+        throw new CommandError('only one of --data and --cloud-init can read standard input', EXIT.usage);
+      const files = readFlaggedBootFiles(flags.cloud_init);
+      const data = flags.data === undefined ? null : readDocument(flags.data);
+      if (typeof data?.tree === 'string')
+        throw new CommandError('--data: expected a file with lines such as "key: value"', EXIT.usage);
+      return withClient(command, options, (session) =>
+        writeRetrying(() => planSet(name, { files, data, tenant: flags.tenant }, session), flags, session),
+      );
+    });
+}
+
+async function planSet(
+  name: string,
+  { files, data, tenant }: { files: BootFiles | null; data: Parsed | null; tenant: string | undefined },
+  session: ManageSession,
+): Promise<PlannedWrite> {
+  const { client, signal } = session;
+  const state = await client.profiles.get(name, { signal });
+  if (!state.found) await firstProfiles(session);
+  const [before, path] = [state.found ? state.value : null, profilePathOf(name)];
+  const stored = await readStoredFiles(client.profiles, files && before, signal);
+  const boot = files && planBootFiles(path, { record: null, stored }, files);
+  const plan = {
+    ...planProfile({ name, before, version: state.version }, { tenant, boot }),
+    warnings: files === null ? [] : warningsOfFiles('profile', stored, files),
+  };
+  return data === null ? plan : withData(plan, path, valuesAt(path, data), session);
+}
+
+/** Adds the replacement of a profile's data to a plan. */
+async function withData(
+  plan: PlannedWrite,
+  path: string,
+  after: ReadonlyMap<string, string>,
+  session: ManageSession,
+): Promise<PlannedWrite> {
+  const content = await readContent(session.client, path, session.signal);
+  const data = await planChanges([{ path, before: content.values, after }], content, session, {
+    requiresUnchanged: true,
+  });
+  if (data.differences.length === 0) return plan;
+  return {
+    differences: [...plan.differences, ...data.differences],
+    warnings: [...(plan.warnings ?? []), ...(data.warnings ?? [])],
+    batch: {
+      if: [...(plan.batch.if ?? []), ...(data.batch.if ?? [])],
+      do: [...plan.batch.do, ...data.batch.do],
+    },
+  };
+}
+
+function removeCommand(options: ProgramOptions): Command {
+  return writeCommand('remove', 'Remove a profile that no host has, with its boot files.')
+    .argument(...PROFILE)
+    .option('--data', 'Remove its data at /profiles/NAME, too')
+    .action((name: string, flags: WriteFlags & { readonly data?: true }, command: Command) =>
+      withClient(command, options, (session) => {
+        const plan = async () => {
+          const { value: before, version } = await readExistingProfile(name, session);
+          const removal = planProfile({ name, before, version }, null);
+          return flags.data ? withData(removal, profilePathOf(name), new Map(), session) : removal;
+        };
+        return writeRetrying(plan, flags, session);
+      }),
+    );
+}
+
+const HEADINGS = ['NAME', 'HOSTS', 'TENANT', 'BOOT FILES'];
+
+function cellsOf({ name, hosts, tenant = '-', files }: ManagedProfile): string[] {
+  return [name, String(hosts), tenant, files.join(' ') || '-'].map(printable);
+}
+
+function listCommand(options: ProgramOptions): Command {
+  return manageCommand('list', 'List the profiles.').action((_flags: unknown, command: Command) =>
+    withClient(command, options, async (session) => {
+      await firstProfiles(session);
+      const profiles: ManagedProfile[] = [];
+      for await (const one of session.client.profiles.list({ signal: session.signal })) profiles.push(one);
+      const listing = new Listing(session, HEADINGS);
+      listing.add(profiles.map((one) => ({ document: one, cells: cellsOf(one), value: one.name })));
+      listing.end('There are no profiles. Create one with metadctl profile set NAME.');
+    }),
+  );
+}
+
+function showCommand(options: ProgramOptions): Command {
+  return manageCommand('show', 'Show a profile, or print one of its boot files.')
+    .argument(...PROFILE)
+    .addOption(new Option('--file <name>', 'Print this boot file as it was stored').choices(BOOT_FILES))
+    .action((name: string, { file }: { readonly file?: BootFile }, command: Command) =>
+      withClient(command, options, async (session) => {
+        const { value: profile } = await readExistingProfile(name, session);
+        if (file !== undefined) return printFile(name, file, session);
+        const lines = [
+          formatTable([HEADINGS, cellsOf(profile)]),
+          `For its data, run metadctl get ${profilePathOf(name)}; for its hosts, metadctl host list --profile ${name}.`,
+          ...(profile.warnings ?? []).map((one) => `warning: ${printable(one)}`),
+        ];
+        session.show(profile, { table: () => lines.join('\n'), value: () => name });
+      }),
+    );
+}
+
+async function printFile(name: string, file: BootFile, { client, signal }: ManageSession): Promise<void> {
+  const state = await client.profiles.file(name, file, { signal });
+  if (!state.found) throw new CommandError(`the profile ${name} has no ${file}`, EXIT.notFound);
+  const bytes = Buffer.from(state.value);
+  process.stdout.write(process.stdout.isTTY ? withoutControls(bytes.toString()) : bytes);
+}
