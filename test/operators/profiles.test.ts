@@ -1,3 +1,4 @@
+import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { Site, warningsIn } from './site.ts';
@@ -79,4 +80,106 @@ test('concurrent values all arrive, and the instance id and the other files stay
     instanceId: 'new',
     files: ['meta-data', 'user-data'],
   });
+});
+
+async function exportOf(site: Site): Promise<{ folder: string; files: Record<string, string> }> {
+  const folder = site.folderWith('README.md', '');
+  await site.must(`export ${folder}`);
+  const files = readdirSync(folder, { recursive: true, withFileTypes: true })
+    .filter((one) => one.isFile())
+    .map((one) => join(one.parentPath, one.name));
+  const entries = files.map((file) => [file.slice(folder.length + 1), readFileSync(file, 'utf8')]);
+  return { folder, files: Object.fromEntries(entries) };
+}
+
+test('an export changes nothing, mends drift, and fills another cluster', async () => {
+  const [site, other] = [await siteWithProfiles(), await Site.open()];
+  const file = fileOf(site, 'user-data', config('a: 1'));
+  await site.must(
+    `host add profiles 10.0.0.2 --cloud-init ${file}`,
+    `profile set user-data --cloud-init ${file} --tenant a`,
+  );
+  const { folder, files } = await exportOf(site);
+  expect(
+    Object.keys(files)
+      .filter((name) => /web/.test(name))
+      .sort(),
+  ).toEqual([
+    'cloud-init/profiles/web/user-data',
+    'cloud-init/web-1/meta-data',
+    'data/profiles/web.yaml',
+    'hosts/web-1.yaml',
+    'profiles/web.yaml',
+  ]);
+  const apply = `apply ${folder} --prune /profiles --prune default --yes`;
+  expect(await site.must(apply, `export ${folder} --force`, apply)).toBe('Nothing to change.\n');
+  await site.must(
+    'profile set extra',
+    'host edit profiles --profile extra',
+    `profile set base --cloud-init ${file}`,
+  );
+  for (const one of [site, other]) {
+    await one.must(apply);
+    expect((await exportOf(one)).files).toEqual(files);
+  }
+});
+
+test.for([2, 1100])('one apply creates, and one removes, a profile with %i hosts', async (count) => {
+  const site = await Site.open();
+  const hosts = Object.fromEntries(
+    Array.from({ length: count }, (_, i) => [
+      `h${i}`,
+      { addresses: `10.0.${i >> 8}.${i & 255}`, profiles: 'web' },
+    ]),
+  );
+  const web = { cloudInit: { 'user-data': 'no header' }, data: { port: 80 } };
+  expect((await site.run(`apply ${site.fileWith({ hosts, profiles: { wbe: web } })} --yes`)).output).toMatch(
+    /fleet.json:1: no profile is called "web"; the profiles are wbe/,
+  );
+  const created = await site.must(`apply ${site.fileWith({ hosts, profiles: { web } })} --yes`);
+  expect(warningsIn(created)).toEqual([expect.stringMatching(/fleet.json:1: user-data: /)]);
+  expect(await site.read('10.0.0.1', '/self/profile/port')).toBe('80');
+  const apply = `apply ${site.fileWith({ data: { a: 1 } })} --yes --prune /profiles`;
+  expect(await site.run(apply)).toEqual({ code: 4, output: expect.stringContaining('hosts still have') });
+  expect(await site.must(`${apply} --prune default`)).not.toContain('refused');
+  expect((await site.manage('/v1/profiles')).profiles).toEqual([]);
+});
+
+test('a table sets profiles and values, and an empty cell sets nothing', async () => {
+  const site = await siteWithProfiles();
+  const apply = (text: string) => `apply ${fileOf(site, 'hosts.csv', text)} --yes`;
+  const table = apply(
+    'name,ip,Profiles,meta.Rack,meta.role\nweb-1,10.0.0.1,,007,\nweb-2,10.0.0.2,"web, base",a: b,no\n',
+  );
+  expect(await site.must(table, table)).toBe('Nothing to change.\n');
+  expect(await metaDataOf(site, 'web-1')).toBe('role: "front"\nRack: "007"\n');
+  expect(await metaDataOf(site, 'web-2')).toBe('Rack: "a: b"\nrole: "no"\n');
+  await site.must(
+    apply('name,profiles\nweb-1,web\n'),
+    `${apply('name,ip,profiles\nweb-2,10.0.0.2,x\n')} --data-column profiles`,
+  );
+  expect((await site.manage('/v1/hosts')).hosts).toMatchObject([
+    { profiles: ['web'] },
+    { profiles: ['web', 'base'] },
+  ]);
+  expect(await site.manage('/v1/data/nodes')).toEqual({ 'web-2': { profiles: 'x' } });
+  const twice = await site.run(apply('name,ip,profiles\na,10.0.1.1,web\na,10.0.1.2,base\n'));
+  expect(twice.output).toContain('two machines');
+});
+
+test('the history shows and undoes the change of a profile', async () => {
+  const site = await siteWithProfiles();
+  await site.must(`profile set web --tenant shop --cloud-init ${fileOf(site, 'a', config('b: 1'))}`);
+  expect(await site.must('history /web --tree profile --limit 1')).toMatch(/tenant of profile web +shop/);
+  expect(await site.must(`undo ${site.version} --yes`)).toContain('sha256 of file /profiles/web/user-data');
+  expect(await site.must('profile show web --file user-data')).toBe(config('runcmd: [a]'));
+});
+
+test('below the level of profiles, everything else works', async () => {
+  const site = await Site.open(6);
+  await site.must('host add a 10.0.0.1 --profile= --meta a=1', 'put /profiles/a/b 1');
+  const { folder, files } = await exportOf(site);
+  expect(files['hosts/a.yaml']).not.toContain('profiles');
+  expect(await site.must(`apply ${folder} --prune /profiles`)).toBe('Nothing to change.\n');
+  expect((await site.run('profile set a')).output).toContain('needs feature level 7');
 });

@@ -1,15 +1,18 @@
 import { isAtOrBelow, parentOf, ROOT } from '@metad/kv-store';
+import { PROFILES_LEVEL, profilePathOf } from '@metad/kv-store/internal';
 import type {
   BootFile,
   ManagedHost,
   ManagedNetwork,
+  ManagedProfile,
   ManagedRange,
   UnnamedClient,
 } from '@metad/metad-api/client';
-import { valueAbove } from '../data/selection.ts';
+import { isForbidden, valueAbove } from '../data/selection.ts';
 import { needsUpgrade, nullBelowLevel3 } from '../framework/feature-level.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { hideProgress, showProgress } from '../framework/progress.ts';
+import { readStoredFiles } from '../hosts/cloud-init.ts';
 
 /**
  * Which parts of the cluster's state to read. `apply` reads only what its files concern, so it needs no other rights.
@@ -20,7 +23,10 @@ export interface ReadScope {
   readonly hosts: boolean;
   readonly ranges: boolean;
   readonly networks: boolean;
-  readonly wantsBootFiles: (host: string) => boolean;
+  /** With `optional`, a node that knows no profiles, or a credential that may not list them, gives none. */
+  readonly profiles: 'needed' | 'optional' | false;
+  /** `owner` is the name of a host, or the path of a profile. */
+  readonly wantsBootFiles: (owner: string) => boolean;
 }
 
 /**
@@ -41,6 +47,8 @@ export interface ActualState {
   readonly addressesWithoutHost: ReadonlyMap<string, UnnamedClient>;
   readonly ranges: ReadonlyMap<string, ManagedRange>;
   readonly networks: ReadonlyMap<string, ManagedNetwork>;
+  readonly profiles: ReadonlyMap<string, ManagedProfile>;
+  /** By the name of a host, or the path of a profile. */
   readonly bootFiles: ReadonlyMap<string, ReadonlyMap<BootFile, Uint8Array>>;
 }
 
@@ -91,6 +99,16 @@ export async function readActualState(scope: ReadScope, session: ManageSession):
     hasVersion.resolve();
     return { roots, values };
   };
+  const readProfiles = async () => {
+    const found = new Map<string, ManagedProfile>();
+    if (!scope.profiles) return found;
+    const reading = consume(client.profiles.list({ signal }), (one) => found.set(one.name, one));
+    const read = await nullBelowLevel3(reading).catch((error: unknown) => {
+      if (scope.profiles === 'needed' || !isForbidden(error)) throw error;
+    });
+    if (read === null && scope.profiles === 'needed') throw needsUpgrade('a profile', PROFILES_LEVEL);
+    return found;
+  };
   const readRecords = async () => {
     const hosts = await readByName(scope.hosts, client.hosts.list({ signal }), ({ name }) => name);
     const addressesWithoutHost = await readByName(
@@ -100,11 +118,20 @@ export async function readActualState(scope: ReadScope, session: ManageSession):
     );
     const ranges = await readByName(scope.ranges, client.ranges.list({ signal }), ({ range }) => range);
     const networks = await readByName(scope.networks, client.networks.list({ signal }), ({ name }) => name);
-    const bootFiles = await readBootFiles(
-      [...hosts.values()].filter(({ name }) => scope.wantsBootFiles(name)),
-      session,
-    );
-    return { hosts, addressesWithoutHost, ranges, networks, bootFiles };
+    const profiles = await readProfiles();
+    const owners = [
+      ...[...hosts.values()].map((one) => [one.name, client.hosts, one] as const),
+      ...[...profiles.values()].map((one) => [profilePathOf(one.name), client.profiles, one] as const),
+    ].filter(([owner]) => scope.wantsBootFiles(owner));
+    const bootFiles = new Map<string, ReadonlyMap<BootFile, Uint8Array>>();
+    const work = async (): Promise<void> => {
+      for (let next = owners.pop(); next !== undefined; next = owners.pop()) {
+        const [owner, records, record] = next;
+        if (record.files.length > 0) bootFiles.set(owner, await readStoredFiles(records, record, signal));
+      }
+    };
+    await Promise.all(Array.from({ length: PARALLEL_READS }, work));
+    return { hosts, addressesWithoutHost, ranges, networks, profiles, bootFiles };
   };
   try {
     // Data and records (hosts, ranges and networks) are read concurrently: the node builds a page of one kind while
@@ -115,22 +142,6 @@ export async function readActualState(scope: ReadScope, session: ManageSession):
   } finally {
     hideProgress();
   }
-}
-
-async function readBootFiles(
-  hosts: ManagedHost[],
-  { client, signal }: ManageSession,
-): Promise<ActualState['bootFiles']> {
-  const found = new Map<string, Map<BootFile, Uint8Array>>();
-  const work = async (): Promise<void> => {
-    for (let host = hosts.pop(); host !== undefined; host = hosts.pop())
-      for (const file of host.files) {
-        const state = await client.hosts.file(host.name, file, { signal });
-        if (state.found) found.set(host.name, (found.get(host.name) ?? new Map()).set(file, state.value));
-      }
-  };
-  await Promise.all(Array.from({ length: PARALLEL_READS }, work));
-  return found;
 }
 
 /** Chooses the branches to read: together they contain all these paths, and there are at most `MAX_ROOTS` of them. */

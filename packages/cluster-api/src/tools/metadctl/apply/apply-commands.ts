@@ -11,7 +11,8 @@ import type { ExportFlags } from './export.ts';
 
 const APPLY_NOTES = `
 Apply changes what the files state, and leaves the rest. Lists are replaced whole.
-A table needs columns for names and addresses; other columns become the host's data.
+A table needs columns for names and addresses; other columns become the host's data,
+except "profiles" and "meta.KEY". --prune /profiles also removes unused profiles.
 
   metadctl apply fleet/ --prune /nodes --prune default
   metadctl apply fleet/ --dry-run --exit-code
@@ -28,7 +29,7 @@ export function planCommand(name: string, description: string): Command {
 
 /** `export`: writes the cluster's content as files. */
 export function exportCommand(options: ProgramOptions): Command {
-  return manageCommand('export', 'Write data, hosts, ranges, networks and boot files to a folder.')
+  return manageCommand('export', 'Write data, hosts, profiles, ranges, networks and boot files to a folder.')
     .argument('<folder>', 'Folder for the files', parseFile)
     .option(
       '--exclude <path>',

@@ -72,7 +72,7 @@ export function readDesiredState(source: string, flags: InputFlags = {}): Desire
   // With --prune, a wrong folder or a truncated file would remove everything.
   if (desired.isEmpty) {
     const causes = desired.warnings.slice(0, 1).map((warning) => `; ${warning}`);
-    throw new FileError(`${name} defines no data, host, address, range or network${causes.join()}`);
+    throw new FileError(`${name} defines no data, host, profile, address, range or network${causes.join()}`);
   }
   return desired;
 }

@@ -1,5 +1,6 @@
+import { profileNameOf } from '@metad/kv-store/internal/host-model';
 import { bootWarningsByFile, finish, readMetaData } from '@metad/metad-api/internal';
-import { CLOUD_INIT, type DesiredState } from '../desired-state/desired-state.ts';
+import { bootFolderOf, type DesiredState } from '../desired-state/desired-state.ts';
 import type { Plan } from './plan.ts';
 
 export interface BootFileFindings {
@@ -13,29 +14,41 @@ export interface BootFileFindings {
  * Checks the boot files (a host's files for cloud-init) that a plan writes. A node runs the same checks, but it does
  * not know the names of the user's files, and it lists only a few warnings.
  */
-export function checkBootFiles({ hosts, locations }: DesiredState, { parts }: Plan): BootFileFindings {
+export function checkBootFiles(
+  { hosts, profiles, locations }: DesiredState,
+  { parts }: Plan,
+): BootFileFindings {
   const changedHosts = new Set(
     parts.flatMap(({ differences }) => differences.flatMap(({ file }) => file?.host ?? [])),
   );
   const [refusals, warnings]: [string[], string[]] = [[], []];
   const nodeWordings: string[] = [];
+  /** The node repeats the warnings of a profile for a host that gets it. */
+  const ofProfiles = new Set<string>();
   for (const host of changedHosts) {
-    const files: ReadonlyMap<string, Buffer> = hosts.get(host)?.cloudInit ?? new Map();
+    const profile = profileNameOf(host);
+    const files: ReadonlyMap<string, Buffer> =
+      (profile === null ? hosts.get(host) : profiles.get(profile))?.cloudInit ?? new Map();
     const locate = (name: string, text: string) =>
-      locations.locateFile({ folder: `${CLOUD_INIT}/${host}`, name }, text);
+      locations.locateFile({ folder: bootFolderOf(host), name }, text);
     const read = readMetaData(files.get('meta-data') ?? Buffer.alloc(0));
     if (read.type === 'problem') refusals.push(locate('meta-data', read.problem.message));
     // If the host keeps MAC addresses that the user's files don't list, only the node can compare them.
     const facts = { name: files.size > 0 ? host : '', macs: hosts.get(host)?.macs ?? [] };
-    for (const [name, texts] of finish(bootWarningsByFile((file) => files.get(file), facts))) {
+    for (const [name, texts] of finish(
+      bootWarningsByFile((file) => files.get(file), profile === null ? facts : 'profile'),
+    )) {
       warnings.push(...texts.map((text) => locate(name, text)));
+      if (profile !== null)
+        for (const text of texts) ofProfiles.add(`${text} (from the profile "${profile}")`);
       nodeWordings.push(...texts.flatMap((text) => [text, `${JSON.stringify(host)}: ${text}`]));
     }
   }
   // The node may put the host's name before a warning, and a response header has only the start of a long warning. So
   // both wordings are compared, and only by their start.
   const starts = new Set(nodeWordings.map((text) => text.slice(0, COMPARED_CHARACTERS)));
-  const covers = (warning: string) => starts.has(warning.slice(0, COMPARED_CHARACTERS));
+  const covers = (warning: string) =>
+    starts.has(warning.slice(0, COMPARED_CHARACTERS)) || ofProfiles.has(warning.replace(/^"[^"]*": /, ''));
   // The hosts of a table may share a file.
   return { refusals: [...new Set(refusals)], warnings: [...new Set(warnings)], covers };
 }

@@ -1,11 +1,17 @@
 import { isUtf8 } from 'node:buffer';
 import { segmentsOf } from '@metad/kv-store';
-import { ALLOW, addressMembers, allAddressesOf } from '@metad/kv-store/internal/host-model';
+import {
+  ALLOW,
+  addressMembers,
+  allAddressesOf,
+  BOOT_FILES,
+  profilePathOf,
+} from '@metad/kv-store/internal/host-model';
 import type { Grant as GrantDocument, ManagedHost } from '@metad/metad-api/client';
 import { formatYaml } from '../../shared/files/format-yaml.ts';
 import { treeOf } from '../../shared/files/tree.ts';
 import { matcherOf } from '../data/selection.ts';
-import { CLOUD_INIT } from '../desired-state/desired-state.ts';
+import { bootFolderOf, CLOUD_INIT } from '../desired-state/desired-state.ts';
 import { isFileName } from '../desired-state/list-folder.ts';
 import { settingsOfHost } from '../desired-state/setting-schemas.ts';
 import { isHostName } from '../framework/argument-parsers.ts';
@@ -32,7 +38,19 @@ export function filesOf(actual: ActualState, exclude: readonly string[]): Folder
     grantFields(grant),
   ]);
   const hasFile = fileNamesAmong(actual.hosts.keys());
-  const otherHosts: Entry[] = [];
+  const others: Record<'hosts' | 'profiles', Entry[]> = { hosts: [], profiles: [] };
+  const add = (section: keyof typeof others, name: string, settings: object, hasOwnFile: boolean): void => {
+    const owner = section === 'hosts' ? name : profilePathOf(name);
+    const bootFiles = [...(actual.bootFiles.get(owner) ?? [])];
+    const inline = hasOwnFile ? [] : bootFiles.map(([file, bytes]) => [file, inlineFile(Buffer.from(bytes))]);
+    const hasInlineBootFiles = !exclude.includes(CLOUD_INIT) && inline.length === bootFiles.length;
+    const fields = { ...settings, ...(hasInlineBootFiles && { cloudInit: Object.fromEntries(inline) }) };
+    if (!hasOwnFile) others[section].push([name, fields]);
+    else {
+      files.set(`${section}/${name}.yaml`, formatYaml(fields));
+      for (const [file, bytes] of bootFiles) files.set(`${bootFolderOf(owner)}/${file}`, bytes);
+    }
+  };
   for (const host of actual.hosts.values()) {
     // `differs` has the addresses whose mapping or rules differ from the host's. They are exported under `addresses`.
     const { name } = host;
@@ -42,24 +60,17 @@ export function filesOf(actual: ActualState, exclude: readonly string[]): Folder
     for (const address of isHostName(name) ? Object.keys(differs) : allAddressesOf(host))
       addresses.push([address, grantFields(differs[address] ?? host)]);
     if (!isHostName(name)) continue;
-    const bootFiles = [...(actual.bootFiles.get(name) ?? [])];
-    const inline = hasFile(name)
-      ? []
-      : bootFiles.map(([file, bytes]) => [file, inlineFile(Buffer.from(bytes))]);
-    const hasInlineBootFiles = !exclude.includes(CLOUD_INIT) && inline.length === bootFiles.length;
-    const fields = {
-      ...hostFields(host),
-      ...(hasInlineBootFiles && { cloudInit: Object.fromEntries(inline) }),
-    };
-    if (!hasFile(name)) otherHosts.push([name, fields]);
-    else {
-      files.set(`hosts/${name}.yaml`, formatYaml(fields));
-      for (const [file, bytes] of bootFiles) files.set(`${CLOUD_INIT}/${name}/${file}`, bytes);
-    }
+    // Without any profile, the files stay readable for metadctl 0.6.0.
+    const { profiles, ...fields } = hostFields(host);
+    add('hosts', name, { ...fields, ...(actual.profiles.size > 0 && { profiles }) }, hasFile(name));
   }
+  const profileHasFile = fileNamesAmong([...actual.profiles.keys(), ...BOOT_FILES]);
+  // A host may be called "profiles", so the folder of a profile can't have the name of a boot file.
+  for (const { name, tenant = '' } of actual.profiles.values())
+    add('profiles', name, { tenant }, profileHasFile(name));
   const ranges = [...actual.ranges].map(([range, grant]): Entry => [range, grantFields(grant)]);
   const networks = [...actual.networks].map(([name, { name: _, ...settings }]): Entry => [name, settings]);
-  for (const [name, entries] of Object.entries({ hosts: otherHosts, addresses, ranges, networks }))
+  for (const [name, entries] of Object.entries({ ...others, addresses, ranges, networks }))
     addChunks(
       files,
       name,
@@ -75,7 +86,7 @@ export function filesOf(actual: ActualState, exclude: readonly string[]): Folder
   return files;
 }
 
-function hostFields(host: ManagedHost): object {
+function hostFields(host: ManagedHost) {
   return { ...addressMembers(allAddressesOf(host)), ...grantFields(host), ...settingsOfHost(host) };
 }
 

@@ -7,7 +7,7 @@ import { reasonOf } from '../../../common/process/reason.ts';
 import { parseTree } from '../../shared/files/parse-tree.ts';
 import { plural, printable } from '../../shared/text.ts';
 import { matcherOf } from '../data/selection.ts';
-import { CLOUD_INIT, DesiredState } from '../desired-state/desired-state.ts';
+import { bootOwnerOf, CLOUD_INIT, DesiredState } from '../desired-state/desired-state.ts';
 import { listFolder, UNFINISHED } from '../desired-state/list-folder.ts';
 import { addSection } from '../desired-state/read-sections.ts';
 import { unknownFields } from '../desired-state/setting-schemas.ts';
@@ -39,7 +39,7 @@ export async function exportTo(folder: string, flags: ExportFlags, session: Mana
   const exclude = [...new Set([...earlierExclusions(folder, old), ...(flags.exclude ?? [])])];
   const wantsBootFiles = () => !exclude.includes(CLOUD_INIT);
   const actual = await readActualState(
-    { roots: [ROOT], hosts: true, ranges: true, networks: true, wantsBootFiles },
+    { roots: [ROOT], hosts: true, ranges: true, networks: true, profiles: 'optional', wantsBootFiles },
     session,
   );
   expectKnownFields(actual);
@@ -74,9 +74,9 @@ export async function exportTo(folder: string, flags: ExportFlags, session: Mana
 
 /** Whether an export can have written this file. A project may have its own `hosts`, `hosts.csv` or `data/dump.sql`. */
 function isExported(file: string): boolean {
-  const [top, , name, ...more] = file.split('/');
-  if (top !== CLOUD_INIT) return file.endsWith('.yaml');
-  return more.length === 0 && BOOT_FILES.some((one) => one === name);
+  const names = file.split('/');
+  if (names[0] !== CLOUD_INIT) return file.endsWith('.yaml');
+  return bootOwnerOf(names) !== null && BOOT_FILES.some((one) => one === names.at(-1));
 }
 
 /**
@@ -91,9 +91,10 @@ function earlierExclusions(folder: string, files: readonly string[]): string[] {
 }
 
 /** Throws a CommandError if a newer node reports a setting that this metadctl can't write to the files. */
-function expectKnownFields({ hosts, ranges, networks }: ActualState): void {
+function expectKnownFields({ hosts, profiles, ranges, networks }: ActualState): void {
   for (const [kind, items] of [
     ['host', hosts],
+    ['profile', profiles],
     ['range', ranges],
     ['network', networks],
   ] as const)

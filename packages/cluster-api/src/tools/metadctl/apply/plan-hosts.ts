@@ -56,6 +56,8 @@ export class HostPlanner {
   readonly warnings: string[] = [];
   /** The new addresses of hosts to which something must lead. Complete after `plan`. */
   readonly addressesToReach: string[] = [];
+  /** The names of the hosts that `--prune` removes. Complete after `plan`. */
+  readonly pruned = new Set<string>();
   readonly #desired: DesiredState;
   readonly #actual: ActualState;
   readonly #options: HostOptions;
@@ -93,6 +95,7 @@ export class HostPlanner {
     for (const host of this.#actual.hosts.values())
       if (this.#isPruned(host)) {
         this.#desired.expectSafeToPrune(`/hosts/${host.name}`, `the host ${host.name}`);
+        this.pruned.add(host.name);
         steps.push(stepOf(PHASE.removal, planRemoval(hostOf(host, VERSION_PLACEHOLDER))));
       }
     for (const address of this.#actual.addressesWithoutHost.keys())
@@ -396,16 +399,16 @@ export class HostPlanner {
 
   /** Plans the host's files for cloud-init. Returns null if they stay as they are. */
   #planBoot(name: string, wanted: DesiredHost, record: ManagedHost | null): BootChange | null {
-    const { cloudInit, keepsOtherFiles = false } = wanted;
+    const { cloudInit, meta, keepsOtherFiles = false } = wanted;
     const isPruned =
       !this.#desired.exclude.includes(CLOUD_INIT) &&
       record !== null &&
       this.#areAllPruned(allNetworksOf(record));
-    if (cloudInit === undefined && !isPruned) return null;
+    if ((cloudInit ?? meta) === undefined && !isPruned) return null;
     const change = planBootFiles(
       name,
       { record, stored: this.#actual.bootFiles.get(name) ?? new Map() },
-      { content: cloudInit ?? new Map(), isSingleFile: keepsOtherFiles },
+      { content: cloudInit ?? new Map(), isSingleFile: cloudInit ? keepsOtherFiles : !isPruned, meta },
     );
     for (const { place: label, to } of change.differences)
       if (to === null && cloudInit === undefined)

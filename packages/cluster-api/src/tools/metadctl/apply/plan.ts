@@ -1,4 +1,4 @@
-import { dataPathOf, isMacClient, networkNameOf } from '@metad/kv-store/internal';
+import { dataPathOf, isMacClient, networkNameOf, profileNameOf } from '@metad/kv-store/internal';
 import type { BatchCondition, WritePreview, WriteResult } from '@metad/metad-api/client';
 import { type Difference, networkDifferences } from '../../shared/differences.ts';
 import { grantOf, NO_GRANT } from '../../shared/grant.ts';
@@ -9,9 +9,10 @@ import { changedNetwork } from '../desired-state/setting-schemas.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { warningsOfUnreached } from '../hosts/unreached-networks.ts';
-import { type ActualState, readActualState, rootsOf } from './actual-state.ts';
+import { type ActualState, type ReadScope, readActualState, rootsOf } from './actual-state.ts';
 import { planData } from './plan-data.ts';
 import { HostPlanner, stepOf } from './plan-hosts.ts';
+import { planProfiles, prunedProfilePaths } from './plan-profiles.ts';
 import {
   batchOf,
   conditionAfterPart,
@@ -75,13 +76,16 @@ export async function makePlan(
   options: PlanOptions,
   session: ManageSession,
 ): Promise<Plan> {
-  const { data, hosts, addresses, ranges, networks, isTable } = desired;
+  const { data, hosts, addresses, ranges, networks, profiles, isTable } = desired;
   expectUsableSessions(desired);
   const prunedPaths = options.prune.filter((one) => one.startsWith('/'));
   const prunedNetworks = new Set(options.prune.filter((one) => !one.startsWith('/')));
   // A table lists only hosts, so it prunes neither the ranges nor the settings of a network.
   const fullyPrunedNetworks = isTable ? new Set<string>() : prunedNetworks;
-  const scope = {
+  const prunedProfiles = prunedProfilePaths(desired, prunedPaths);
+  const namesProfiles =
+    profiles.size > 0 || [...hosts.values()].some((one) => one.settings?.profiles?.length);
+  const scope: ReadScope = {
     roots: rootsOf(function* () {
       yield* data.values.keys();
       yield* data.lists;
@@ -90,12 +94,23 @@ export async function makePlan(
     hosts: hosts.size + addresses.size + prunedNetworks.size > 0,
     ranges: ranges.size + fullyPrunedNetworks.size > 0,
     networks: networks.size + fullyPrunedNetworks.size > 0,
-    wantsBootFiles: (name: string) =>
-      hosts.get(name)?.cloudInit !== undefined || (hosts.has(name) && fullyPrunedNetworks.size > 0),
+    profiles: namesProfiles ? 'needed' : prunedProfiles.length > 0 && 'optional',
+    wantsBootFiles(owner) {
+      const [host, profile] = [hosts.get(owner), profiles.get(profileNameOf(owner) ?? '')];
+      if (profile !== undefined) return profile.cloudInit !== undefined || prunedProfiles.length > 0;
+      return (
+        host !== undefined && ((host.cloudInit ?? host.meta) !== undefined || fullyPrunedNetworks.size > 0)
+      );
+    },
   };
   const actual = await readActualState(scope, session);
   const planner = new HostPlanner(desired, actual, { prune: prunedNetworks, takesOver: options.takesOver });
-  const recordSteps = [...planner.plan(), ...planRanges(desired, actual, fullyPrunedNetworks)];
+  const hostSteps = planner.plan();
+  const recordSteps = [
+    ...planProfiles(desired, actual, { prune: prunedProfiles, prunedHosts: planner.pruned }),
+    ...hostSteps,
+    ...planRanges(desired, actual, fullyPrunedNetworks),
+  ];
   const dataStepsAt = await planData(desired, actual, prunedPaths, session);
   const stepsAt = (depth: number) => mergeSteps(recordSteps, dataStepsAt(depth));
   // The changes of the data are grouped by branches with two segments, such as /nodes/web-1.
@@ -114,9 +129,13 @@ export async function makePlan(
     const settings = networks.get(networkNameOf(address));
     return isMacClient(address) || !(settings?.neutron || settings?.proxies?.length);
   });
+  const hasFiles = (profile: string) =>
+    profiles.get(profile)?.cloudInit?.size ?? actual.profiles.get(profile)?.files.length;
   const bare = [...desired.tableHosts].flatMap((name) => {
-    const { addresses = [], macs = [], cloudInit } = hosts.get(name) ?? {};
-    return cloudInit || actual.hosts.has(name) ? [] : { name, addresses: [...addresses, ...macs] };
+    const { addresses = [], macs = [], cloudInit, settings } = hosts.get(name) ?? {};
+    return cloudInit || settings?.profiles?.some(hasFiles) || actual.hosts.has(name)
+      ? []
+      : { name, addresses: [...addresses, ...macs] };
   });
   return {
     version: actual.version,

@@ -5,7 +5,7 @@ import { detailsOf, operationOf, warningsExcept, withoutOperation } from '../../
 import { unplannedDifferences } from '../../shared/previews.ts';
 import { joinReach } from '../../shared/reach.ts';
 import { printable } from '../../shared/text.ts';
-import { CLOUD_INIT, type DesiredState } from '../desired-state/desired-state.ts';
+import { bootFolderOf, type DesiredState } from '../desired-state/desired-state.ts';
 import { MAX_REFUSALS, refusalOf, type SourceLocations } from '../desired-state/source-locations.ts';
 import { EXIT, statusOf } from '../framework/command-error.ts';
 import { awaitPreview, type PreviewResult } from '../framework/preview.ts';
@@ -140,6 +140,8 @@ class PreviewRunner {
       if (!(error instanceof Error) || ![400, 409, 413].includes(Number(status))) throw error;
       const { refused, rest } = part.split(operationOf(error));
       const text = refused === null ? withoutOperation(error) : locate(error, refused, this.#locations);
+      // The plan has checked that its earlier writes create the profiles of its hosts, and free those that it removes.
+      if (status === 409 && !isFirst && /no profile is called|has the profile/.test(text)) return NO_PREVIEW;
       if (status === 409 && !isFirst)
         return {
           preview: null,
@@ -162,7 +164,7 @@ function locate(error: Error, { differences, subject }: RefusedStep, locations: 
   const written = differences.filter(({ to }) => to !== null);
   for (const { kind, place: valuePath, file } of written) {
     if (file !== undefined && file.name === name)
-      return locations.locateFile({ folder: `${CLOUD_INIT}/${file.host}`, name }, reason);
+      return locations.locateFile({ folder: bootFolderOf(file.host), name }, reason);
     if (kind === 'data' && valuePath === path) return locations.locate(valuePath, reason);
   }
   if (subject !== undefined) return locations.locate(subject, reason);

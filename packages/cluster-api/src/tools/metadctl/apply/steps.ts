@@ -10,9 +10,9 @@ import type { Difference } from '../../shared/differences.ts';
  * data while it still has its old rules, and no client's new rules show it data that were to be removed.
  *
  * A new host restricts nobody if it takes no address from another owner, and forbids nothing to an address that a range
- * serves so far.
+ * serves so far. Profiles are removed after everything else (`unused`), when no host has them any more.
  */
-export const PHASE = { removal: 0, access: 1, data: 2, addition: 3 } as const;
+export const PHASE = { removal: 0, access: 1, data: 2, addition: 3, unused: 4 } as const;
 
 /** Changes that are always written together. */
 export interface Step {

@@ -5,7 +5,8 @@ import { addressTexts, cellText, hasAddress, keyOf, withoutPrefixLength } from '
 
 // `metadctl apply` reads CSV tables of hosts from many tools, each with its own headings. This file decides which
 // columns hold the names, the addresses and the data. A tenant, a network, a MAC address or boot files come only from a
-// column that a flag names, because earlier releases stored such columns as data.
+// column that a flag names, because earlier releases stored such columns as data. The columns `profiles` and `meta.KEY` need
+// no flag, and are data only if `--data-column` names them.
 
 /** The headings that the user has chosen. */
 export interface ColumnFlags {
@@ -41,6 +42,10 @@ export interface Columns {
   readonly tenant: number;
   readonly network: number;
   readonly cloudInit: number;
+  /** -1 without a column `profiles`. */
+  readonly profiles: number;
+  /** The columns `meta.KEY`. */
+  readonly meta: readonly number[];
   readonly data: readonly number[];
   /**
    * The data columns that look like further address columns, by their heading and their cells. They cause a warning,
@@ -86,6 +91,13 @@ export type SettingFlag = keyof typeof SETTINGS;
 const SECRET =
   /pass ?w|pass ?phrase|credential|(?:api|private) ?key|power ?parameters|snmp ?community|(?:(?<!by|com)pass(?! thr)|pwd?|psk|secrets?|token)\b/i;
 
+export const META_PREFIX = 'meta.';
+
+/** Whether a column sets the profiles of hosts, or a key of their meta-data. */
+export function isBootColumn(heading: string): boolean {
+  return keyOf(heading) === 'profiles' || keyOf(heading).startsWith(META_PREFIX);
+}
+
 const MAX_LISTED = 40;
 
 /** Reduces a heading to its letters and digits, in lower case. */
@@ -120,6 +132,7 @@ export function needsNoAddresses(headings: readonly string[], flags: ColumnFlags
   const { address_column: addresses = [], tenant_column: tenant, cloud_init_column: cloudInit } = flags;
   return (
     (addresses.includes('none') && flags.mac_column === undefined) ||
+    headings.some(isBootColumn) ||
     [tenant, cloudInit].some((one) => one !== undefined && positionOf(headings, one) >= 0)
   );
 }
@@ -181,12 +194,15 @@ class ColumnChooser {
     const addresses =
       address_column?.flatMap((one) => (one === 'none' ? [] : this.#chosen(one))) ??
       this.#findAddresses(macs);
-    const data =
-      data_column?.flatMap((one) => (one === 'none' ? [] : this.#chosen(one))) ??
-      this.#all.filter((at) => at !== name && !addresses.includes(at) && !settings.includes(at));
+    const chosenData = data_column?.flatMap((one) => (one === 'none' ? [] : this.#chosen(one)));
+    const rest = this.#all.filter((at) => at !== name && !addresses.includes(at) && !settings.includes(at));
     const keys = this.#headings.map(keyOf);
+    const boot = rest.filter((at) => isBootColumn(keys[at] ?? '') && !chosenData?.includes(at));
+    const profiles = boot.find((at) => keys[at] === 'profiles') ?? -1;
+    const meta = boot.filter((at) => at !== profiles);
+    const data = chosenData ?? rest.filter((at) => !boot.includes(at));
     const columnsByKey = Map.groupBy(keys, (key) => key);
-    for (const at of [name, ...prefixes, ...addresses, ...settings, ...data])
+    for (const at of [name, ...prefixes, ...addresses, ...settings, ...boot, ...data])
       if (columnsByKey.get(keys[at] ?? '')?.length !== 1)
         this.#fail(`the column ${JSON.stringify(keys[at])} occurs twice; rename one`);
     const invalidKey = data.map((at) => keys[at]).find((key) => canonicalPath(`/${key}`) !== `/${key}`);
@@ -198,7 +214,7 @@ class ColumnChooser {
     const addressLike = others.filter((at) => data.includes(at) && this.#hasOtherAddresses(at, addresses));
     const settingLike = data_column === undefined ? this.#findSettingLike(data) : [];
     const secretLike = data_column === undefined ? data.filter((at) => this.#isSecretLike(at)) : [];
-    const roles = { name, prefixes, addresses, macs, tenant, network, cloudInit, data };
+    const roles = { name, prefixes, addresses, macs, tenant, network, cloudInit, profiles, meta, data };
     return { ...roles, addressLike, settingLike, secretLike };
   }
 

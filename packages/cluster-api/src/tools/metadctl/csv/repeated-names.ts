@@ -73,10 +73,10 @@ interface Heading {
 
 function readHeadings({ header, columns }: Pick<NamedRow, 'header' | 'columns'>): Heading[] {
   const counts = new Map<string, number>();
-  const { addresses, macs, tenant, network, cloudInit } = columns;
+  const { addresses, macs, tenant, network, cloudInit, profiles, meta } = columns;
   // Tenants use the same names, each in its network. Only a tenant or a UUID shows that a machine is in two networks.
   const mayHaveTwoNetworks = tenant >= 0 || header.cells.some((cell) => UUID.test(wordOf(cell)));
-  const ofMachine = [tenant, cloudInit, ...(mayHaveTwoNetworks ? [] : [network])];
+  const ofMachine = [tenant, cloudInit, profiles, ...meta, ...(mayHaveTwoNetworks ? [] : [network])];
   return header.cells.map((cell, at) => {
     const [key, word] = [keyOf(cell), wordOf(cell)];
     counts.set(key, (counts.get(key) ?? 0) + 1);

@@ -195,6 +195,7 @@ export function treeOption(): Option {
     'mapping',
     'rule',
     'host',
+    'profile',
     'range',
     'network',
   ]);

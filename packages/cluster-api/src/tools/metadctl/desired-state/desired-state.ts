@@ -1,9 +1,11 @@
 import { parentOf } from '@metad/kv-store';
+import { profilePathOf } from '@metad/kv-store/internal/host-model';
 import type { BootFile, NetworkSettings } from '@metad/metad-api/client';
 import { Leaves } from '../../shared/files/leaves.ts';
 import type { Grant } from '../../shared/grant.ts';
 import { printable } from '../../shared/text.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
+import type { MetaValues } from '../framework/meta-values.ts';
 import type { HostSettings } from './setting-schemas.ts';
 import { SourceLocations } from './source-locations.ts';
 
@@ -23,10 +25,27 @@ export interface DesiredHost extends PartialGrant {
   readonly cloudInit?: ReadonlyMap<BootFile, Buffer> | undefined;
   /** Whether the boot files that `cloudInit` omits stay, as with a single file in a table. */
   readonly keepsOtherFiles?: boolean;
+  readonly meta?: MetaValues | undefined;
+}
+
+export interface DesiredProfile extends Pick<DesiredHost, 'cloudInit'> {
+  readonly tenant?: string | undefined;
 }
 
 /** The name of the folder with the boot files. In `exclude`, this word stands for all boot files. */
 export const CLOUD_INIT = 'cloud-init';
+
+/** The folder with the boot files of a host's name or a profile's path: `cloud-init/NAME` or `cloud-init/profiles/NAME`. */
+export function bootFolderOf(owner: string): string {
+  return `${CLOUD_INIT}/${owner.replace(/^\//, '')}`;
+}
+
+/** The reverse of `bootFolderOf`, for the names in the path of a file. Null if it is in no such folder. */
+export function bootOwnerOf(names: readonly string[]): string | null {
+  const [, first = '', second = ''] = names;
+  if (names.length === 3) return first;
+  return names.length === 4 && first === 'profiles' ? profilePathOf(second) : null;
+}
 
 /**
  * The state that the cluster should have, according to the files of `apply` or the source of `import`. The readers fill
@@ -35,6 +54,7 @@ export const CLOUD_INIT = 'cloud-init';
 export class DesiredState {
   readonly data = new Leaves();
   readonly hosts = new Map<string, DesiredHost>();
+  readonly profiles = new Map<string, DesiredProfile>();
   /** The grants of addresses that have no host, or that differ from their host. */
   readonly addresses = new Map<string, PartialGrant>();
   readonly ranges = new Map<string, PartialGrant>();
@@ -89,8 +109,10 @@ export class DesiredState {
   }
 
   get isEmpty(): boolean {
-    const { data, hosts, addresses, ranges, networks } = this;
-    return [data.values, data.lists, hosts, addresses, ranges, networks].every(({ size }) => size === 0);
+    const { data, hosts, profiles, addresses, ranges, networks } = this;
+    return [data.values, data.lists, hosts, profiles, addresses, ranges, networks].every(
+      ({ size }) => size === 0,
+    );
   }
 }
 

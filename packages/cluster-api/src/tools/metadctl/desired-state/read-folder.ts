@@ -1,12 +1,12 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { BOOT_FILES } from '@metad/kv-store/internal/host-model';
+import { BOOT_FILES, profileNameOf } from '@metad/kv-store/internal/host-model';
 import type { BootFile } from '@metad/metad-api/client';
 import { FileError } from '../../../common/files/file-error.ts';
 import { readUserBytes, readUserText } from '../../../common/files/user-file.ts';
 import { parseTree } from '../../shared/files/parse-tree.ts';
 import { bootFileNamed } from '../framework/boot-files.ts';
-import { CLOUD_INIT, DesiredState } from './desired-state.ts';
+import { bootFolderOf, bootOwnerOf, CLOUD_INIT, DesiredState } from './desired-state.ts';
 import { EXTENSION, isKnownName, listFolder, TABLE, UNFINISHED } from './list-folder.ts';
 import { addData, addItem, addSection, SECTIONS } from './read-sections.ts';
 import { addTable, type TableFlags } from './read-table.ts';
@@ -24,17 +24,20 @@ export function readFolder(folder: string, flags: TableFlags): DesiredState {
   let bytes = 0;
   for (const names of files) {
     const file = join(folder, ...names);
-    const [top = '', host = '', name] = names;
+    const [top = ''] = names;
     if (top === CLOUD_INIT) {
-      const bootFile = BOOT_FILES.find((one) => one === name && names.length === 3);
-      if (bootFile === undefined) {
-        const meant = names.length === 3 && bootFileNamed(name ?? '', () => readUserBytes(file));
+      const [owner, name] = [bootOwnerOf(names), names.at(-1)];
+      const bootFile = BOOT_FILES.find((one) => one === name);
+      if (owner === null || bootFile === undefined) {
+        const meant = owner !== null && bootFileNamed(name ?? '', () => readUserBytes(file));
         const advice = meant ? `; rename it to ${meant}` : '';
-        throw new FileError(`${file}: expected ${CLOUD_INIT}/HOST/ with ${BOOT_FILES.join(', ')}${advice}`);
+        throw new FileError(
+          `${file}: expected ${CLOUD_INIT}/HOST/ or ${CLOUD_INIT}/profiles/NAME/ with ${BOOT_FILES.join(', ')}${advice}`,
+        );
       }
       const content = readUserBytes(file);
       bytes += content.length;
-      bootFiles.set(host, (bootFiles.get(host) ?? new Map()).set(bootFile, content));
+      bootFiles.set(owner, (bootFiles.get(owner) ?? new Map()).set(bootFile, content));
       desired.locations.note(names.join('/'), () => file);
     } else {
       const text = readUserText(file);
@@ -59,9 +62,11 @@ export function readFolder(folder: string, flags: TableFlags): DesiredState {
   noteMisnamed(desired, folder, tops);
   if (tops.some((top) => TABLE.test(top))) {
     // A folder counts as a table if hosts.csv is its only source of hosts, addresses, ranges and networks.
-    desired.isTable = tops.every((top) => TABLE.test(top) || /^(?:data|exclude|cloud-init)\b/.test(top));
+    desired.isTable = tops.every(
+      (top) => TABLE.test(top) || /^(?:data|profiles|exclude|cloud-init)\b/.test(top),
+    );
     // A table can't state boot files. So without any in the folder, `--prune` must not remove those of the cluster.
-    if (bootFiles.size === 0) desired.exclude.push(CLOUD_INIT);
+    if (![...bootFiles.keys()].some((owner) => desired.hosts.has(owner))) desired.exclude.push(CLOUD_INIT);
   }
   return desired;
 }
@@ -77,13 +82,13 @@ function addBootFiles(
   bootFiles: ReadonlyMap<string, ReadonlyMap<BootFile, Buffer>>,
   folder: string,
 ): void {
-  for (const [name, files] of bootFiles) {
-    const host = desired.hosts.get(name);
-    if (host === undefined)
-      throw new FileError(`${join(folder, CLOUD_INIT, name)}: the files define no such host`);
-    if (host.cloudInit?.size)
-      throw new FileError(`${join(folder, CLOUD_INIT, name)}: the host also has cloudInit; keep one`);
-    desired.hosts.set(name, { ...host, cloudInit: files });
+  for (const [owner, files] of bootFiles) {
+    const [profile, where] = [profileNameOf(owner), join(folder, bootFolderOf(owner))];
+    const kind = profile === null ? 'host' : 'profile';
+    const item = desired[`${kind}s`].get(profile ?? owner);
+    if (item === undefined) throw new FileError(`${where}: the files define no such ${kind}`);
+    if (item.cloudInit?.size) throw new FileError(`${where}: the ${kind} also has cloudInit; keep one`);
+    desired[`${kind}s`].set(profile ?? owner, { ...item, cloudInit: files });
   }
 }
 
@@ -126,8 +131,10 @@ function addFile(
       throw new FileError(`${file}:1: expected lines such as "key: value", with a space after the colon`);
     if (parsed.form !== 'empty') addData(desired, `/${keys.join('/')}`, parsed);
   } else if (section !== undefined && keys.length === 0) addSection(desired, section, parsed);
-  else if ((section === 'hosts' || section === 'networks') && keys.length === 1)
+  else if ((section === 'hosts' || section === 'profiles' || section === 'networks') && keys.length === 1)
     addItem(desired, section, keys[0] ?? '', parsed);
   else
-    throw new FileError(`${file}: only data/ can have folders, and only data/, hosts/ and networks/ files`);
+    throw new FileError(
+      `${file}: only data/ can have folders, and only data/, hosts/, profiles/ and networks/ files`,
+    );
 }

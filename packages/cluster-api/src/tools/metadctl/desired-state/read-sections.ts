@@ -1,5 +1,12 @@
 import { canonicalPath, ROOT } from '@metad/kv-store';
-import { ALLOW, BOOT_FILES, dataPathOf, FORBID, isMacClient } from '@metad/kv-store/internal/host-model';
+import {
+  ALLOW,
+  BOOT_FILES,
+  dataPathOf,
+  FORBID,
+  isMacClient,
+  profilePathOf,
+} from '@metad/kv-store/internal/host-model';
 import type { AccessRule, BootFile, Mapping } from '@metad/metad-api/client';
 import { clientInAnySpelling } from '@metad/metad-api/internal';
 import { InvalidArgumentError } from 'commander';
@@ -11,11 +18,12 @@ import {
   parseAddress,
   parseListedHostName,
   parseNetwork,
+  parseProfileName,
   parseRange,
 } from '../framework/argument-parsers.ts';
 import { bootFileNamed } from '../framework/boot-files.ts';
-import { CLOUD_INIT, type DesiredState, type PartialGrant } from './desired-state.ts';
-import { HOST_SETTINGS, listOf, NETWORK_SCHEMAS } from './setting-schemas.ts';
+import { bootFolderOf, CLOUD_INIT, type DesiredState, type PartialGrant } from './desired-state.ts';
+import { HOST_SETTINGS, listOf, NETWORK_SCHEMAS, PROFILE_SETTINGS } from './setting-schemas.ts';
 
 // Validates the YAML and JSON files of `apply`, and adds their content to the desired state. A section is a top-level
 // key of a document, or a top-level file or folder of the same name. Invalid content throws a FileError with its file
@@ -24,7 +32,7 @@ import { HOST_SETTINGS, listOf, NETWORK_SCHEMAS } from './setting-schemas.ts';
 // A `part` is a parsed subtree with its source location. The parser gives every scalar as a string, and null or an
 // omitted value as ''.
 
-export const SECTIONS = ['data', 'hosts', 'addresses', 'ranges', 'networks', 'exclude'] as const;
+export const SECTIONS = ['data', 'hosts', 'profiles', 'addresses', 'ranges', 'networks', 'exclude'] as const;
 export type Section = (typeof SECTIONS)[number];
 
 /** A subtree that the schema passes through, because a function below checks it. */
@@ -38,16 +46,21 @@ const BOOT_FILE_CONTENT = z.union(
   ],
   'expected a text, or {base64: …}',
 );
-const HOST = objectWith({
-  addresses: listOf(z.string('expected an IP address'), 256),
-  macs: listOf(z.string('expected a MAC address'), 256),
-  ...GRANT_FIELDS,
-  ...HOST_SETTINGS,
+/** What hosts and profiles have in common. */
+const CONTENT_FIELDS = {
   cloudInit: objectWith(
     Object.fromEntries(BOOT_FILES.map((name) => [name, BOOT_FILE_CONTENT])),
     bootFileNamed,
   ),
   data: UNCHECKED_TREE,
+};
+const PROFILE = objectWith({ ...PROFILE_SETTINGS, ...CONTENT_FIELDS });
+const HOST = objectWith({
+  addresses: listOf(z.string('expected an IP address'), 256),
+  macs: listOf(z.string('expected a MAC address'), 256),
+  ...GRANT_FIELDS,
+  ...HOST_SETTINGS,
+  ...CONTENT_FIELDS,
 });
 const GRANT = objectWith(GRANT_FIELDS);
 const NETWORK = objectWith(NETWORK_SCHEMAS);
@@ -121,7 +134,7 @@ export function addData({ data, locations }: DesiredState, base: string, part: P
   locations.noteValues(base, part.where);
 }
 
-/** Adds one host, address, range or network. `written` is its name as the file spells it. */
+/** Adds one host, profile, address, range or network. `written` is its name as the file spells it. */
 export function addItem(
   desired: DesiredState,
   section: Exclude<Section, 'data' | 'exclude'>,
@@ -134,8 +147,17 @@ export function addItem(
     items.set(name, item);
     desired.locations.note(`${section}/${name}`, part.where);
   };
+  const readFiles = (owner: string, cloudInit: object | undefined) => {
+    for (const file of Object.keys(cloudInit ?? {}))
+      desired.locations.note(`${bootFolderOf(owner)}/${file}`, partOf(partOf(part, 'cloudInit'), file).where);
+    return cloudInit && new Map(Object.entries(cloudInit) as [BootFile, Buffer][]);
+  };
   if (section === 'networks') add(desired.networks, parseNetwork, check(NETWORK, part));
-  else if (section === 'hosts') {
+  else if (section === 'profiles') {
+    const [{ tenant, cloudInit, data }, path] = [check(PROFILE, part), profilePathOf(written)];
+    add(desired.profiles, parseProfileName, { tenant, cloudInit: readFiles(path, cloudInit) });
+    if (data) addData(desired, path, partOf(part, 'data'));
+  } else if (section === 'hosts') {
     const { addresses, macs, mapping: _, rules: __, cloudInit, data, ...settings } = check(HOST, part);
     const read = (key: keyof typeof ADDRESS_PARSERS, texts: readonly string[] | undefined) =>
       texts && [
@@ -146,13 +168,8 @@ export function addItem(
       macs: read('macs', macs),
       ...readGrant(part),
       settings,
-      cloudInit: cloudInit && new Map(Object.entries(cloudInit) as [BootFile, Buffer][]),
+      cloudInit: readFiles(written, cloudInit),
     });
-    for (const file of Object.keys(cloudInit ?? {}))
-      desired.locations.note(
-        `${CLOUD_INIT}/${written}/${file}`,
-        partOf(partOf(part, 'cloudInit'), file).where,
-      );
     if (data) addData(desired, dataPathOf(written), partOf(part, 'data'));
   } else {
     check(GRANT, part);

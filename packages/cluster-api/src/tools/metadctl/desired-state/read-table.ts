@@ -235,7 +235,7 @@ class RowReader {
       this.#fail(line, `${name} has rows that conflict, as in line ${repetition.line}`);
     }
     const earlier = this.#hosts.get(name);
-    const { tenant, bootFiles } = this.#settings.read(row, where);
+    const { tenant, bootFiles, profiles, meta } = this.#settings.read(row, where);
     const addressesOfRow = texts.map(({ text, isMac }) =>
       parseName(isMac ? parseMac : parseInterfaceAddress, text, where),
     );
@@ -248,6 +248,8 @@ class RowReader {
       network: earlier?.network ?? this.#settings.networkOf(row),
       tenant: earlier?.tenant ?? tenant,
       bootFiles: earlier?.bootFiles ?? bootFiles,
+      profiles: earlier?.profiles ?? profiles,
+      meta: new Map([...meta, ...(earlier?.meta ?? [])]),
     };
   }
 
@@ -342,14 +344,18 @@ class RowReader {
         warnings.push(`${file}: … and ${(count - MAX_WARNINGS).toLocaleString('en')} more rows that ${kind}`);
   }
 
-  #addHost(name: string, { line, addresses: all, network, tenant, bootFiles }: ListedHost): void {
+  #addHost(
+    name: string,
+    { line, addresses: all, network, tenant, bootFiles, profiles, meta }: ListedHost,
+  ): void {
     const { hosts, locations, warnings } = this.#desired;
     const { addresses, macs } = byKind(all);
     hosts.set(name, {
       network: network ?? this.#flags.network,
       ...(addresses.length > 0 && { addresses }),
       ...(macs.length > 0 && { macs }),
-      ...(tenant !== undefined && { settings: { tenant } }),
+      ...((tenant ?? profiles) && { settings: { ...(tenant && { tenant }), ...(profiles && { profiles }) } }),
+      ...(meta.size > 0 && { meta }),
       ...(bootFiles && { cloudInit: bootFiles.content, keepsOtherFiles: bootFiles.isSingleFile }),
     });
     if (tenant !== undefined) this.#checkSpelling(tenant, line);
@@ -414,7 +420,7 @@ function hasAddressColumn({ addresses, macs }: Columns): boolean {
 }
 
 function describeColumns(headings: readonly string[], columns: Columns): string {
-  const { name, prefixes, addresses, macs, tenant, network, cloudInit, data } = columns;
+  const { name, prefixes, addresses, macs, tenant, network, cloudInit, profiles, meta, data } = columns;
   const roles = {
     names: [...prefixes, name],
     addresses,
@@ -422,6 +428,8 @@ function describeColumns(headings: readonly string[], columns: Columns): string 
     tenants: [tenant],
     networks: [network],
     'boot files': [cloudInit],
+    profiles: [profiles],
+    'meta-data': meta,
     data,
   };
   const parts = Object.entries(roles).flatMap(([role, positions]) =>

@@ -3,11 +3,12 @@ import { dirname, join, resolve, sep } from 'node:path';
 import { InvalidArgumentError } from 'commander';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { DITTO } from '../csv/cells.ts';
-import { textAt } from '../csv/columns.ts';
+import { META_PREFIX, textAt } from '../csv/columns.ts';
 import { fixNetwork, type NamedRow } from '../csv/row-names.ts';
-import { parseNetwork } from '../framework/argument-parsers.ts';
+import { parseNetwork, parseProfiles } from '../framework/argument-parsers.ts';
 import { type BootFiles, readBootFiles } from '../framework/boot-files.ts';
 import { CommandError } from '../framework/command-error.ts';
+import { type MetaValues, parseMetaKey } from '../framework/meta-values.ts';
 import { parseName } from './read-sections.ts';
 import { HOST_SETTINGS } from './setting-schemas.ts';
 
@@ -15,6 +16,8 @@ import { HOST_SETTINGS } from './setting-schemas.ts';
 export interface RowSettings {
   readonly tenant?: string | undefined;
   readonly bootFiles?: BootFiles | undefined;
+  readonly profiles?: string[] | undefined;
+  readonly meta: MetaValues;
 }
 
 /** Inventories write these for an empty cell. As a tenant, such a text would give unrelated hosts one owner. */
@@ -55,7 +58,15 @@ export class RowSettingsReader {
     const parse = <T>(parser: (text: string) => T, text: string | undefined) =>
       text ? parseName(parser, text, where) : undefined;
     parse((text) => this.#checkNetwork(text, where), writtenNetwork(row));
+    const meta = new Map<string, string>();
+    for (const at of row.columns.meta) {
+      const value = parse(parseMetaValue, textAt(row, at));
+      const key = textAt(row.header, at).slice(META_PREFIX.length);
+      if (value !== undefined) meta.set(parseName(parseMetaKey, key, where), value);
+    }
     return {
+      meta,
+      profiles: parse(parseProfiles, settingText(row, row.columns.profiles)),
       tenant: parse(parseTenant, settingText(row, row.columns.tenant)),
       bootFiles: parse((text) => this.#readBootFiles(text), settingText(row, row.columns.cloudInit)),
     };
@@ -104,6 +115,11 @@ export class RowSettingsReader {
         `Expected a file or a folder in that of the table, ${resolve(this.#folder)}.`,
       );
   }
+}
+
+function parseMetaValue(text: string): string {
+  if (DITTO.test(text)) throw new InvalidArgumentError('Write the value instead of a ditto mark.');
+  return text;
 }
 
 function parseTenant(text: string): string {

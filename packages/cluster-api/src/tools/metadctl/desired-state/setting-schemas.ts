@@ -1,6 +1,12 @@
 import { SESSION_MODES } from '@metad/kv-store/internal';
 import { MAX_HOST_PROFILES, PROFILE_NAME } from '@metad/kv-store/internal/host-model';
-import type { HostIdentity, ManagedHost, ManagedRange, NetworkSettings } from '@metad/metad-api/client';
+import type {
+  HostIdentity,
+  ManagedHost,
+  ManagedProfile,
+  ManagedRange,
+  NetworkSettings,
+} from '@metad/metad-api/client';
 import { HOST_IDENTITY, MEMBER_SCHEMAS, NETWORK_NAME, readSeconds } from '@metad/metad-api/internal';
 import {
   type HostMemberChanges,
@@ -31,6 +37,7 @@ export const OTHER_FIELDS = {
     'warnings',
     'macWarnings',
   ],
+  profile: ['name', 'files', 'hosts', 'warnings'],
   range: ['range', 'mapping', 'rules'],
   network: ['name'],
 } as const;
@@ -83,6 +90,8 @@ export const HOST_SETTINGS = {
   identity: orNull(IDENTITY),
 } satisfies Schemas<ManagedHost, 'host'>;
 
+export const PROFILE_SETTINGS = { tenant: MEMBERS.tenant } satisfies Schemas<ManagedProfile, 'profile'>;
+
 export const RANGE_SETTINGS = {} satisfies Schemas<ManagedRange, 'range'>;
 
 const BY_TYPE = {
@@ -112,6 +121,7 @@ export function changedNetwork(before: NetworkSettings | null, changes: NetworkS
 export function settingsOfHost(host: ManagedHost | null) {
   return {
     networks: [...(host?.networks ?? [])],
+    profiles: [...(host?.profiles ?? [])],
     instanceId: '',
     tenant: '',
     session: null,
@@ -120,7 +130,12 @@ export function settingsOfHost(host: ManagedHost | null) {
   } satisfies Record<Exclude<keyof HostSettings, keyof HostMembers>, unknown> & HostMemberChanges;
 }
 
-const SETTINGS = { host: HOST_SETTINGS, range: RANGE_SETTINGS, network: NETWORK_SCHEMAS };
+const SETTINGS = {
+  host: HOST_SETTINGS,
+  profile: PROFILE_SETTINGS,
+  range: RANGE_SETTINGS,
+  network: NETWORK_SCHEMAS,
+};
 
 /** Returns the fields that `export` would lose, because they are newer than this program. */
 export function unknownFields(kind: keyof typeof SETTINGS, fields: readonly string[]): string[] {

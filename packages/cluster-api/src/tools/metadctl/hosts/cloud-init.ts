@@ -81,13 +81,7 @@ export async function planBoot(
   const stored = await readStoredFiles(client.hosts, host.record, signal);
   const wanted = { content: new Map(), isSingleFile: true, ...files, ...edits };
   const change = planBootFiles(name, { record: host.record, stored }, wanted);
-  if (files === null) {
-    if (!host.addressGrants.some(({ mapping }) => mapping.has(SEED_KEY))) return change;
-    throw new CommandError(
-      `--meta: ${name} gets its boot files through the mapping key cloud-init; add --cloud-init FOLDER`,
-      EXIT.conflict,
-    );
-  }
+  if (files === null) return change;
   const path = seedPathOf(host);
   const target = targetOf('/v1/data', path);
   const state = await client.data.get(path, { signal });
@@ -139,6 +133,11 @@ export function planBootFiles(
   const kept = new Map(wanted.isSingleFile ? [...stored].filter(([file]) => !wanted.content.has(file)) : []);
   const files = new Map([...kept, ...wanted.content]);
   if (wanted.meta !== undefined) {
+    if (wanted.content.size === 0 && record?.mapping[SEED_KEY.slice(1)] !== undefined)
+      throw new CommandError(
+        `${name} gets its meta-data through the mapping key cloud-init; first give it its own boot files, with --cloud-init FOLDER`,
+        EXIT.conflict,
+      );
     const metaData = withMetaValues(name, files.get('meta-data') ?? Buffer.alloc(0), wanted.meta);
     if (metaData.length > 0) files.set('meta-data', metaData);
     else files.delete('meta-data');

@@ -1,4 +1,4 @@
-import { PROFILES_LEVEL } from '@metad/kv-store/internal';
+import { PROFILES_LEVEL, profilePathOf } from '@metad/kv-store/internal';
 import type { ManagedProfile } from '@metad/metad-api/client';
 import { recordDifferences } from '../../shared/differences.ts';
 import type { BootChange } from '../../shared/hosts/host-changes.ts';
@@ -22,12 +22,14 @@ export async function firstProfiles({ client, signal }: ManageSession): Promise<
 export async function readExistingProfile(name: string, session: ManageSession) {
   const state = await session.client.profiles.get(name, { signal: session.signal });
   if (state.found) return state;
-  const names = (await firstProfiles(session)).map((one, at) => (at < MAX_NAMED ? one.name : '…'));
-  const advice =
-    names.length === 0
-      ? `create it with metadctl profile set ${name}`
-      : `the profiles are ${names.join(', ')}`;
-  throw new CommandError(printable(`no profile is called "${name}"; ${advice}`), EXIT.notFound);
+  const names = (await firstProfiles(session)).map((one) => one.name);
+  throw new CommandError(describeMissing(name, names), EXIT.notFound);
+}
+
+export function describeMissing(name: string, existing: readonly string[]): string {
+  const names = existing.slice(0, MAX_NAMED).join(', ') + (existing.length > MAX_NAMED ? ', …' : '');
+  const advice = names === '' ? `create it with metadctl profile set ${name}` : `the profiles are ${names}`;
+  return printable(`no profile is called "${name}"; ${advice}`);
 }
 
 export async function readProfiles(
@@ -65,13 +67,15 @@ export function planProfile(
 ): BatchPlan {
   const [place, path] = [`profile ${name}`, `/${name}`];
   const target = targetOf('/v1/profiles', path);
-  const conditions = [{ tree: 'profile', path, ...(before ? { version } : { absent: true as const }) } as const];
+  const conditions = [
+    { tree: 'profile', path, ...(before ? { version } : { absent: true as const }) } as const,
+  ];
   const { tenant = before?.tenant, boot } = wanted ?? {};
   const differences = wanted
     ? [...recordDifferences(place, { tenant: before?.tenant }, { tenant }), ...(boot?.differences ?? [])]
     : recordDifferences(place, { tenant: before?.tenant, files: before?.files }, {});
-  if (before === null) differences.unshift({ kind: 'record', place, from: null, to: name });
-  if (wanted === null) differences.unshift({ kind: 'record', place, from: name, to: null });
+  if (before === null) differences.unshift({ kind: 'record', place, from: null, to: profilePathOf(name) });
+  if (wanted === null) differences.unshift({ kind: 'record', place, from: profilePathOf(name), to: null });
   // Only what changes is sent, because boot files need the scope `admin`.
   const value = {
     ...(tenant !== undefined && tenant !== before?.tenant && { tenant }),

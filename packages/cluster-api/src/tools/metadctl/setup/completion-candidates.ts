@@ -88,19 +88,19 @@ function localCandidates(syntax: string): readonly string[] {
   return /path|file|dir|folder/i.test(syntax) ? [FILES] : [];
 }
 
-/** Asks the cluster for its hosts, ranges or networks. Null for any other kind of value. */
+/** Asks the cluster for its hosts, profiles, ranges or networks. Null for any other kind of value. */
 function clusterCandidates(
   kind: string | undefined,
   prefix: string,
   earlier: readonly string[],
 ): Promise<readonly string[]> | null {
-  if (kind !== 'host' && kind !== 'range' && kind !== 'network') return null;
+  if (kind !== 'host' && kind !== 'profile' && kind !== 'range' && kind !== 'network') return null;
   return readFromCluster(earlier, async ({ client, signal }) => {
     const options = { pageSize: MAX_NAMES, consistency: 'local', signal } as const;
     if (kind === 'range') return (await client.ranges.page(options)).items.map(({ range }) => range);
     const page = await (kind === 'host'
       ? client.hosts.page({ ...options, prefix })
-      : client.networks.page(options));
+      : client[`${kind}s`].page(options));
     // A mapping to /nodes/NAME creates a host with any NAME, even one with control characters.
     return page.items.map(({ name }) => name).filter((name) => name === printable(name));
   });

@@ -1,0 +1,75 @@
+import { isAtOrBelow } from '@metad/kv-store';
+import { PROFILES, profilePathOf } from '@metad/kv-store/internal/host-model';
+import { bootFolderOf, CLOUD_INIT, type DesiredState } from '../desired-state/desired-state.ts';
+import { refusalOf } from '../desired-state/source-locations.ts';
+import { EXIT } from '../framework/command-error.ts';
+import { planBootFiles } from '../hosts/cloud-init.ts';
+import { describeMissing, planProfile } from '../hosts/profiles.ts';
+import type { ActualState } from './actual-state.ts';
+import { stepOf } from './plan-hosts.ts';
+import { PHASE, type Step, VERSION_PLACEHOLDER } from './steps.ts';
+
+/**
+ * Returns the paths of `--prune` that also remove profiles. `/` is not among them, because files with nothing but data
+ * use it. A table alone can't list profiles.
+ */
+export function prunedProfilePaths({ isTable, profiles }: DesiredState, prune: readonly string[]): string[] {
+  return isTable && profiles.size === 0 ? [] : prune.filter((path) => isAtOrBelow(path, PROFILES));
+}
+
+/**
+ * Plans the profiles for `metadctl apply`. Throws a CommandError if a host would have one that does not exist: in a plan
+ * with several writes, the cluster would notice that too late.
+ */
+export function planProfiles(
+  desired: DesiredState,
+  actual: ActualState,
+  { prune, prunedHosts }: { readonly prune: readonly string[]; readonly prunedHosts: ReadonlySet<string> },
+): Step[] {
+  const steps: Step[] = [];
+  const [existing, refusals]: [string[], string[]] = [[], []];
+  for (const name of new Set([...desired.profiles.keys(), ...actual.profiles.keys()])) {
+    const [wanted, before = null] = [desired.profiles.get(name), actual.profiles.get(name)];
+    const [path, present] = [profilePathOf(name), { name, before, version: VERSION_PLACEHOLDER }];
+    const isPruned = prune.some((root) => isAtOrBelow(path, root));
+    if (wanted !== undefined || !isPruned) existing.push(name);
+    if (wanted !== undefined) {
+      const prunesFiles = isPruned && !wanted.cloudInit && !desired.exclude.includes(CLOUD_INIT);
+      if (prunesFiles && before?.files.length)
+        desired.expectSafeToPrune(`/${bootFolderOf(path)}`, `the boot files of ${name}`);
+      const stored = actual.bootFiles.get(path) ?? new Map();
+      const content = wanted.cloudInit ?? (prunesFiles ? new Map() : null);
+      const boot = content && planBootFiles(path, { record: null, stored }, { content, isSingleFile: false });
+      // A new profile must precede its hosts. New files of an old one must not reach a host that is to lose it.
+      const step = stepOf(before ? PHASE.data : PHASE.access, planProfile(present, { ...wanted, boot }));
+      if (step.differences.length > 0) steps.push({ ...step, subject: `profiles/${name}` });
+    } else if (isPruned) {
+      desired.expectSafeToPrune(`/profiles/${name}`, `the profile ${name}`);
+      const leaving = [...actual.hosts.values()].filter(
+        (host) =>
+          host.profiles?.includes(name) &&
+          (prunedHosts.has(host.name) || desired.hosts.get(host.name)?.settings?.profiles !== undefined),
+      );
+      if (leaving.length < (before?.hosts ?? 0))
+        refusals.push(
+          `--prune would remove the profile ${name}, which hosts still have; add it to the files`,
+        );
+      steps.push(stepOf(PHASE.unused, planProfile(present, null)));
+    }
+  }
+  const seen = new Set(existing);
+  for (const [host, { settings }] of desired.hosts)
+    for (const name of settings?.profiles ?? []) {
+      if (seen.has(name)) continue;
+      seen.add(name);
+      const other = desired.tableHosts.has(host)
+        ? '; if the column is only data, add --data-column profiles'
+        : '';
+      const reason = actual.profiles.has(name)
+        ? `--prune would remove the profile ${name} of ${host}; add it to the files`
+        : describeMissing(name, existing) + other;
+      refusals.push(desired.locations.locate(`hosts/${host}`, reason));
+    }
+  if (refusals.length > 0) throw refusalOf(refusals, EXIT.conflict);
+  return steps;
+}
