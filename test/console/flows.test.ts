@@ -9,6 +9,7 @@ import { historyFlows } from './flows/history.ts';
 import { hostListFlows } from './flows/host-list.ts';
 import { hostFlows } from './flows/hosts.ts';
 import { networkFlows } from './flows/networks.ts';
+import { profileFlows } from './flows/profiles.ts';
 import { ruleFlows } from './flows/rules.ts';
 import { useStage } from './stage.ts';
 
@@ -21,6 +22,7 @@ describe('the console', NEEDS_CHROMIUM, () => {
   guestFlows(stage);
   hostListFlows(stage);
   hostFlows(stage);
+  profileFlows(stage);
   ruleFlows(stage);
   networkFlows(stage);
   dataFlows(stage);

@@ -47,10 +47,11 @@ export async function writeShop({ data, hosts, networks, ranges }: MetadManageCl
 
 /** Removes all that a flow can make. */
 export async function removeEverything(client: MetadManageClient): Promise<void> {
-  const { hosts, ranges, networks, credentials, cluster } = client;
+  const { hosts, profiles, ranges, networks, credentials, cluster } = client;
   const targets = ['/v1/mapping', '/v1/data'];
   for await (const { name } of hosts.list()) targets.unshift(`/v1/hosts/${encodeURIComponent(name)}`);
   await client.batch({ do: targets.map((target) => ({ delete: target })) });
+  for await (const { name } of profiles.list()) await profiles.delete(name);
   for await (const { range } of ranges.list()) await ranges.delete(range);
   for await (const { name } of networks.list()) await networks.delete(name);
   for (const { name } of await credentials.list()) await credentials.revoke(name);

@@ -18,6 +18,7 @@ export function accessFlows(stage: Stage): void {
       'Guests',
       'Cluster',
       'Hosts',
+      'Profiles',
       'Networks',
       'Gateways',
       'Data',

@@ -12,6 +12,8 @@ import { NetworksPage } from '../networks/networks-page.tsx';
 import type { IconName } from '../parts/icon.tsx';
 import { PageHead } from '../parts/layout.tsx';
 import { Empty, Forbidden } from '../parts/notice.tsx';
+import { ProfilePage } from '../profiles/profile-page.tsx';
+import { ProfilesPage } from '../profiles/profiles-page.tsx';
 import { LINKS, type Route, routeOf } from '../state/route.ts';
 import { hasScope, maySeeData, maySeeHosts } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
@@ -50,6 +52,14 @@ export const SECTIONS: readonly Section[] = [
     icon: 'hosts',
     link: LINKS.hosts(),
     routes: ['hosts', 'host', 'client', 'addHost'],
+    isOffered: maySeeHosts,
+    needs: 'the scope rules, or read for all paths',
+  },
+  {
+    title: 'Profiles',
+    icon: 'profiles',
+    link: LINKS.profiles,
+    routes: ['profiles', 'profile'],
     isOffered: maySeeHosts,
     needs: 'the scope rules, or read for all paths',
   },
@@ -133,6 +143,10 @@ export function Page({ route: given }: { readonly route: Route }) {
           uuid={route.uuid}
         />
       );
+    case 'profiles':
+      return <ProfilesPage />;
+    case 'profile':
+      return <ProfilePage key={route.name} name={route.name} />;
     case 'networks':
       return <NetworksPage />;
     case 'gateways':

@@ -1,6 +1,8 @@
+import { fileOwnerOf } from '@metad/kv-store/internal/host-model';
 import { isAtOrBelow, parentOf, ROOT } from '@metad/kv-store/internal/path';
 import type { HistoryEntry, RecordChange } from '@metad/metad-api/client';
 import { describeChangedBranches, recordDifferences } from '../../shared/differences.ts';
+import { describeOwner } from '../parts/boot-text.ts';
 import { type ChangeGroup, groupsOf } from '../parts/change-groups.ts';
 import { count, shortened } from '../parts/text.tsx';
 import { labelOf } from '../state/wording.ts';
@@ -68,7 +70,9 @@ function objectOf({ noun, names, verb }: ChangeGroup, records: readonly RecordCh
   const listed = LIST.format(names.map(short));
   const plural = names.length === 1 ? '' : 's';
   if (noun === 'boot file')
-    return LIST.format(names.map((name) => name.split('/').reverse().map(short).join(' of ')));
+    return LIST.format(
+      names.map((name) => `${name.split('/').at(-1)} of ${short(describeOwner(fileOwnerOf(name)))}`),
+    );
   if (noun === 'mapping') return `the mapping${plural} of ${listed}`;
   if (noun === 'rule list') return `the rules of ${listed}`;
   const subject = noun === 'host' || noun === 'value' ? listed : `the ${noun}${plural} ${listed}`;

@@ -19,6 +19,7 @@ const NAMES: Readonly<Record<HistoryFilter['kind'], string>> = {
   all: 'Path',
   data: 'Path',
   host: 'Host',
+  profile: 'Profile',
   mapping: 'Address',
   rule: 'Address',
   range: 'Range',

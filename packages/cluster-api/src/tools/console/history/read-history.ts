@@ -1,4 +1,4 @@
-import { allAddressesOf, dataPathOf } from '@metad/kv-store/internal/host-model';
+import { allAddressesOf, dataPathOf, fileOwnerOf, profilePathOf } from '@metad/kv-store/internal/host-model';
 import { canonicalPath, ROOT } from '@metad/kv-store/internal/path';
 import type {
   CredentialScopes,
@@ -9,7 +9,7 @@ import type {
 } from '@metad/metad-api/client';
 import { differencesIn } from '../../shared/differences.ts';
 import type { LinkedDifference } from '../parts/differences.tsx';
-import { type HistoryFilter, LINKS } from '../state/route.ts';
+import { type HistoryFilter, LINKS, linkOfOwner } from '../state/route.ts';
 import { mayAccess, maySeeHosts } from '../state/scopes.ts';
 import type { SignedIn } from '../state/session.ts';
 import type { ReadOptions } from '../state/use-read.ts';
@@ -58,7 +58,7 @@ export async function readEntry(
 
 /**
  * Returns the histories to read for a filter. Those of a host are its record and files, its data at `/nodes/NAME`, and
- * the mapping and rules of its present addresses.
+ * the mapping and rules of its present addresses. A profile has the first two.
  */
 async function sourcesOf(
   { client, scopes }: SignedIn,
@@ -66,12 +66,15 @@ async function sourcesOf(
   options: ReadOptions,
 ): Promise<Source[]> {
   if (kind === 'all') return [[undefined, ROOT]];
-  if (kind !== 'host' || name === '') return [[kind, canonicalPath(name)]];
+  if ((kind !== 'host' && kind !== 'profile') || name === '') return [[kind, canonicalPath(name)]];
+  const dataPath = kind === 'host' ? dataPathOf(name) : profilePathOf(name);
+  const own: Source[] = [[kind, `/${name}`]];
+  if (mayAccess(scopes, 'read', dataPath)) own.push(['data', dataPath]);
+  if (kind === 'profile') return own;
   const host = await client.hosts.get(name, options);
   const addresses = host.found ? allAddressesOf(host.value).slice(0, MAX_ADDRESSES) : [];
   return [
-    ['host', `/${name}`],
-    ...(mayAccess(scopes, 'read', dataPathOf(name)) ? [['data', dataPathOf(name)] as const] : []),
+    ...own,
     ...addresses.flatMap((one) => [['mapping', `/${one}`] as const, ['rule', `/${one}`] as const]),
   ];
 }
@@ -99,7 +102,7 @@ function joinPages(pages: readonly Page[], limit: number): Page {
   return { changes, next: all.length > limit ? (changes.at(-1)?.version ?? null) : end || null };
 }
 
-/** Returns the differences of a version, each with a link to the page of the changed path, host, address or network. */
+/** Returns the differences of a version, each with a link to the page of what has changed. */
 export function linkedDifferences(
   { changed, records = [] }: HistoryEntry,
   scopes: CredentialScopes,
@@ -107,6 +110,8 @@ export function linkedDifferences(
   const linkOf = ({ kind, path }: { readonly kind: string; readonly path: string }): string | undefined => {
     if (kind === 'data') return LINKS.data(path);
     if (!maySeeHosts(scopes)) return undefined;
+    if (kind === 'file') return linkOfOwner(fileOwnerOf(path));
+    if (kind === 'profile') return LINKS.profile(path);
     const name = path.split('/').find(Boolean) ?? '';
     if (kind === 'mapping' || kind === 'rule') return LINKS.client(name);
     return kind === 'range' || kind === 'network' ? LINKS.networks : LINKS.host(name);

@@ -22,10 +22,26 @@ export function useMayUndo(entry: HistoryEntry): boolean {
   const mustLookUpHosts = isInScope && !scopes.admin && maySeeHosts(scopes);
   const { value: needsAdmin, error } = useRead(
     `${entry.version} ${mustLookUpHosts}`,
-    async (options) => mustLookUpHosts && (await touchesIdentity(client, entry, options)),
+    async (options) =>
+      mustLookUpHosts &&
+      ((await touchesIdentity(client, entry, options)) ||
+        (await removesProfileFiles(client, entry, options))),
     { everyMs: REFRESH_MS },
   );
   return mustLookUpHosts ? needsAdmin === false || error !== undefined : isInScope;
+}
+
+/** Undoing the creation of a profile also removes the boot files that it got later, which needs `admin`. */
+async function removesProfileFiles(
+  client: MetadManageClient,
+  { records = [] }: HistoryEntry,
+  options: ReadOptions,
+): Promise<boolean> {
+  const created = records
+    .filter(({ kind, before }) => kind === 'profile' && before === null)
+    .slice(0, MAX_HOSTS);
+  const states = await Promise.all(created.map(({ path }) => client.profiles.get(path, options)));
+  return states.some((state) => state.found && state.value.files.length > 0);
 }
 
 async function touchesIdentity(

@@ -1,3 +1,4 @@
+import { fileOwnerOf } from '@metad/kv-store/internal/host-model';
 import type {
   BootFile,
   HistoryEntry,
@@ -6,9 +7,9 @@ import type {
   RecordChange,
 } from '@metad/metad-api/client';
 import { bootFileSubject } from '../../shared/differences.ts';
-import { MAX_FILE_CHARACTERS, textIn } from '../parts/boot-text.ts';
+import { MAX_FILE_CHARACTERS, readStoredFile, textIn } from '../parts/boot-text.ts';
 import { Differences, type LinkedDifference } from '../parts/differences.tsx';
-import { LINKS } from '../state/route.ts';
+import { linkOfOwner } from '../state/route.ts';
 import { maySeeHosts } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { ONCE, type ReadOptions, useRead } from '../state/use-read.ts';
@@ -37,14 +38,14 @@ export function VersionDetails({
     async (options) => {
       const found = new Map<string, LinkedDifference>();
       for (const file of files) {
-        const [host = '', name = ''] = file.path.split('/');
+        const [owner, name] = ownerAndFileOf(file);
         const [from, to] = await Promise.all([
           readText(client, file, 'before', options),
           readText(client, file, 'after', options),
         ]);
-        const link = maySeeHosts(scopes) ? LINKS.host(host) : undefined;
+        const link = maySeeHosts(scopes) ? linkOfOwner(owner) : undefined;
         if (from !== undefined && to !== undefined)
-          found.set(file.path, { ...bootFileSubject(host, name), from, to, link });
+          found.set(file.path, { ...bootFileSubject(owner, name), from, to, link });
       }
       return found;
     },
@@ -58,6 +59,11 @@ export function VersionDetails({
       isBrief={isBrief}
     />
   );
+}
+
+function ownerAndFileOf({ path }: RecordChange): [owner: string, file: BootFile] {
+  const owner = fileOwnerOf(path);
+  return [owner, path.slice(owner.length + 1) as BootFile];
 }
 
 /**
@@ -74,7 +80,6 @@ async function readText(
   if (described === null) return null;
   const { size, sha256 } = Object(described);
   if (typeof sha256 !== 'string' || size > MAX_FILE_CHARACTERS) return undefined;
-  const [host = '', file] = record.path.split('/');
-  const stored = await client.hosts.file(host, file as BootFile, { ...options, sha256 });
+  const stored = await readStoredFile(client, ...ownerAndFileOf(record), { ...options, sha256 });
   return stored.found ? (textIn(stored.value) ?? undefined) : undefined;
 }

@@ -30,6 +30,7 @@ const COLUMNS: Readonly<Record<string, (host: RosterHost) => string>> = {
       since ? [[flag.slice(2), (host: RosterHost) => host[name] ?? '']] : [],
     ),
   ),
+  profiles: ({ profiles = [] }) => profiles.join(' '),
 };
 
 /**

@@ -12,8 +12,9 @@ import { StateBadges } from '../delivery/host-status.tsx';
 import { REQUESTS_REFRESH_MS } from '../delivery/requests.tsx';
 import { explainGuestStatus } from '../delivery/states.ts';
 import { hasDifferingAddresses } from '../hosts/addresses.ts';
+import { withProfileKey } from '../hosts/host-profiles.ts';
 import { Badge, type SortingHead, Table } from '../parts/layout.tsx';
-import { Ago, shortened, Text } from '../parts/text.tsx';
+import { Ago, ProfileLinks, shortened, Text } from '../parts/text.tsx';
 import { type HostFilter, LINKS } from '../state/route.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
@@ -73,7 +74,7 @@ function HostRow({
   readonly activity: FleetActivity | undefined;
   readonly filter: HostFilter;
 }) {
-  const { id, name, tenant, instanceId, files, standing: guestStatus } = host;
+  const { id, name, tenant, instanceId, files, profiles, standing: guestStatus } = host;
   const addresses = allAddressesOf(host);
   const hostActivity = activity?.hosts.find((one) => one.id === id);
   const text = filter.query.trim().toLowerCase();
@@ -108,7 +109,14 @@ function HostRow({
       <td>
         <Keys of={host} /> {hasDifferingAddresses(host) && <Badge tone="warn">addresses differ</Badge>}
       </td>
-      <td>{files.join(', ') || <span class="muted">–</span>}</td>
+      <td>
+        {files.join(', ') || (!profiles && <span class="muted">–</span>)}
+        {profiles && (
+          <div class="muted">
+            those of <ProfileLinks of={profiles} />
+          </div>
+        )}
+      </td>
       <td class="when reported">{hostActivity && <Reported of={hostActivity} />}</td>
     </tr>
   );
@@ -161,8 +169,9 @@ function Reported({ of: { reported, mayReport } }: { readonly of: HostActivity }
 }
 
 /** The first keys of a mapping, on one line. */
-export function Keys({ of }: { readonly of: Grant }) {
-  return <bdi>{shortened(listFirst([...grantOf(of).mapping.keys()].map((key) => key.slice(1))))}</bdi>;
+export function Keys({ of }: { readonly of: Grant & Pick<RosterHost, 'profiles'> }) {
+  const { mapping } = withProfileKey(grantOf(of), of.profiles);
+  return <bdi>{shortened(listFirst([...mapping.keys()].map((key) => key.slice(1))))}</bdi>;
 }
 
 function listFirst(names: readonly string[]): string {

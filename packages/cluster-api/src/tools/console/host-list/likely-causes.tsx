@@ -12,11 +12,11 @@ import { useRead } from '../state/use-read.ts';
 const MAX_SUSPECTS = 3;
 const SEARCHED_VERSIONS = 20;
 
-/** A part of a host or a network that can make a node refuse a guest. */
+/** A part of a host, a profile or a network that can make a node refuse a guest. */
 interface Suspect {
-  readonly kind: 'host' | 'network';
+  readonly kind: 'host' | 'profile' | 'network';
   readonly name: string;
-  /** For a network, the name of a setting. For a host, the kinds of change that count. */
+  /** For a network, the name of a setting. Otherwise the kinds of change that count, or `profiles`. */
   readonly parts: readonly string[];
 }
 
@@ -29,7 +29,7 @@ const NETWORK_SETTINGS: Partial<Record<RefusalCause, keyof ManagedNetwork>> = {
 const HOST_CHANGES: Partial<Record<RefusalCause, readonly string[]>> = {
   tokenMissing: ['session'],
   noAccess: ['mapping', 'rule'],
-  noBootFiles: ['file'],
+  noBootFiles: ['file', 'profiles'],
 };
 
 /**
@@ -83,19 +83,25 @@ export function LikelyCauses({
 }
 
 function suspectsOf(host: RosterHost, network: string): Suspect[] {
-  const { name, session, standing } = host;
+  const { name, session, standing, profiles = [] } = host;
   const cause = standing?.cause;
   if (!cause) return [];
   // The session mode of a host overrides that of its network.
   const setting = cause === 'tokenMissing' && session ? undefined : NETWORK_SETTINGS[cause];
   const parts = HOST_CHANGES[cause];
+  if (cause === 'noBootFiles' && parts)
+    return [
+      { kind: 'host', name, parts },
+      ...profiles.map((one) => ({ kind: 'profile' as const, name: one, parts })),
+    ];
   if (setting === undefined) return parts === undefined ? [] : [{ kind: 'host', name, parts }];
   const networks = network === '' ? allAddressesOf(host).map(networkNameOf) : [network];
   return networks.map((one) => ({ kind: 'network', name: one, parts: [setting] }));
 }
 
 function changesSuspect({ changed, records = [] }: HistoryEntry, { kind, parts }: Suspect): boolean {
-  if (kind === 'host') return [...(changed ?? []), ...records].some((one) => parts.includes(one.kind));
+  if (kind !== 'network' && [...(changed ?? []), ...records].some((one) => parts.includes(one.kind)))
+    return true;
   return records.some(({ before, after }) =>
     parts.some((setting) => String(Object(before)[setting] ?? '') !== String(Object(after)[setting] ?? '')),
   );

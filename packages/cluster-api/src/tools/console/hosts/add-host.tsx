@@ -1,3 +1,4 @@
+import { bootPathOf } from '@metad/kv-store/internal/host-model';
 import { canonicalPath } from '@metad/kv-store/internal/path';
 import { type HostMemberChanges, type HostMembers, mapMembers } from '@metad/metad-api/internal/host-members';
 import { grantDifferences, NO_GRANT } from '../../shared/grant.ts';
@@ -16,18 +17,21 @@ import { Forbidden } from '../parts/notice.tsx';
 import { PathCompletion } from '../parts/path-hints.tsx';
 import { useDraft } from '../state/drafts.ts';
 import { LINKS, navigate } from '../state/route.ts';
-import { bootPathOf, hasScope, mayAccess } from '../state/scopes.ts';
+import { hasScope, mayAccess } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 import { ADDRESSES_HINT, TAKE_OVER } from './addresses.ts';
 import { firstUserData } from './boot-plans.ts';
 import { initialGrantOf, planHost } from './host-plans.ts';
+import { PROFILES_FIELD, withProfileKey } from './host-profiles.ts';
 
 const BLANK = { name: '', addresses: '', like: '', keys: '', forbidden: '', userData: '' };
 /**
- * The unsaved form. `like` names a host to copy. Until the user types a tenant, the form shows the tenant of that host.
+ * The unsaved form. `like` names a host to copy. Until the user types a tenant or profiles, the form shows that host's.
  */
-type Draft = typeof BLANK & { readonly takesOver?: boolean } & Partial<Record<keyof HostMembers, string>>;
+type Draft = typeof BLANK & { readonly takesOver?: boolean } & Partial<
+    Record<keyof HostMembers | 'profiles', string>
+  >;
 
 type AddHostParameters = Readonly<Record<'address' | 'like' | 'name' | 'uuid', string>>;
 
@@ -71,6 +75,9 @@ function Form({ address, like: linkedLike, name: linkedName, uuid }: AddHostPara
     return items.find((host) => host.name === like) ?? null;
   });
   const texts = { ...form, tenant: form.tenant ?? original?.tenant };
+  const profilesText = form.profiles ?? original?.profiles?.join(' ') ?? '';
+  const listed = wordsIn(profilesText);
+  const profiles = listed.length === 0 ? undefined : listed;
   const {
     instanceId: idField,
     tenant: tenantField,
@@ -108,11 +115,21 @@ function Form({ address, like: linkedLike, name: linkedName, uuid }: AddHostPara
       words={['Add the host', 'Added the host']}
       plan={(context) =>
         planHost(
-          { name, whenOpened: null, added, removed: [], mappingEdits: keys, takesOver, boot, newHost },
+          {
+            name,
+            whenOpened: null,
+            added,
+            removed: [],
+            mappingEdits: keys,
+            profiles,
+            takesOver,
+            boot,
+            newHost,
+          },
           context,
         )
       }
-      choices={newHost.members.tenant ?? ''}
+      choices={JSON.stringify([newHost.members.tenant, profiles])}
       onDone={() => leave(LINKS.host(name))}
       onClose={close}
     />
@@ -139,11 +156,16 @@ function Form({ address, like: linkedLike, name: linkedName, uuid }: AddHostPara
           checked={takesOver}
           onChange={(next) => setDraft({ ...form, takesOver: next })}
         />
+        <Field
+          {...PROFILES_FIELD}
+          value={profilesText}
+          onInput={(text) => setDraft({ ...form, profiles: text })}
+        />
         {(mayAccess(scopes, 'write', bootPathOf(name)) || userData !== '') && (
           <Field
             label="user-data"
             placeholder="#cloud-config"
-            hint="The boot file for cloud-init. Without it, a VM that waits for this host starts unconfigured."
+            hint={`The boot file for cloud-init. ${profiles ? 'It replaces that of the profiles.' : 'Without it, a VM that waits for this host starts unconfigured.'}`}
             rows={6}
             keepsCarriageReturns
             limit={MAX_FILE_CHARACTERS}
@@ -155,7 +177,7 @@ function Form({ address, like: linkedLike, name: linkedName, uuid }: AddHostPara
           <Field
             label="Like the host"
             placeholder="web-1"
-            hint="Optional. It gets the mapping, rules, tenant and session mode of that host, but no boot files."
+            hint="Optional. It gets the mapping, rules, profiles, tenant and session mode of that host, but not its own boot files."
             fault={like !== '' && original === null ? 'There is no host with this name.' : null}
             limit={MAX_NAME_CHARACTERS}
             {...bind('like')}
@@ -192,10 +214,13 @@ function Form({ address, like: linkedLike, name: linkedName, uuid }: AddHostPara
               of={grantDifferences(
                 name,
                 NO_GRANT,
-                editGrant(initialGrantOf(name, original ?? null), {
-                  path: keys,
-                  forbid: newHost.forbiddenPaths,
-                }),
+                withProfileKey(
+                  editGrant(initialGrantOf(name, original ?? null), {
+                    path: keys,
+                    forbid: newHost.forbiddenPaths,
+                  }),
+                  profiles,
+                ),
               )}
             />
           )}

@@ -1,12 +1,13 @@
+import { bootPathOf, profileNameOf, profilePathOf } from '@metad/kv-store/internal/host-model';
 import type { BootFile, ManagedHost } from '@metad/metad-api/client';
 import { useState } from 'preact/hooks';
 import { Review } from '../changes/review.tsx';
-import { MAX_FILE_CHARACTERS, textIn } from '../parts/boot-text.ts';
+import { MAX_FILE_CHARACTERS, readStoredFile, textIn } from '../parts/boot-text.ts';
 import { Switch } from '../parts/controls.tsx';
 import { Card } from '../parts/layout.tsx';
 import { Loaded } from '../parts/notice.tsx';
-import { Block } from '../parts/text.tsx';
-import { bootPathOf, mayAccess, mayChangeBootFiles } from '../state/scopes.ts';
+import { Block, ProfileLinks } from '../parts/text.tsx';
+import { mayAccess } from '../state/scopes.ts';
 import { type SignedIn, useSession } from '../state/session.ts';
 import { type ReadOptions, useRead } from '../state/use-read.ts';
 import { planFile } from './boot-plans.ts';
@@ -14,34 +15,34 @@ import { type FileDraft, missingFiles } from './edit-boot-file.tsx';
 
 const BINARY = 'This file is not text.';
 
-/**
- * A host, and the address for which its boot files are shown as the node would serve them. The address is undefined if
- * the host has none.
- */
-interface HostAtAddress {
-  readonly host: ManagedHost;
-  readonly address: string | undefined;
+interface FileSource {
+  /** The name of a host, or the path of a profile. */
+  readonly owner: string;
+  readonly of: Pick<ManagedHost, 'files' | 'profileFiles'>;
+  /** The address for which the files are shown as the node would serve them. Without one, they show as stored. */
+  readonly address?: string | undefined;
 }
 
-/** The card on a host's page that shows its boot files (cloud-init's `user-data` and the like), one at a time. */
+/** The card that shows the boot files of a host or a profile (cloud-init's `user-data` and the like), one at a time. */
 export function BootFiles({
-  host,
-  address,
+  mayChange,
   onEdit,
-}: HostAtAddress & { readonly onEdit: (draft: FileDraft) => void }) {
-  const mayChange = mayChangeBootFiles(useSession().scopes, host);
+  ...source
+}: FileSource & { readonly mayChange: boolean; readonly onEdit: (draft: FileDraft) => void }) {
+  const { owner, of, address } = source;
+  const present = [...of.files, ...(Object.keys(of.profileFiles ?? {}) as BootFile[])];
   const [chosen, setChosen] = useState<BootFile>('user-data');
   // The node makes meta-data for every host that has boot files.
   const files = [
-    ...new Set<BootFile>([...host.files, ...(address === undefined ? [] : ['meta-data' as const])]),
+    ...new Set<BootFile>([...present, ...(address === undefined ? [] : ['meta-data' as const])]),
   ];
-  const file = host.files.length > 0 && files.includes(chosen) ? chosen : host.files[0];
-  const [missing] = missingFiles(host.files);
+  const file = present.length > 0 && files.includes(chosen) ? chosen : present[0];
+  const [missing] = missingFiles(of.files);
   const actions = (
     <>
       {file && <Switch label="Boot file" options={files} value={file} onChange={setChosen} />}
-      {mayChange && file && host.files.includes(file) && (
-        <FileButtons key={file} host={host.name} file={file} onEdit={onEdit} />
+      {mayChange && file && of.files.includes(file) && (
+        <FileButtons key={file} owner={owner} file={file} onEdit={onEdit} />
       )}
       {mayChange && missing && (
         <button type="button" onClick={() => onEdit({ file: missing, base: null, text: '' })}>
@@ -55,7 +56,7 @@ export function BootFiles({
       {file === undefined ? (
         <p class="padded muted">None. With user-data, cloud-init sets the machine up at its first boot.</p>
       ) : (
-        <Content host={host} address={address} file={file} />
+        <Content {...source} file={file} />
       )}
     </Card>
   );
@@ -66,18 +67,18 @@ export function BootFiles({
  * one.
  */
 function FileButtons({
-  host,
+  owner,
   file,
   onEdit,
 }: {
-  readonly host: string;
+  readonly owner: string;
   readonly file: BootFile;
   readonly onEdit: (draft: FileDraft) => void;
 }) {
   const { client } = useSession();
   const [isRemoving, setRemoving] = useState(false);
   const { value: text } = useRead(file, async (options) => {
-    const stored = await client.hosts.file(host, file, options);
+    const stored = await readStoredFile(client, owner, file, options);
     return stored.found && stored.value.length <= MAX_FILE_CHARACTERS ? textIn(stored.value) : null;
   });
   return (
@@ -95,7 +96,7 @@ function FileButtons({
           title={`Remove ${file}?`}
           words={['Remove the file', `Removed ${file}`]}
           isRemoval
-          plan={(context) => planFile(host, { file, base: null, text: null }, context)}
+          plan={(context) => planFile(owner, { file, base: null, text: null }, context)}
           onDone={() => setRemoving(false)}
           onClose={() => setRemoving(false)}
         />
@@ -104,17 +105,29 @@ function FileButtons({
   );
 }
 
-function Content({ file, ...hostAtAddress }: HostAtAddress & { readonly file: BootFile }) {
+function Content({ file, owner, of, address }: FileSource & { readonly file: BootFile }) {
   const signedIn = useSession();
-  const read = useRead(`${hostAtAddress.address} ${file}`, (options) =>
-    readFile(signedIn, { ...hostAtAddress, file }, options),
+  const isOwn = of.files.includes(file);
+  const profiles = of.profileFiles?.[file] ?? [];
+  const last = profiles.at(-1);
+  const storedAt = isOwn || last === undefined ? owner : profilePathOf(last);
+  const read = useRead(`${storedAt} ${address} ${file}`, (options) =>
+    readFile(signedIn, { owner: storedAt, address, file }, options),
   );
   return (
     <Loaded read={read}>
       {({ text, origin }) => (
         <>
           {text !== null && <Block label={file} of={text} />}
-          <footer class="muted">{origin}</footer>
+          <footer class="muted">
+            {origin} {isOwn && profileNameOf(owner) === null && 'The host has its own file. '}
+            {profiles.length > 0 && (
+              <>
+                {isOwn ? 'It is merged with that of' : 'It comes from'} the profile
+                {profiles.length > 1 && 's'} <ProfileLinks of={profiles} />.
+              </>
+            )}
+          </footer>
         </>
       )}
     </Loaded>
@@ -127,7 +140,7 @@ function Content({ file, ...hostAtAddress }: HostAtAddress & { readonly file: Bo
  */
 async function readFile(
   { client, scopes }: SignedIn,
-  { host, address, file }: HostAtAddress & { readonly file: BootFile },
+  { owner, address, file }: Omit<FileSource, 'of'> & { readonly file: BootFile },
   options: ReadOptions,
 ): Promise<{ readonly text: string | null; readonly origin: string }> {
   const path = file === 'network_data.json' ? `/openstack/latest/${file}` : `/nocloud/${file}`;
@@ -138,9 +151,9 @@ async function readFile(
       ? { text: document, origin: `As it is served at ${path}.` }
       : { text: null, origin: `${BINARY} It is served at ${path}.` };
   }
-  if (!mayAccess(scopes, 'read', bootPathOf(host.name)))
+  if (!mayAccess(scopes, 'read', bootPathOf(owner)))
     return { text: null, origin: 'This file is not served now, and your token may not read the stored one.' };
-  const stored = await client.hosts.file(host.name, file, options);
+  const stored = await readStoredFile(client, owner, file, options);
   if (!stored.found) return { text: null, origin: 'This file is missing.' };
   const text = textIn(stored.value);
   return { text, origin: text === null ? BINARY : 'As it is stored.' };

@@ -1,10 +1,12 @@
+import { profileNameOf } from '@metad/kv-store/internal/host-model';
 import type { BootFile } from '@metad/metad-api/client';
 import { bootFileSubject } from '../../shared/differences.ts';
 import { type BootChange, planChange } from '../../shared/hosts/host-changes.ts';
 import type { BatchPlan } from '../../shared/previews.ts';
 import { mergeText } from '../changes/merge-text.ts';
 import type { PlanContext } from '../changes/review.tsx';
-import { textIn } from '../parts/boot-text.ts';
+import { readStoredFile, textIn } from '../parts/boot-text.ts';
+import { profileTargetOf, readExistingProfile } from '../profiles/profile-plans.ts';
 import { readExisting } from './host-plans.ts';
 
 export interface FileEdit {
@@ -21,19 +23,44 @@ export function firstUserData(host: string, text: string): BootChange {
   return { differences, warnings: [], cloudInit: { 'user-data': text }, operations: [] };
 }
 
+/** Plans the change of one boot file, such as cloud-init's `user-data`, of a host or of the profile with this path. */
+export async function planFile(owner: string, edit: FileEdit, context: PlanContext): Promise<BatchPlan> {
+  const name = profileNameOf(owner);
+  if (name !== null) {
+    const { profile, conditions } = await readExistingProfile(name, context);
+    const { differences, warnings, cloudInit } = await changeFile(owner, profile.files, edit, context);
+    return {
+      differences,
+      warnings,
+      batch: { if: conditions, do: [{ put: profileTargetOf(name), value: { cloudInit } }] },
+    };
+  }
+  const before = await readExisting(owner, context);
+  const boot = await changeFile(owner, before.record?.files ?? [], edit, context);
+  // Older hosts keep their cloud-init files (a seed) in the data tree, and map them to `/self/cloud-init`.
+  if (edit.text !== null && before.addressGrants.some(({ mapping }) => mapping.has('/cloud-init')))
+    boot.warnings.push(
+      'The host can still read its old seed at /self/cloud-init. Remove that key if the seed has secrets.',
+    );
+  const [replaced] = before.record?.profileFiles?.[edit.file] ?? [];
+  if (replaced !== undefined && edit.file !== 'meta-data')
+    boot.warnings.push(`The host no longer gets the ${edit.file} of the profile ${replaced}.`);
+  return planChange({ before, addressGrants: before.addressGrants, boot });
+}
+
 /**
- * Plans the change of one boot file of a host, such as cloud-init's `user-data`, and merges it with a colleague's
- * concurrent change. A write replaces all boot files, so the other files are sent back byte for byte.
+ * Merges an edit with a colleague's concurrent change. A write replaces all boot files, so the other `files` are sent
+ * back byte for byte.
  */
-export async function planFile(
-  name: string,
+async function changeFile(
+  owner: string,
+  files: readonly BootFile[],
   { file, base, text }: FileEdit,
-  context: PlanContext,
-): Promise<BatchPlan> {
-  const before = await readExisting(name, context);
+  { client, signal }: PlanContext,
+) {
   const stored = new Map<BootFile, Uint8Array>();
-  for (const one of before.record?.files ?? []) {
-    const state = await context.client.hosts.file(name, one, { signal: context.signal });
+  for (const one of files) {
+    const state = await readStoredFile(client, owner, one, { signal });
     if (state.found) stored.set(one, state.value);
   }
   const bytes = stored.get(file);
@@ -54,18 +81,12 @@ export async function planFile(
     warnings.push(
       `Somebody else has changed this file meanwhile. ${merged?.overwritesTheirLines === false ? 'Both changes are merged.' : 'Your lines replace some of theirs.'}`,
     );
-  // Older hosts keep their cloud-init files (a seed) in the data tree, and map them to `/self/cloud-init`.
-  if (to !== null && before.addressGrants.some(({ mapping }) => mapping.has('/cloud-init')))
-    warnings.push(
-      'The host can still read its old seed at /self/cloud-init. Remove that key if the seed has secrets.',
-    );
-  const boot = {
-    differences: from === to ? [] : [{ ...bootFileSubject(name, file), from, to }],
+  return {
+    differences: from === to ? [] : [{ ...bootFileSubject(owner, file), from, to }],
     warnings,
     cloudInit: Object.fromEntries([...otherFiles, ...(to === null ? [] : [[file, to]])]),
     operations: [],
   };
-  return planChange({ before, addressGrants: before.addressGrants, boot });
 }
 
 function base64Of(bytes: Uint8Array): string {

@@ -2,7 +2,7 @@ import { BOOT_FILES } from '@metad/kv-store/internal/host-model';
 import type { BootFile } from '@metad/metad-api/client';
 import { FormCard } from '../changes/form-card.tsx';
 import { Review } from '../changes/review.tsx';
-import { MAX_FILE_CHARACTERS } from '../parts/boot-text.ts';
+import { describeOwner, MAX_FILE_CHARACTERS } from '../parts/boot-text.ts';
 import { Select } from '../parts/controls.tsx';
 import { Field } from '../parts/fields.tsx';
 import { shortened } from '../parts/text.tsx';
@@ -13,21 +13,21 @@ export interface FileDraft extends FileEdit {
   readonly text: string;
 }
 
-export const useFileDraft = (host: string) => useDraft<FileDraft>(`file ${host}`);
+export const useFileDraft = (owner: string) => useDraft<FileDraft>(`file ${owner}`);
 
-/** Returns the boot files that a host could still get. */
+/** Returns the boot files that a host or a profile could still get. */
 export function missingFiles(present: readonly BootFile[]): BootFile[] {
   return BOOT_FILES.filter((file) => !present.includes(file));
 }
 
-/** The form that adds or edits a boot file. `present` names the files that the host has. */
+/** The form that adds or edits a boot file. `present` names the files that its owner has. */
 export function FileEditor({
-  host,
+  owner,
   present,
   draft,
   onChange,
 }: {
-  readonly host: string;
+  readonly owner: string;
   readonly present: readonly BootFile[];
   readonly draft: FileDraft;
   readonly onChange: (draft: FileDraft | null) => void;
@@ -35,9 +35,9 @@ export function FileEditor({
   const { file, base, text } = draft;
   const review = (close: () => void) => (
     <Review
-      title={`Save ${file} of ${shortened(host)}?`}
+      title={`Save ${file} of ${shortened(describeOwner(owner))}?`}
       words={['Save', `Saved ${file}`]}
-      plan={(context) => planFile(host, draft, context)}
+      plan={(context) => planFile(owner, draft, context)}
       onDone={() => onChange(null)}
       onClose={close}
     />

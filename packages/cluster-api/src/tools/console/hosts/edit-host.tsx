@@ -1,11 +1,12 @@
-import { allAddressesOf, dataPathOf } from '@metad/kv-store/internal/host-model';
+import { allAddressesOf, dataPathOf, profilePathOf } from '@metad/kv-store/internal/host-model';
 import type { ManagedHost } from '@metad/metad-api/client';
 import { useState } from 'preact/hooks';
 import { grantOf } from '../../shared/grant.ts';
+import type { BatchPlan } from '../../shared/previews.ts';
 import { FormCard } from '../changes/form-card.tsx';
 import { MappingField } from '../changes/mapping-field.tsx';
 import { changedKeys, MAPPING_HINT, mappingText } from '../changes/mapping-text.ts';
-import { Review } from '../changes/review.tsx';
+import { type PlanContext, Review } from '../changes/review.tsx';
 import { Check } from '../parts/controls.tsx';
 import { Field, wordsIn } from '../parts/fields.tsx';
 import { MAX_LIST_CHARACTERS } from '../parts/limits.ts';
@@ -15,24 +16,27 @@ import { LINKS, navigate } from '../state/route.ts';
 import { mayAccess } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { ADDRESSES_HINT, TAKE_OVER } from './addresses.ts';
-import { type HostWhenOpened, planHost, planHostRemoval } from './host-plans.ts';
+import { type HostWhenOpened, planHost, withDataRemoved } from './host-plans.ts';
+import { PROFILES_FIELD } from './host-profiles.ts';
 
 /** The unsaved form. `addresses` holds the typed addresses, and `keys` the typed mapping. */
 interface Draft {
   readonly base: HostWhenOpened;
   readonly addresses: string;
   readonly keys: string;
+  /** Absent until the user types it. */
+  readonly profiles?: string;
   readonly takesOver: boolean;
 }
 
 export const useHostDraft = (name: string) => useDraft<Draft>(`host ${name}`);
 
 export function draftOf(host: ManagedHost): Draft {
-  const base = { addresses: allAddressesOf(host), mapping: grantOf(host).mapping };
+  const base = { addresses: allAddressesOf(host), mapping: grantOf(host).mapping, profiles: host.profiles };
   return { base, addresses: base.addresses.join(' '), keys: mappingText(base), takesOver: false };
 }
 
-/** The form for the addresses and the mapping of an existing host. */
+/** The form for the addresses, the profiles and the mapping of an existing host. */
 export function HostEditor({
   name,
   draft,
@@ -47,12 +51,15 @@ export function HostEditor({
   const added = typed.filter((address) => !base.addresses.includes(address));
   const removed = base.addresses.filter((address) => !typed.includes(address));
   const { keys, fault } = changedKeys(base.mapping, draft.keys);
+  const profilesText = draft.profiles ?? base.profiles?.join(' ') ?? '';
+  const listed = wordsIn(profilesText);
+  const profiles = String(listed) === String(base.profiles ?? []) ? undefined : listed;
   const review = (close: () => void) => (
     <Review
       title={`Change ${shortened(name)}?`}
       words={['Save', 'Saved the host']}
       plan={(context) =>
-        planHost({ name, whenOpened: base, added, removed, mappingEdits: keys, takesOver }, context)
+        planHost({ name, whenOpened: base, added, removed, mappingEdits: keys, profiles, takesOver }, context)
       }
       onDone={() => onChange(null)}
       onClose={close}
@@ -60,8 +67,8 @@ export function HostEditor({
   );
   return (
     <FormCard
-      title="Edit the addresses and the mapping"
-      isChanged={added.length + removed.length + keys.length > 0 || fault !== null}
+      title="Edit the addresses, the profiles and the mapping"
+      isChanged={added.length + removed.length + keys.length > 0 || fault !== null || profiles !== undefined}
       review={review}
       onDiscard={() => onChange(null)}
     >
@@ -79,6 +86,11 @@ export function HostEditor({
           onChange={(next) => onChange({ ...draft, takesOver: next })}
         />
       )}
+      <Field
+        {...PROFILES_FIELD}
+        value={profilesText}
+        onInput={(text) => onChange({ ...draft, profiles: text })}
+      />
       <MappingField
         label="Keys in /self"
         hint={`${MAPPING_HINT} The rules follow the paths.`}
@@ -91,19 +103,33 @@ export function HostEditor({
   );
 }
 
-/** The dialog that removes a host, and on request also its data at `/nodes/NAME`. */
-export function RemoveHost({ name, onClose }: { readonly name: string; readonly onClose: () => void }) {
+/** The dialog that removes a host or a profile, and on request also its data. */
+export function Removal({
+  noun,
+  name,
+  plan,
+  onClose,
+}: {
+  readonly noun: 'host' | 'profile';
+  readonly name: string;
+  readonly plan: (name: string, context: PlanContext) => Promise<BatchPlan>;
+  readonly onClose: () => void;
+}) {
   const { scopes } = useSession();
   const [withData, setWithData] = useState(false);
-  const path = dataPathOf(name);
+  const [path, list] =
+    noun === 'host' ? [dataPathOf(name), LINKS.hosts()] : [profilePathOf(name), LINKS.profiles];
   return (
     <Review
       title={`Remove ${shortened(name)}?`}
-      words={['Remove the host', 'Removed the host']}
+      words={[`Remove the ${noun}`, `Removed the ${noun}`]}
       isRemoval
       choices={String(withData)}
-      plan={(context) => planHostRemoval(name, withData, context)}
-      onDone={() => navigate(LINKS.hosts())}
+      plan={async (context) => {
+        const removal = await plan(name, context);
+        return withData ? withDataRemoved(removal, path, context) : removal;
+      }}
+      onDone={() => navigate(list)}
       onClose={onClose}
     >
       {mayAccess(scopes, 'write', path) && mayAccess(scopes, 'read', path) && (

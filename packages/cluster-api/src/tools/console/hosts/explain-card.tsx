@@ -7,7 +7,16 @@ import { Switch, submitting, VERBATIM } from '../parts/controls.tsx';
 import { Badge, Card, Table } from '../parts/layout.tsx';
 import { findLengthError, MAX_PATH_CHARACTERS } from '../parts/limits.ts';
 import { Empty, Loaded, Notice } from '../parts/notice.tsx';
-import { Block, comparePaths, count, DataLink, shortened, Text, Value } from '../parts/text.tsx';
+import {
+  Block,
+  comparePaths,
+  count,
+  DataLink,
+  ProfileLinks,
+  shortened,
+  Text,
+  Value,
+} from '../parts/text.tsx';
 import { LINKS, navigate, SELF } from '../state/route.ts';
 import { hasScope } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
@@ -180,12 +189,19 @@ function Owner({ explanation: { ip, host, range, mapping, rules } }: { readonly 
  * several paths that a mapping merges into one key.
  */
 function ExplainedValues({ explanation }: { readonly explanation: Explanation }) {
-  const { branches, bootFiles, answer, truncated } = explanation;
+  const { branches, bootFiles, profileFiles = {}, answer, truncated } = explanation;
   if (bootFiles !== undefined && answer.status === 200)
     return (
       <>
         <Block label="Response" of={textOf(answer.document)} />
-        <footer class="muted">This comes from its boot files. No rule applies to them.</footer>
+        <footer class="muted">
+          This comes from its boot files. No rule applies to them.
+          {Object.entries(profileFiles).map(([file, profiles]) => (
+            <div key={file} class="muted">
+              {file} comes from <ProfileLinks of={profiles} />.
+            </div>
+          ))}
+        </footer>
       </>
     );
   // For one path, the layer that wins comes first.

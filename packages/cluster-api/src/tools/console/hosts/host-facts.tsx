@@ -5,7 +5,8 @@ import type { Grant } from '../../shared/grant.ts';
 import { describeReboot } from '../../shared/hosts/reboots.ts';
 import { Badge, Card, Facts } from '../parts/layout.tsx';
 import { useEmptyTargets } from '../parts/path-hints.tsx';
-import { DataLink, GatewayLink, shortened, Text, Time } from '../parts/text.tsx';
+import { DataLink, GatewayLink, ProfileLinks, shortened, Text, Time } from '../parts/text.tsx';
+import { withProfileKey } from './host-profiles.ts';
 
 // The read-only cards of a host's page.
 
@@ -27,7 +28,7 @@ export function Details({
   readonly host: ManagedHost;
   readonly listed: RosterHost | null;
 }) {
-  const { addresses, macs = [], identity } = host;
+  const { addresses, macs = [], identity, profiles } = host;
   const members = HOST_MEMBERS.map(
     ([name, { heading }]) => [heading, host[name] && lines([host[name]])] as const,
   );
@@ -39,13 +40,14 @@ export function Details({
           ['Addresses', lines(addresses)],
           ['MAC addresses', lines(macs)],
           ['Networks', lines(allNetworksOf(host))],
+          ['Profiles', profiles && <ProfileLinks key="profiles" of={profiles} />],
           // The instance id stands beside the UUID of the VM.
           ...members.slice(0, 1),
           ['VM', vm && lines([vm.name])],
           ['Hypervisor', vm && <GatewayLink key="gateway" name={vm.gateway} />],
           ['UUID', vm?.uuid],
           ['SMBIOS product', vm?.product && lines([vm.product])],
-          ['Reboot', listed && (vm || host.files.length > 0) && describeReboot(vm)],
+          ['Reboot', listed && (vm || host.files.length > 0 || host.profileFiles) && describeReboot(vm)],
           ...members.slice(1),
           ['Audiences', lines(identity?.audiences ?? [])],
           [
@@ -58,10 +60,16 @@ export function Details({
   );
 }
 
-/** The keys in `/self` with their targets. It marks targets without data. */
-export function Mapping({ grant: { mapping } }: { readonly grant: Grant }) {
-  const empty = useEmptyTargets([...mapping.values()].flat());
-  const rows = [...mapping].map(([key, target]) => {
+/** The keys in `/self` with their targets. It marks targets without data, except profiles, which need none. */
+export function Mapping({
+  grant,
+  profiles,
+}: {
+  readonly grant: Grant;
+  readonly profiles: ManagedHost['profiles'];
+}) {
+  const empty = useEmptyTargets([...grant.mapping.values()].flat());
+  const rows = [...withProfileKey(grant, profiles).mapping].map(([key, target]) => {
     const layers = [target].flat();
     const links = layers.map((path, i) => (
       <div key={i}>

@@ -11,15 +11,16 @@ import { Select } from '../parts/controls.tsx';
 import { Card, PageHead } from '../parts/layout.tsx';
 import { Empty, Loaded, Notice, Warnings } from '../parts/notice.tsx';
 import { LINKS } from '../state/route.ts';
-import { hasScope, mayChangeHost } from '../state/scopes.ts';
+import { hasScope, mayChangeBootFiles, mayChangeHost } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 import { hasDifferingAddresses } from './addresses.ts';
 import { BootFiles } from './boot-files.tsx';
 import { FileEditor, useFileDraft } from './edit-boot-file.tsx';
-import { draftOf, HostEditor, RemoveHost, useHostDraft } from './edit-host.tsx';
+import { draftOf, HostEditor, Removal, useHostDraft } from './edit-host.tsx';
 import { ExplainCard } from './explain-card.tsx';
 import { Details, Mapping, Report, ReportBadge } from './host-facts.tsx';
+import { planHostRemoval } from './host-plans.ts';
 import { OrphanedRulesDraft, Rules, RulesEditor, useRulesDraft } from './rules.tsx';
 
 const PARENT = ['Hosts', LINKS.hosts()] as const;
@@ -67,9 +68,8 @@ export function HostPage({ name, path }: { readonly name: string; readonly path:
   );
   // The editors stay if somebody removes the host, so that their text is not lost.
   const fileEditor = fileDraft && (
-    <FileEditor host={name} present={present?.files ?? []} draft={fileDraft} onChange={setFileDraft} />
+    <FileEditor owner={name} present={present?.files ?? []} draft={fileDraft} onChange={setFileDraft} />
   );
-  const filter = { kind: 'host', name, author: '' } as const;
   return (
     <>
       <PageHead title={name} parent={PARENT} actions={actions}>
@@ -85,7 +85,15 @@ export function HostPage({ name, path }: { readonly name: string; readonly path:
             {host.found ? (
               <Host host={host.value} version={host.version} report={report} listed={listed} path={path}>
                 {(address) =>
-                  fileEditor || <BootFiles host={host.value} address={address} onEdit={setFileDraft} />
+                  fileEditor || (
+                    <BootFiles
+                      owner={name}
+                      of={host.value}
+                      address={address}
+                      mayChange={mayChangeBootFiles(scopes, host.value)}
+                      onEdit={setFileDraft}
+                    />
+                  )
                 }
               </Host>
             ) : (
@@ -98,14 +106,24 @@ export function HostPage({ name, path }: { readonly name: string; readonly path:
               </>
             )}
             {host.found && <Requests of={{ host: name }} />}
-            <Card title="History" actions={<a href={LINKS.history(filter)}>Open in History</a>}>
-              <HistoryList filter={filter} limit={HISTORY_VERSIONS} />
-            </Card>
+            <HistoryCard kind="host" name={name} />
           </>
         )}
       </Loaded>
-      {isRemoving && <RemoveHost name={name} onClose={() => setRemoving(false)} />}
+      {isRemoving && (
+        <Removal noun="host" name={name} plan={planHostRemoval} onClose={() => setRemoving(false)} />
+      )}
     </>
+  );
+}
+
+/** The last versions that changed a host or a profile. */
+export function HistoryCard({ kind, name }: { readonly kind: 'host' | 'profile'; readonly name: string }) {
+  const filter = { kind, name, author: '' };
+  return (
+    <Card title="History" actions={<a href={LINKS.history(filter)}>Open in History</a>}>
+      <HistoryList filter={filter} limit={HISTORY_VERSIONS} />
+    </Card>
   );
 }
 
@@ -199,7 +217,7 @@ function Host({
         </div>
         <div class="stack">
           <Details host={host} listed={listed} />
-          <Mapping grant={grant} />
+          <Mapping grant={grant} profiles={host.profiles} />
           <Rules {...rules} />
         </div>
       </div>

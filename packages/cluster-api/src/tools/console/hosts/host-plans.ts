@@ -3,6 +3,7 @@ import {
   dataPathOf,
   defaultGrantWithRule,
   MAX_HOST_ADDRESSES,
+  MAX_HOST_PROFILES,
   networkNameOf,
 } from '@metad/kv-store/internal/host-model';
 import type { ManagedHost } from '@metad/metad-api/client';
@@ -35,10 +36,11 @@ import { copyGrant } from './copy-grant.ts';
 // Two states of a host matter. `whenOpened` is the host as the form first showed it, and serves only for warnings.
 // `before` is the host as it is read for the plan, which may include a colleague's later changes.
 
-/** The addresses and the mapping of a host when the user began to edit it. */
+/** The addresses, the mapping and the profiles of a host when the user began to edit it. */
 export interface HostWhenOpened {
   readonly addresses: readonly string[];
   readonly mapping: Grant['mapping'];
+  readonly profiles?: readonly string[] | undefined;
 }
 
 /** The fields that only the form of a new host has. */
@@ -61,6 +63,8 @@ export interface HostEdit {
   readonly removed: readonly string[];
   /** The keys of the mapping to set or remove, for all addresses of the host. */
   readonly mappingEdits: readonly MappingKeyEdit[];
+  /** The new list of profiles. Undefined if it stays, because a cluster without profiles may refuse the member. */
+  readonly profiles: readonly string[] | undefined;
   /** Whether added addresses may be taken from their present owners. */
   readonly takesOver: boolean;
   /** The change of the host's files for cloud-init, such as the first `user-data`. Null or absent for none. */
@@ -94,7 +98,7 @@ export async function readExisting(name: string, context: PlanContext): Promise<
  * Then the user's changes of the mapping and the rules are applied to every grant.
  */
 export async function planHost(change: HostEdit, context: PlanContext): Promise<BatchPlan> {
-  const { name, mappingEdits, boot = null, newHost } = change;
+  const { name, mappingEdits, boot = null, newHost, profiles } = change;
   const isNew = change.whenOpened === null;
   const before = await (isNew ? readHost : readExisting)(name, context);
   if (isNew && exists(before)) throw new Error('A host with this name exists. Choose another name');
@@ -127,9 +131,10 @@ export async function planHost(change: HostEdit, context: PlanContext): Promise<
   const networks =
     keptNetworks &&
     [...new Set([...keptNetworks, ...addressGrants.map(({ address }) => networkNameOf(address))])].sort();
-  const settings = { networks, ...newHost?.members, session: template?.record.session };
+  const settings = { networks, profiles, ...newHost?.members, session: template?.record.session };
   const plan = planChange({ before, addressGrants, edit, initialGrant, owners, boot, settings });
-  const bare = isNew && boot === null ? [{ name, addresses: [...owners.keys()] }] : [];
+  const isBare = isNew && boot === null && !(await haveFiles(profiles ?? [], context));
+  const bare = isBare ? [{ name, addresses: [...owners.keys()] }] : [];
   const warnings = [
     ...(await warningsOfEmptyBoot(bare, 'enter its user-data in the form', context)),
     ...conflictWarnings(change, before, addressGrants),
@@ -142,6 +147,14 @@ export async function planHost(change: HostEdit, context: PlanContext): Promise<
   // The write also fails if the template has changed since it was copied.
   const batch = { ...plan.batch, if: [...(plan.batch.if ?? []), ...(template?.conditions ?? [])] };
   return { ...plan, batch, warnings: [...warnings, ...(plan.warnings ?? [])] };
+}
+
+async function haveFiles(profiles: readonly string[], { client, signal }: PlanContext): Promise<boolean> {
+  for (const name of profiles.slice(0, MAX_HOST_PROFILES)) {
+    const state = await client.profiles.get(name, { signal });
+    if (state.found && state.value.files.length > 0) return true;
+  }
+  return false;
 }
 
 /**
@@ -159,7 +172,7 @@ export function initialGrantOf(name: string, template: ManagedHost | null): Gran
  * began.
  */
 function conflictWarnings(
-  { whenOpened, added, removed, mappingEdits }: HostEdit,
+  { whenOpened, added, removed, mappingEdits, profiles }: HostEdit,
   { record }: Host,
   after: readonly AddressGrant[],
 ): string[] {
@@ -168,6 +181,8 @@ function conflictWarnings(
     base: whenOpened.mapping,
     present: grantOf(record).mapping,
   });
+  if (profiles !== undefined && String(record.profiles ?? []) !== String(whenOpened.profiles ?? []))
+    warnings.push('Somebody else has changed the profiles meanwhile. Your list replaces theirs.');
   const hasConflict = String(allAddressesOf(record).toSorted()) !== String(whenOpened.addresses.toSorted());
   if (!hasConflict || added.length + removed.length === 0) return warnings;
   const result = after.map(({ address }) => address).join(', ') || 'none';
@@ -209,26 +224,27 @@ async function readOwners({ name, added, takesOver }: HostEdit, context: PlanCon
 
 const MAX_NAMED_READERS = 5;
 
+/** Plans to remove a host, like `metadctl host remove`. */
+export async function planHostRemoval(name: string, context: PlanContext): Promise<BatchPlan> {
+  return planRemoval(await readExisting(name, context));
+}
+
 /**
- * Plans to remove a host, like `metadctl host remove`. `withData` also deletes its data at `/nodes/NAME`: the cluster's
- * preview lists those values, and the plan warns of their other readers.
+ * Lets the removal of a host or a profile also delete its data at `path`. The cluster's preview lists those values, and
+ * the plan warns of their other readers.
  */
-export async function planHostRemoval(
-  name: string,
-  withData: boolean,
-  context: PlanContext,
+export async function withDataRemoved(
+  plan: BatchPlan,
+  path: string,
+  { client, signal }: PlanContext,
 ): Promise<BatchPlan> {
-  const plan = planRemoval(await readExisting(name, context));
-  if (!withData) return plan;
-  const path = dataPathOf(name);
-  const { client, signal } = context;
   // The page has space for the addresses of the host itself, which are filtered out.
   const { items } = await client.audience.readersPage(path, {
     signal,
     pageSize: MAX_HOST_ADDRESSES + MAX_NAMED_READERS,
   });
   const others = items
-    .filter(({ host }) => host !== name)
+    .filter(({ host }) => host === null || dataPathOf(host) !== path)
     .map(({ host, address, range }) => host ?? address ?? range);
   return {
     ...plan,

@@ -1,4 +1,4 @@
-import { ALLOW } from '@metad/kv-store/internal/host-model';
+import { ALLOW, profilePathOf } from '@metad/kv-store/internal/host-model';
 import { isAtOrBelow } from '@metad/kv-store/internal/path';
 import type { AccessRule, MetadManageClient } from '@metad/metad-api/client';
 import { Access } from '@metad/metad-api/internal/access';
@@ -6,12 +6,21 @@ import { withDerivedRules, withoutDerivedRules } from '../../shared/derived-rule
 import { MAX_VALUES } from '../../shared/explanation.ts';
 import { type Grant, targetsOf } from '../../shared/grant.ts';
 import type { ReadOptions } from '../state/use-read.ts';
+import { withProfileKey } from './host-profiles.ts';
 
 // The logic of the rules editor: the preview of what new rules show and hide, and the merge of concurrent edits. A
 // grant is a mapping with its access rules. A target is a path of the data that a key of the mapping leads to.
 
 /** The most branches that the preview checks. Each takes one request. */
 const MAX_BRANCHES = 20;
+
+/** The grant of an address before and after an edit, and the profiles of its host. */
+export interface RuleChange {
+  readonly address: string;
+  readonly before: Grant;
+  readonly after: Grant;
+  readonly profiles: readonly string[];
+}
 
 /** The present values that a change of rules would make visible (`gains`) or invisible (`losses`). */
 export interface Effect {
@@ -28,9 +37,10 @@ export interface Effect {
  */
 export async function readEffect(
   client: MetadManageClient,
-  { address, before, after }: { readonly address: string; readonly before: Grant; readonly after: Grant },
+  { address, profiles, ...grants }: RuleChange,
   options: ReadOptions,
 ): Promise<Effect> {
+  const [before, after] = [withProfileKey(grants.before, profiles), withProfileKey(grants.after, profiles)];
   const branches = changedBranches(before, after);
   // The mapping's targets are listed separately: in a large branch, their values might not be among the first
   // `MAX_VALUES`.
@@ -48,7 +58,7 @@ export async function readEffect(
       answers.flatMap((answer) => answer.branches.flatMap(({ leaves }) => leaves.map(({ data }) => data))),
     ),
   ].sort();
-  const [old, next] = [accessOf(before), accessOf(after)];
+  const [old, next] = [accessOf(before, profiles), accessOf(after, profiles)];
   return {
     gains: paths.filter((path) => next.allows(path) && !old.allows(path)),
     losses: paths.filter((path) => old.allows(path) && !next.allows(path)),
@@ -56,8 +66,10 @@ export async function readEffect(
   };
 }
 
-function accessOf(grant: Grant): Access {
-  return grant.rules === null ? Access.ofTargets(targetsOf(grant)) : Access.ofRules(grant.rules);
+function accessOf(grant: Grant, profiles: readonly string[]): Access {
+  return grant.rules === null
+    ? Access.ofTargets(targetsOf(grant))
+    : Access.ofRules(grant.rules, profiles.map(profilePathOf));
 }
 
 /**

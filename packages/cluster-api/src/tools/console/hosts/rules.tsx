@@ -25,7 +25,7 @@ import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 import { useLateSuccess, useWrite } from '../state/use-write.ts';
 import { hasDifferingAddresses } from './addresses.ts';
-import { mergeRules, readEffect } from './rule-effect.ts';
+import { mergeRules, type RuleChange, readEffect } from './rule-effect.ts';
 
 interface Draft {
   /** The host's rules when the user began to edit, or at the last merge. */
@@ -92,6 +92,9 @@ export function Rules({ host, grant: { rules }, draft, setDraft }: RulesEditing)
   return (
     <Card title="Rules" actions={edit}>
       <RuleList rules={rules} />
+      {rules !== null && host.profiles && (
+        <footer class="muted">It may read its profiles wherever no rule matches.</footer>
+      )}
     </Card>
   );
 }
@@ -105,7 +108,8 @@ function RuleList({
   readonly action?: (rule: AccessRule) => ComponentChildren;
 }) {
   if (rules === null) return <p class="padded muted">None, so it may read what its mapping shows.</p>;
-  if (rules.length === 0) return <p class="padded muted">The list is empty, so it may read nothing.</p>;
+  if (rules.length === 0)
+    return <p class="padded muted">The list is empty, so no rule lets it read anything.</p>;
   const writtenRules = new Set(withoutDerivedRules(rules));
   return (
     <ol class="rules">
@@ -223,7 +227,9 @@ function Editor({
             }}
           />
         )}
-        {canSave && address !== undefined && <Preview address={address} before={grant} after={after} />}
+        {canSave && address !== undefined && (
+          <Preview address={address} before={grant} after={after} profiles={host.profiles ?? []} />
+        )}
         {/* Other addresses, or released ones that may come back, have other mappings or rules than the first. */}
         {(hasDifferingAddresses(host) || host.next !== undefined) && (
           <Notice
@@ -268,10 +274,11 @@ function Editor({
 }
 
 /** Lists the values that the address would gain and lose by the edited rules. */
-function Preview(change: { readonly address: string; readonly before: Grant; readonly after: Grant }) {
+function Preview(change: RuleChange) {
   const { client } = useSession();
   const key = JSON.stringify([
     change.address,
+    change.profiles,
     change.before.rules,
     change.after.rules,
     [...change.after.mapping],

@@ -1,3 +1,4 @@
+import { fileOwnerOf, profilePathOf } from '@metad/kv-store/internal/host-model';
 import type { Change, JsonValue, RecordChange } from '@metad/metad-api/client';
 import { type Difference, signOf } from '../../shared/differences.ts';
 
@@ -8,7 +9,17 @@ export const VERBS = ['added', 'changed', 'removed'] as const;
 export type Verb = (typeof VERBS)[number];
 
 /** The kinds of things, in the order in which they are shown: the largest first. */
-const NOUNS = ['host', 'network', 'range', 'boot file', 'value', 'mapping', 'rule list', 'record'] as const;
+const NOUNS = [
+  'host',
+  'profile',
+  'network',
+  'range',
+  'boot file',
+  'value',
+  'mapping',
+  'rule list',
+  'record',
+] as const;
 export type Noun = (typeof NOUNS)[number];
 
 /** The things of one kind that a write adds, changes or removes. */
@@ -16,14 +27,15 @@ export interface ChangeGroup {
   readonly verb: Verb;
   readonly noun: Noun;
   /**
-   * The names of hosts, networks or ranges; paths for values; addresses for mappings and rules; `HOST/FILE` for boot
-   * files.
+   * The names of hosts, profiles, networks or ranges; paths for values; addresses for mappings and rules; `OWNER/FILE`
+   * for boot files.
    */
   readonly names: readonly string[];
 }
 
 const RECORD_NOUNS: Readonly<Record<string, Noun>> = {
   host: 'host',
+  profile: 'profile',
   range: 'range',
   network: 'network',
   file: 'boot file',
@@ -46,6 +58,7 @@ function addressesOf(host: JsonValue | undefined): readonly string[] {
 export function groupsOf(changes: readonly Change[], records: readonly RecordChange[] = []): ChangeGroup[] {
   const hosts = records.filter(({ kind }) => kind === 'host');
   const verbs = new Map(hosts.map((host) => [host.path, verbOf(host)]));
+  for (const one of records) if (one.kind === 'profile') verbs.set(profilePathOf(one.path), verbOf(one));
   const hostAddresses = new Set(
     hosts.flatMap(({ before, after }) => [...addressesOf(before), ...addressesOf(after)]),
   );
@@ -55,9 +68,9 @@ export function groupsOf(changes: readonly Change[], records: readonly RecordCha
   };
   for (const record of records) {
     const { kind, path } = record;
-    const [host = ''] = path.split('/');
-    // The boot files and the session mode of an added or removed host are not listed beside it.
-    if ((kind === 'file' || kind === 'session') && (verbs.get(host) ?? 'changed') !== 'changed') continue;
+    const owner = kind === 'file' ? fileOwnerOf(path) : path;
+    // The boot files and the session mode of an added or removed host or profile are not listed beside it.
+    if ((kind === 'file' || kind === 'session') && (verbs.get(owner) ?? 'changed') !== 'changed') continue;
     if (kind === 'session') note('changed', 'host', path);
     // A network always counts as changed, never as added or removed, because it exists without settings too.
     else note(kind === 'network' ? 'changed' : verbOf(record), RECORD_NOUNS[kind] ?? 'record', path);

@@ -66,6 +66,18 @@ export function DataLink({ path, text = path }: { readonly path: string; readonl
   );
 }
 
+/** Links to profiles, in their order. */
+export function ProfileLinks({ of }: { readonly of: readonly string[] }) {
+  return of.map((name, i) => (
+    <span key={name} class="profile">
+      {i > 0 && ', '}
+      <a href={LINKS.profile(name)}>
+        <Text of={name} />
+      </a>
+    </span>
+  ));
+}
+
 export function GatewayLink({ name }: { readonly name: string }) {
   return (
     <a href={LINKS.gateway(name)}>

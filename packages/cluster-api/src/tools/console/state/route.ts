@@ -1,3 +1,4 @@
+import { profileNameOf } from '@metad/kv-store/internal/host-model';
 import { canonicalPath, segmentsOf } from '@metad/kv-store/internal/path';
 import type { RosterSort, StateFilter } from '@metad/metad-api/client';
 import { HOST_LIST_SORTS, STATE_FILTERS } from '@metad/metad-api/internal/host-order';
@@ -7,11 +8,20 @@ import { useLayoutEffect, useState } from 'preact/hooks';
 // fragment. A browser does not send the fragment. So links work below any path of a proxy, and the names in them never
 // reach the proxy's log.
 
-export const HISTORY_KINDS = ['all', 'data', 'host', 'mapping', 'rule', 'range', 'network'] as const;
+export const HISTORY_KINDS = [
+  'all',
+  'data',
+  'host',
+  'profile',
+  'mapping',
+  'rule',
+  'range',
+  'network',
+] as const;
 
 export interface HistoryFilter {
   readonly kind: (typeof HISTORY_KINDS)[number];
-  /** A path of the data, or the name of a host, an address, a range or a network. Empty: all. */
+  /** A path of the data, or the name of a host, a profile, an address, a range or a network. Empty: all. */
   readonly name: string;
   readonly author: string;
 }
@@ -27,8 +37,8 @@ export interface HostFilter {
 }
 
 export type Route =
-  | { readonly type: 'start' | 'guests' | 'cluster' | 'networks' | 'gateways' | 'unknown' }
-  | { readonly type: 'gateway'; readonly name: string }
+  | { readonly type: 'start' | 'guests' | 'cluster' | 'profiles' | 'networks' | 'gateways' | 'unknown' }
+  | { readonly type: 'gateway' | 'profile'; readonly name: string }
   /** `cursors` has the cursor of each page after the first, up to the shown one. */
   | { readonly type: 'hosts'; readonly filter: HostFilter; readonly cursors: readonly string[] }
   /** These prefill the form. `like` names a host to copy. */
@@ -61,6 +71,8 @@ function withQuery(link: string, query: Readonly<Record<string, string | undefin
 export const LINKS = {
   guests: '#/guests',
   cluster: '#/cluster',
+  profiles: '#/profiles',
+  profile: (name: string) => `#/profiles/${encode(name)}`,
   networks: '#/networks',
   gateways: '#/gateways',
   gateway: (name: string) => `#/gateways/${encode(name)}`,
@@ -89,6 +101,12 @@ export const LINKS = {
   data: (path: string) => ['#/data', ...segmentsOf(canonicalPath(path)).map(encode)].join('/'),
 };
 
+/** The link to the owner of boot files, which is the name of a host or the path of a profile. */
+export function linkOfOwner(owner: string): string {
+  const profile = profileNameOf(owner);
+  return profile === null ? LINKS.host(owner) : LINKS.profile(profile);
+}
+
 export function routeOf(fragment: string): Route {
   const [, routePath = '', search = ''] = /^#?\/?([^?]*)\??(.*)$/s.exec(fragment) ?? [];
   const names = fragment.length > MAX_LINK_CHARACTERS ? null : decode(routePath);
@@ -102,6 +120,7 @@ export function routeOf(fragment: string): Route {
     return { type: 'hosts', filter: hostFilterOf(given), cursors: given('after').split(' ').filter(Boolean) };
   if (page === 'hosts') return { type: 'host', name, path };
   if (page === 'clients' && name !== '') return { type: 'client', address: name, path };
+  if (page === 'profiles') return name === '' ? { type: page } : { type: 'profile', name };
   if (page === 'gateways') return name === '' ? { type: page } : { type: 'gateway', name };
   if (page === 'add-host')
     return {

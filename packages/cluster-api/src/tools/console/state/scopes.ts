@@ -1,3 +1,4 @@
+import { bootPathOf, fileOwnerOf, profileNameOf } from '@metad/kv-store/internal/host-model';
 import { isAtOrBelow, ROOT } from '@metad/kv-store/internal/path';
 import type { CredentialScopes, HistoryEntry, ManagedHost } from '@metad/metad-api/client';
 
@@ -43,11 +44,6 @@ export function maySeePartOf(scopes: CredentialScopes, path: string): boolean {
   );
 }
 
-/** Returns the path for which a token needs the scope `read` or `write` to read or write the boot files of a host. */
-export function bootPathOf(host: string): string {
-  return `/nodes/${host}/cloud-init`;
-}
-
 /** A write replaces all boot files of a host, so the console must also read them. */
 export function mayChangeBootFiles(scopes: CredentialScopes, host: ManagedHost): boolean {
   const path = bootPathOf(host.name);
@@ -71,7 +67,11 @@ export function mayUndo(
   const changes = [...(changed ?? within ?? [{ kind: 'data', path: ROOT }]), ...records];
   return changes.every(({ kind, path }) => {
     if (kind === 'data') return mayAccess(scopes, 'write', path);
-    if (kind === 'file') return mayAccess(scopes, 'write', bootPathOf(path.slice(0, path.indexOf('/'))));
-    return ['mapping', 'rule', 'host', 'range'].includes(kind) && hasScope(scopes, 'rules');
+    if (kind === 'file') {
+      // The boot files of a profile need `admin`.
+      const owner = fileOwnerOf(path);
+      return profileNameOf(owner) === null && mayAccess(scopes, 'write', bootPathOf(owner));
+    }
+    return ['mapping', 'rule', 'host', 'profile', 'range'].includes(kind) && hasScope(scopes, 'rules');
   });
 }

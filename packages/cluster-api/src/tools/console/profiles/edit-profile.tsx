@@ -1,0 +1,62 @@
+import { PROFILE_NAME } from '@metad/kv-store/internal/host-model';
+import { FormCard } from '../changes/form-card.tsx';
+import { Review } from '../changes/review.tsx';
+import { Field } from '../parts/fields.tsx';
+import { MAX_NAME_CHARACTERS } from '../parts/limits.ts';
+import { LINKS, navigate } from '../state/route.ts';
+import { type ProfileDraft, planProfile } from './profile-plans.ts';
+
+const NAME_RULE =
+  'A name has up to 63 letters, digits, dots, hyphens and underscores, and starts with a letter or digit.';
+
+/** The form that adds a profile, or changes its tenant. `present` is the tenant that it has. */
+export function ProfileEditor({
+  draft,
+  present = '',
+  onChange,
+}: {
+  readonly draft: ProfileDraft;
+  readonly present?: string | undefined;
+  readonly onChange: (draft: ProfileDraft | null) => void;
+}) {
+  const { isNew } = draft;
+  const [name, tenant] = [draft.name.trim(), draft.tenant.trim()];
+  const review = (close: () => void) => (
+    <Review
+      title={`${isNew ? 'Add' : 'Change'} ${name}?`}
+      words={isNew ? ['Add the profile', 'Added the profile'] : ['Save', 'Saved the profile']}
+      plan={(context) => planProfile({ isNew, name, tenant }, context)}
+      onDone={() => {
+        onChange(null);
+        navigate(LINKS.profile(name));
+      }}
+      onClose={close}
+    />
+  );
+  return (
+    <FormCard
+      title={isNew ? 'The new profile' : 'Edit the profile'}
+      isChanged={isNew ? name !== '' : tenant !== present}
+      review={review}
+      onDiscard={() => onChange(null)}
+    >
+      {isNew && (
+        <Field
+          label="Name"
+          placeholder="web"
+          fault={name === '' || PROFILE_NAME.test(name) ? null : NAME_RULE}
+          limit={MAX_NAME_CHARACTERS}
+          value={draft.name}
+          onInput={(text) => onChange({ ...draft, name: text })}
+        />
+      )}
+      <Field
+        label="Tenant"
+        hint="Optional. Giving the profile to a host of another tenant warns."
+        limit={MAX_NAME_CHARACTERS}
+        value={draft.tenant}
+        onInput={(text) => onChange({ ...draft, tenant: text })}
+      />
+    </FormCard>
+  );
+}

@@ -1,0 +1,111 @@
+import { profilePathOf } from '@metad/kv-store/internal/host-model';
+import type { ManagedProfile } from '@metad/metad-api/client';
+import { useState } from 'preact/hooks';
+import { BootFiles } from '../hosts/boot-files.tsx';
+import { FileEditor, useFileDraft } from '../hosts/edit-boot-file.tsx';
+import { Removal } from '../hosts/edit-host.tsx';
+import { HistoryCard } from '../hosts/host-page.tsx';
+import { Card, Facts, PageHead } from '../parts/layout.tsx';
+import { Empty, Loaded, Warnings } from '../parts/notice.tsx';
+import { count, DataLink, MachineLink, Text } from '../parts/text.tsx';
+import { useDraft } from '../state/drafts.ts';
+import { LINKS } from '../state/route.ts';
+import { hasScope } from '../state/scopes.ts';
+import { useSession } from '../state/session.ts';
+import { useRead } from '../state/use-read.ts';
+import { ProfileEditor } from './edit-profile.tsx';
+import { type ProfileDraft, planProfileRemoval } from './profile-plans.ts';
+
+const MAX_HOSTS = 20;
+
+/** The page of one profile: its boot files, hosts and history, with their editors. */
+export function ProfilePage({ name }: { readonly name: string }) {
+  const { client, scopes } = useSession();
+  const path = profilePathOf(name);
+  const read = useRead(name, (options) => client.profiles.get(name, options));
+  const [draft, setDraft] = useDraft<ProfileDraft>(`profile ${name}`);
+  const [fileDraft, setFileDraft] = useFileDraft(path);
+  const [isRemoving, setRemoving] = useState(false);
+  const profile = read.value?.found ? read.value.value : null;
+  const isAdmin = scopes.admin === true;
+  const actions = profile !== null && hasScope(scopes, 'rules') && (
+    <>
+      <button
+        type="button"
+        disabled={draft !== null}
+        onClick={() => setDraft({ isNew: false, name, tenant: profile.tenant ?? '' })}
+      >
+        Edit profile
+      </button>
+      {(isAdmin || profile.files.length === 0) && (
+        <button type="button" class="bad" onClick={() => setRemoving(true)}>
+          Remove profile
+        </button>
+      )}
+    </>
+  );
+  // The editors stay if somebody removes the profile, so that their text is not lost.
+  const fileEditor = fileDraft && (
+    <FileEditor owner={path} present={profile?.files ?? []} draft={fileDraft} onChange={setFileDraft} />
+  );
+  return (
+    <>
+      <PageHead title={name} parent={['Profiles', LINKS.profiles]} actions={actions} />
+      {draft && <ProfileEditor draft={draft} present={profile?.tenant} onChange={setDraft} />}
+      <Warnings title="Guests may ignore a part of the boot files" of={profile?.warnings ?? []} />
+      <Loaded read={read}>
+        {() => (
+          <>
+            {profile === null ? (
+              <>
+                <Empty icon="profiles" title="There is no such profile">
+                  <p>If it was removed, its history can bring it back.</p>
+                </Empty>
+                {fileEditor}
+              </>
+            ) : (
+              <div class="columns host">
+                <div class="stack">
+                  {fileEditor || (
+                    <BootFiles owner={path} of={profile} mayChange={isAdmin} onEdit={setFileDraft} />
+                  )}
+                </div>
+                <Details of={profile} />
+              </div>
+            )}
+            <HistoryCard kind="profile" name={name} />
+          </>
+        )}
+      </Loaded>
+      {isRemoving && (
+        <Removal noun="profile" name={name} plan={planProfileRemoval} onClose={() => setRemoving(false)} />
+      )}
+    </>
+  );
+}
+
+function Details({ of: { name, tenant, hosts } }: { readonly of: ManagedProfile }) {
+  const { client } = useSession();
+  const { value } = useRead(name, (options) =>
+    client.hosts.page({ ...options, profile: name, pageSize: MAX_HOSTS }),
+  );
+  const links = value?.items.map((host) => (
+    <div key={host.name}>
+      <MachineLink of={{ host: host.name, address: null, range: null }} />
+    </div>
+  ));
+  return (
+    <Card title="Details">
+      <Facts
+        rows={[
+          ['Tenant', tenant && <Text key="tenant" of={tenant} />],
+          ['Data', <DataLink key="data" path={profilePathOf(name)} />],
+          ['Hosts', hosts === 0 ? 'none' : links],
+        ]}
+      />
+      {hosts > MAX_HOSTS && (
+        <footer class="muted">The first of {count(hosts, 'host')}. metadctl lists all.</footer>
+      )}
+    </Card>
+  );
+}

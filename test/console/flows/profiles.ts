@@ -1,0 +1,84 @@
+import { expect, test } from 'vitest';
+import type { Stage } from '../stage.ts';
+
+/** The life of a profile. */
+export function profileFlows(stage: Stage): void {
+  const save = async (action: string, ...texts: string[]) => {
+    const { tab } = stage;
+    await tab.button('Review changes').click();
+    for (const text of texts) await tab.dialog.getByText(text).first().waitFor();
+    await tab.submit(action);
+  };
+
+  test('adds a profile, gives it to hosts, undoes a change of its file, and removes it', async () => {
+    const { client, tab } = stage;
+    const cloudInit = { 'vendor-data': 'packages: []' };
+    await client.profiles.put('base', { cloudInit, data: { ntp: 'one' }, tenant: '<b>acme</b>' });
+    await tab.link('Profiles').click();
+    await tab.button('Add a profile').click();
+    await tab.field('Name').fill('web');
+    await save('Add the profile', 'Adds 1 profile');
+    await tab.button('Add a file').click();
+    await tab.field('user-data').fill('#cloud-config\nruncmd: [first]\n');
+    await save('Save', 'Save user-data of the profile web?', 'Adds 1 boot file');
+
+    await client.hosts.put('app-1', { addresses: ['10.40.0.1'] });
+    await tab.go('#/hosts/app-1');
+    await tab.button('Edit host').click();
+    await tab.field('Profiles').fill('base, web');
+    await save('Save', 'profiles of host app-1', 'of the tenant "<b>acme</b>"');
+    await tab.region('Boot files').getByText('It comes from the profile web.').waitFor();
+    await tab.region('Mapping').getByText('/self/profile').first().waitFor();
+    await tab.expectAccessible();
+    await tab.button('Edit rules').click();
+    await tab.field('Path of a new rule').fill('/profiles');
+    await tab.button('Forbid').click();
+    await tab.region('Edit the rules').locator('.effect').getByText('/profiles/base/ntp').waitFor();
+    await tab.button('Discard').click();
+
+    await tab.link('Add one like this').click();
+    await tab.field('Name').fill('app-2');
+    await tab.field('Addresses').fill('10.40.0.2');
+    await save('Add the host', 'profiles of host app-2');
+    expect(await client.hosts.get('app-2')).toMatchObject({
+      value: { profiles: ['base', 'web'], files: [] },
+    });
+
+    await tab.link('Profiles').click();
+    await tab.shows(tab.rows('Profiles'), ['base <b>acme</b> vendor-data 2', 'web user-data 2']);
+    await tab.expectAccessible();
+    await tab.link('web').click();
+    await tab.link('app-2').waitFor();
+    await tab.button('Edit user-data').click();
+    await tab.field('user-data').fill('#cloud-config\nruncmd: [second]\n');
+    await save('Save', 'reach only first boots');
+    const history = tab.region('History');
+    await history.getByText('changed user-data of the profile web').click();
+    await history.getByText('runcmd: [second]').waitFor();
+    await tab.expectAccessible();
+    await history.getByRole('button', { name: /^Undo/ }).first().click();
+    await tab.dialog.getByRole('button', { name: /^Undo/ }).click();
+    await tab.region('Boot files').getByText('runcmd: [first]').waitFor();
+
+    await tab.go('#/profiles/base');
+    await tab.sees('Guests may ignore a part of the boot files');
+    await tab.button('Edit profile').click();
+    await tab.field('Tenant').fill('');
+    await save('Save', 'Changes 1 profile');
+    await tab.button('Remove profile').click();
+    await tab.dialog.getByText('has the profile "base"').waitFor();
+    await tab.button('Cancel').click();
+    for (const host of ['app-1', 'app-2']) await client.hosts.patch(host, { profiles: ['web'] });
+    await tab.button('Remove profile').click();
+    await tab.field('Remove its data at /profiles/base, too').check();
+    await tab.dialog.getByText('Removes 1 profile and 1 value').waitFor();
+    await tab.submit('Remove the profile');
+    await tab.shows(tab.rows('Profiles'), ['web user-data 2']);
+
+    await stage.signInAs('operator', { read: true, write: true, rules: true }, '#/profiles/web');
+    await tab.region('Boot files').getByText('runcmd: [first]').waitFor();
+    await history.getByText('added the profile web').waitFor();
+    const forAdmins = /^(Undo|Edit user-data|Add a file|Remove)/;
+    expect(await tab.page.getByRole('button', { name: forAdmins }).count()).toBe(0);
+  });
+}
