@@ -23,8 +23,6 @@ export function checkBootFiles(
   );
   const [refusals, warnings]: [string[], string[]] = [[], []];
   const nodeWordings: string[] = [];
-  /** The node repeats the warnings of a profile for a host that gets it. */
-  const ofProfiles = new Set<string>();
   for (const host of changedHosts) {
     const profile = profileNameOf(host);
     const files: ReadonlyMap<string, Buffer> =
@@ -39,16 +37,13 @@ export function checkBootFiles(
       bootWarningsByFile((file) => files.get(file), profile === null ? facts : 'profile'),
     )) {
       warnings.push(...texts.map((text) => locate(name, text)));
-      if (profile !== null)
-        for (const text of texts) ofProfiles.add(`${text} (from the profile "${profile}")`);
       nodeWordings.push(...texts.flatMap((text) => [text, `${JSON.stringify(host)}: ${text}`]));
     }
   }
   // The node may put the host's name before a warning, and a response header has only the start of a long warning. So
   // both wordings are compared, and only by their start.
   const starts = new Set(nodeWordings.map((text) => text.slice(0, COMPARED_CHARACTERS)));
-  const covers = (warning: string) =>
-    starts.has(warning.slice(0, COMPARED_CHARACTERS)) || ofProfiles.has(warning.replace(/^"[^"]*": /, ''));
+  const covers = (warning: string) => starts.has(warning.slice(0, COMPARED_CHARACTERS));
   // The hosts of a table may share a file.
   return { refusals: [...new Set(refusals)], warnings: [...new Set(warnings)], covers };
 }

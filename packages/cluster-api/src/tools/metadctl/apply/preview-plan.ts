@@ -140,8 +140,6 @@ class PreviewRunner {
       if (!(error instanceof Error) || ![400, 409, 413].includes(Number(status))) throw error;
       const { refused, rest } = part.split(operationOf(error));
       const text = refused === null ? withoutOperation(error) : locate(error, refused, this.#locations);
-      // The plan has checked that its earlier writes create the profiles of its hosts, and free those that it removes.
-      if (status === 409 && !isFirst && /no profile is called|has the profile/.test(text)) return NO_PREVIEW;
       if (status === 409 && !isFirst)
         return {
           preview: null,

@@ -19,9 +19,9 @@ import {
 } from '../framework/manage-command.ts';
 import { formatTable, withoutControls } from '../framework/output.ts';
 import { type PlannedWrite, type WriteFlags, writeCommand, writeRetrying } from '../framework/write.ts';
-import { planBootFiles, readStoredFiles, warningsOfFiles } from './cloud-init.ts';
-import { CLOUD_INIT_OPTION, type HostFlags } from './host-flags.ts';
-import { firstProfiles, planProfile, readExistingProfile } from './profiles.ts';
+import { planBootFiles, readStoredFiles, warningsOfFiles } from '../hosts/cloud-init.ts';
+import { CLOUD_INIT_OPTION, type HostFlags } from '../hosts/host-flags.ts';
+import { firstProfiles, planProfile, readExistingProfile } from '../hosts/profiles.ts';
 
 interface SetFlags extends WriteFlags, Pick<HostFlags, 'cloud_init' | 'tenant'> {
   readonly data?: string;
