@@ -157,6 +157,56 @@ components:
           description: 1 allows; 0, null or none forbids
       required:
         - path
+    ProfilePage:
+      type: object
+      properties:
+        profiles:
+          type: array
+          items:
+            $ref: "#/components/schemas/Profile"
+        cursor:
+          type:
+            - string
+            - "null"
+      required:
+        - profiles
+        - cursor
+    Profile:
+      type: object
+      properties:
+        name:
+          type: string
+        tenant:
+          type: string
+        files:
+          type: array
+          items:
+            type: string
+        hosts:
+          type: integer
+          description: The number of hosts that have it. /v1/hosts?profile=NAME lists them
+        warnings:
+          type: array
+          items:
+            type: string
+          description: About its boot files. Not in lists
+      required:
+        - name
+        - files
+        - hosts
+    ProfileInput:
+      type: object
+      properties:
+        cloudInit:
+          type: object
+          additionalProperties: {}
+          description: 'Replaces the boot files user-data, vendor-data, meta-data, network-config, network_data.json. Each is a text, or {"base64": "…"}'
+        data:
+          description: Replaces /profiles/NAME
+        tenant:
+          type: string
+          description: Giving the profile to a host of another tenant warns; empty for none
+      additionalProperties: false
     RangePage:
       type: object
       properties:
@@ -270,6 +320,18 @@ components:
           additionalProperties:
             $ref: "#/components/schemas/Grant"
           description: "By network: what a released address saw, if that differs. The next address there gets no more"
+        profiles:
+          type: array
+          items:
+            type: string
+          description: Later ones win
+        profileFiles:
+          type: object
+          additionalProperties:
+            type: array
+            items:
+              type: string
+          description: The boot files that come from profiles, each with the names of these. Not in lists
         files:
           type: array
           items:
@@ -421,6 +483,18 @@ components:
           additionalProperties:
             $ref: "#/components/schemas/Grant"
           description: "By network: what a released address saw, if that differs. The next address there gets no more"
+        profiles:
+          type: array
+          items:
+            type: string
+          description: Later ones win
+        profileFiles:
+          type: object
+          additionalProperties:
+            type: array
+            items:
+              type: string
+          description: The boot files that come from profiles, each with the names of these. Not in lists
         files:
           type: array
           items:
@@ -490,6 +564,13 @@ components:
           type: object
           additionalProperties: {}
           description: 'Replaces the boot files user-data, vendor-data, meta-data, network-config, network_data.json. Each is a text, or {"base64": "…"}'
+        profiles:
+          type: array
+          items:
+            type: string
+            pattern: ^[a-zA-Z\d][\w.-]{0,62}$
+          maxItems: 16
+          description: Replaces its profiles, of which later ones win
         instanceId:
           type: string
         tenant:
@@ -572,6 +653,13 @@ components:
           type: object
           additionalProperties: {}
           description: 'Replaces the boot files user-data, vendor-data, meta-data, network-config, network_data.json. Each is a text, or {"base64": "…"}'
+        profiles:
+          type: array
+          items:
+            type: string
+            pattern: ^[a-zA-Z\d][\w.-]{0,62}$
+          maxItems: 16
+          description: Replaces its profiles, of which later ones win
         instanceId:
           type: string
         tenant:
@@ -921,6 +1009,18 @@ components:
                 additionalProperties:
                   $ref: "#/components/schemas/Grant"
                 description: "By network: what a released address saw, if that differs. The next address there gets no more"
+              profiles:
+                type: array
+                items:
+                  type: string
+                description: Later ones win
+              profileFiles:
+                type: object
+                additionalProperties:
+                  type: array
+                  items:
+                    type: string
+                description: The boot files that come from profiles, each with the names of these. Not in lists
               files:
                 type: array
                 items:
@@ -1186,6 +1286,7 @@ components:
             - rule
             - host
             - range
+            - profile
           default: data
         path:
           type: string
@@ -1390,6 +1491,7 @@ components:
             - session
             - range
             - network
+            - profile
         path:
           type: string
         before: {}
@@ -1418,6 +1520,13 @@ components:
           type: array
           items:
             type: string
+        profileFiles:
+          type: object
+          additionalProperties:
+            type: array
+            items:
+              type: string
+          description: The boot files that come from profiles, each with the names of these. Not in lists
         path:
           type: string
         rules:
@@ -7476,6 +7585,730 @@ paths:
             text/plain; charset=utf-8:
               schema:
                 type: string
+  /v1/profiles:
+    get:
+      operationId: listProfiles
+      tags:
+        - profiles
+      summary: List profiles, in byte order of their names
+      security:
+        - {}
+        - token:
+            - read
+        - token:
+            - rules
+      parameters:
+        - name: Accept
+          in: header
+          description: The format of the response. Without this header it is text
+          schema:
+            type: string
+            default: application/json
+        - name: X-Metad-Version
+          in: header
+          description: Same as min_version
+          schema:
+            type: string
+        - schema:
+            type: integer
+            minimum: 1
+            maximum: 999999999
+          required: false
+          name: limit
+          in: query
+        - schema:
+            type: string
+          required: false
+          name: cursor
+          in: query
+        - schema:
+            type: string
+            description: Format JSON with line breaks; "false" turns it off
+          required: false
+          description: Format JSON with line breaks; "false" turns it off
+          name: pretty
+          in: query
+        - schema:
+            type: string
+            enum:
+              - local
+              - linearizable
+          required: false
+          name: consistency
+          in: query
+        - schema:
+            type: integer
+            minimum: 0
+            maximum: 9007199254740991
+          required: false
+          name: min_version
+          in: query
+        - schema:
+            type: string
+            pattern: ^(?:\d+(?:\.\d+)?)?$
+          required: false
+          name: max_lag
+          in: query
+      responses:
+        "200":
+          description: A page of profiles
+          headers:
+            X-Metad-RequestID:
+              description: Names the request in the audit, error and debug log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the response shows or has made, if any
+              schema:
+                type: string
+            ETag:
+              description: For If-Match and If-None-Match, if the response has one
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/ProfilePage"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/ProfilePage"
+        default:
+          description: A problem
+          headers:
+            X-Metad-RequestID:
+              description: Names the request in the audit, error and debug log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the response shows or has made, if any
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: With status 401
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
+  /v1/profiles/{name}:
+    get:
+      operationId: getProfile
+      tags:
+        - profiles
+      summary: Read a profile
+      security:
+        - {}
+        - token:
+            - read
+        - token:
+            - rules
+      parameters:
+        - name: Accept
+          in: header
+          description: The format of the response. Without this header it is text
+          schema:
+            type: string
+            default: application/json
+        - name: X-Metad-Version
+          in: header
+          description: Same as min_version
+          schema:
+            type: string
+        - schema:
+            type: string
+            minLength: 1
+          required: true
+          name: name
+          in: path
+        - schema:
+            type: string
+            description: Format JSON with line breaks; "false" turns it off
+          required: false
+          description: Format JSON with line breaks; "false" turns it off
+          name: pretty
+          in: query
+        - schema:
+            type: string
+            enum:
+              - local
+              - linearizable
+          required: false
+          name: consistency
+          in: query
+        - schema:
+            type: integer
+            minimum: 0
+            maximum: 9007199254740991
+          required: false
+          name: min_version
+          in: query
+        - schema:
+            type: string
+            pattern: ^(?:\d+(?:\.\d+)?)?$
+          required: false
+          name: max_lag
+          in: query
+      responses:
+        "200":
+          description: The profile
+          headers:
+            X-Metad-RequestID:
+              description: Names the request in the audit, error and debug log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the response shows or has made, if any
+              schema:
+                type: string
+            ETag:
+              description: For If-Match and If-None-Match, if the response has one
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Profile"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Profile"
+        default:
+          description: A problem
+          headers:
+            X-Metad-RequestID:
+              description: Names the request in the audit, error and debug log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the response shows or has made, if any
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: With status 401
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
+    put:
+      operationId: putProfile
+      tags:
+        - profiles
+      summary: Create or change a profile. Parts that are left out stay as they are. Boot files need the scope "admin"
+      security:
+        - {}
+        - token:
+            - rules
+      parameters:
+        - name: Accept
+          in: header
+          description: The format of the response. Without this header it is text
+          schema:
+            type: string
+            default: application/json
+        - schema:
+            type: string
+            minLength: 1
+          required: true
+          name: name
+          in: path
+        - schema:
+            type: string
+            description: Format JSON with line breaks; "false" turns it off
+          required: false
+          description: Format JSON with line breaks; "false" turns it off
+          name: pretty
+          in: query
+        - schema:
+            type: string
+            pattern: ^[!-~]{1,255}$
+          required: false
+          name: idempotency-key
+          in: header
+        - schema:
+            type: string
+          required: false
+          name: x-metad-author
+          in: header
+        - schema:
+            type: string
+            description: '"*", or the ETag of an earlier response'
+          required: false
+          description: '"*", or the ETag of an earlier response'
+          name: if-match
+          in: header
+        - schema:
+            type: string
+            enum:
+              - "*"
+          required: false
+          name: if-none-match
+          in: header
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              $ref: "#/components/schemas/ProfileInput"
+      responses:
+        "200":
+          description: Committed, and applied on this node
+          headers:
+            X-Metad-RequestID:
+              description: Names the request in the audit, error and debug log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the response shows or has made, if any
+              schema:
+                type: string
+            ETag:
+              description: For If-Match and If-None-Match, if the response has one
+              schema:
+                type: string
+            X-Metad-Warning:
+              description: A JSON list of texts, if the write is probably a mistake
+              schema:
+                type: string
+            X-Metad-Warning-Details:
+              description: A JSON list with the ProblemDetails of each warning, or null
+              schema:
+                type: string
+            Idempotency-Replayed:
+              description: '"true" if an earlier request with this key made the write'
+              schema:
+                type: string
+            X-Metad-Undo:
+              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Confirmation"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Confirmation"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
+        default:
+          description: A problem
+          headers:
+            X-Metad-RequestID:
+              description: Names the request in the audit, error and debug log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the response shows or has made, if any
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: With status 401
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
+    delete:
+      operationId: deleteProfile
+      tags:
+        - profiles
+      summary: Remove a profile that no host has, with its boot files
+      security:
+        - {}
+        - token:
+            - rules
+      parameters:
+        - name: Accept
+          in: header
+          description: The format of the response. Without this header it is text
+          schema:
+            type: string
+            default: application/json
+        - schema:
+            type: string
+            minLength: 1
+          required: true
+          name: name
+          in: path
+        - schema:
+            type: string
+            enum:
+              - "true"
+              - "false"
+            description: Remove /profiles/NAME, too
+          required: false
+          description: Remove /profiles/NAME, too
+          name: data
+          in: query
+        - schema:
+            type: string
+            description: Format JSON with line breaks; "false" turns it off
+          required: false
+          description: Format JSON with line breaks; "false" turns it off
+          name: pretty
+          in: query
+        - schema:
+            type: string
+            pattern: ^[!-~]{1,255}$
+          required: false
+          name: idempotency-key
+          in: header
+        - schema:
+            type: string
+          required: false
+          name: x-metad-author
+          in: header
+        - schema:
+            type: string
+            description: '"*", or the ETag of an earlier response'
+          required: false
+          description: '"*", or the ETag of an earlier response'
+          name: if-match
+          in: header
+        - schema:
+            type: string
+            enum:
+              - "*"
+          required: false
+          name: if-none-match
+          in: header
+      responses:
+        "200":
+          description: Committed, and applied on this node
+          headers:
+            X-Metad-RequestID:
+              description: Names the request in the audit, error and debug log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the response shows or has made, if any
+              schema:
+                type: string
+            ETag:
+              description: For If-Match and If-None-Match, if the response has one
+              schema:
+                type: string
+            X-Metad-Warning:
+              description: A JSON list of texts, if the write is probably a mistake
+              schema:
+                type: string
+            X-Metad-Warning-Details:
+              description: A JSON list with the ProblemDetails of each warning, or null
+              schema:
+                type: string
+            Idempotency-Replayed:
+              description: '"true" if an earlier request with this key made the write'
+              schema:
+                type: string
+            X-Metad-Undo:
+              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Confirmation"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Confirmation"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
+        default:
+          description: A problem
+          headers:
+            X-Metad-RequestID:
+              description: Names the request in the audit, error and debug log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the response shows or has made, if any
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: With status 401
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
+  /v1/profiles/{name}/files/{file}:
+    get:
+      operationId: getProfileFile
+      tags:
+        - profiles
+      summary: Read a boot file as it was stored
+      security:
+        - {}
+        - token:
+            - read
+      x-limited-to-paths: true
+      parameters:
+        - name: Accept
+          in: header
+          description: The format of the response. Without this header it is text
+          schema:
+            type: string
+            default: application/json
+        - name: X-Metad-Version
+          in: header
+          description: Same as min_version
+          schema:
+            type: string
+        - schema:
+            type: string
+            minLength: 1
+          required: true
+          name: name
+          in: path
+        - schema:
+            type: string
+            minLength: 1
+          required: true
+          name: file
+          in: path
+        - schema:
+            type: string
+            description: Format JSON with line breaks; "false" turns it off
+          required: false
+          description: Format JSON with line breaks; "false" turns it off
+          name: pretty
+          in: query
+        - schema:
+            type: string
+            enum:
+              - local
+              - linearizable
+          required: false
+          name: consistency
+          in: query
+        - schema:
+            type: integer
+            minimum: 0
+            maximum: 9007199254740991
+          required: false
+          name: min_version
+          in: query
+        - schema:
+            type: string
+            pattern: ^(?:\d+(?:\.\d+)?)?$
+          required: false
+          name: max_lag
+          in: query
+      responses:
+        "200":
+          description: The bytes
+          headers:
+            X-Metad-RequestID:
+              description: Names the request in the audit, error and debug log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the response shows or has made, if any
+              schema:
+                type: string
+            ETag:
+              description: For If-Match and If-None-Match, if the response has one
+              schema:
+                type: string
+          content:
+            application/octet-stream:
+              schema:
+                type: string
+                format: binary
+        default:
+          description: A problem
+          headers:
+            X-Metad-RequestID:
+              description: Names the request in the audit, error and debug log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the response shows or has made, if any
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: With status 401
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
+  /v1/profiles/{name}/files/{file}/sha256/{hash}:
+    get:
+      operationId: getProfileFileByHash
+      tags:
+        - profiles
+      summary: Read the content of a boot file that has this hash, now or in the history
+      security:
+        - {}
+        - token:
+            - read
+      x-limited-to-paths: true
+      parameters:
+        - name: Accept
+          in: header
+          description: The format of the response. Without this header it is text
+          schema:
+            type: string
+            default: application/json
+        - name: X-Metad-Version
+          in: header
+          description: Same as min_version
+          schema:
+            type: string
+        - schema:
+            type: string
+            minLength: 1
+          required: true
+          name: name
+          in: path
+        - schema:
+            type: string
+            minLength: 1
+          required: true
+          name: file
+          in: path
+        - schema:
+            type: string
+            minLength: 1
+          required: true
+          name: hash
+          in: path
+        - schema:
+            type: string
+            description: Format JSON with line breaks; "false" turns it off
+          required: false
+          description: Format JSON with line breaks; "false" turns it off
+          name: pretty
+          in: query
+        - schema:
+            type: string
+            enum:
+              - local
+              - linearizable
+          required: false
+          name: consistency
+          in: query
+        - schema:
+            type: integer
+            minimum: 0
+            maximum: 9007199254740991
+          required: false
+          name: min_version
+          in: query
+        - schema:
+            type: string
+            pattern: ^(?:\d+(?:\.\d+)?)?$
+          required: false
+          name: max_lag
+          in: query
+      responses:
+        "200":
+          description: The bytes
+          headers:
+            X-Metad-RequestID:
+              description: Names the request in the audit, error and debug log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the response shows or has made, if any
+              schema:
+                type: string
+            ETag:
+              description: For If-Match and If-None-Match, if the response has one
+              schema:
+                type: string
+          content:
+            application/octet-stream:
+              schema:
+                type: string
+                format: binary
+        default:
+          description: A problem
+          headers:
+            X-Metad-RequestID:
+              description: Names the request in the audit, error and debug log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the response shows or has made, if any
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: With status 401
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
   /v1/ranges:
     get:
       operationId: listRanges
@@ -8090,6 +8923,12 @@ paths:
             type: string
           required: false
           name: address
+          in: query
+        - schema:
+            type: string
+            pattern: ^[a-zA-Z\d][\w.-]{0,62}$
+          required: false
+          name: profile
           in: query
         - schema:
             type: string
@@ -10163,7 +11002,7 @@ paths:
       operationId: batch
       tags:
         - batch
-      summary: "Write data, mappings, rules, hosts and ranges together: all operations are applied, or none"
+      summary: "Write data, mappings, rules, hosts, profiles and ranges together: all operations are applied, or none"
       security:
         - {}
         - token:
@@ -10292,7 +11131,7 @@ paths:
       operationId: previewBatch
       tags:
         - batch
-      summary: "Preview: Write data, mappings, rules, hosts and ranges together: all operations are applied, or none"
+      summary: "Preview: Write data, mappings, rules, hosts, profiles and ranges together: all operations are applied, or none"
       security:
         - {}
         - token:
@@ -11440,6 +12279,7 @@ paths:
               - host
               - range
               - network
+              - profile
           required: false
           name: tree
           in: query
@@ -11635,6 +12475,7 @@ paths:
               - host
               - range
               - network
+              - profile
           required: false
           name: tree
           in: query
@@ -11824,6 +12665,7 @@ paths:
               - host
               - range
               - network
+              - profile
           required: false
           name: tree
           in: query
@@ -12279,7 +13121,7 @@ paths:
               properties:
                 path:
                   type: string
-                  description: Of the data. A boot file counts as /nodes/HOST/cloud-init/FILE
+                  description: Of the data. A boot file counts as /nodes/HOST/cloud-init/FILE, or /profiles/NAME/cloud-init/FILE
               required:
                 - path
               additionalProperties: false
@@ -12384,7 +13226,7 @@ paths:
               properties:
                 path:
                   type: string
-                  description: Of the data. A boot file counts as /nodes/HOST/cloud-init/FILE
+                  description: Of the data. A boot file counts as /nodes/HOST/cloud-init/FILE, or /profiles/NAME/cloud-init/FILE
               required:
                 - path
               additionalProperties: false
