@@ -1,4 +1,5 @@
 import { type Change, parentOf, type Version } from '@metad/kv-store';
+import { PROFILES } from '@metad/kv-store/internal';
 import { type Entitlement, sharedSourceOf } from '../view/entitlements.ts';
 
 export interface WindowLimits {
@@ -124,7 +125,8 @@ export class LatestChanges {
   add(change: NamedChange): void {
     const { version } = change;
     if (change.type !== 'data') {
-      this.#ofType.set(change.type, version);
+      const isOnlyOfProfiles = change.hosts.length === 1 && change.hosts[0] === PROFILES;
+      if (!isOnlyOfProfiles) this.#ofType.set(change.type, version);
       for (const name of change.hosts) this.#versionsOf(change).set(name, version);
       return;
     }
@@ -178,7 +180,7 @@ export class LatestChanges {
 
   /**
    * Whether there was any change of this type after `since`. This also finds the change of a host without addresses,
-   * which names no client.
+   * which names no client. The boot files of profiles don't count as a network here.
    */
   hasAny(type: 'owner' | 'network', since: Version): boolean {
     return (this.#ofType.get(type) ?? 0) > since;
