@@ -27,8 +27,10 @@ export function isForeign({ network, tenant }: NetworkAndTenant, owner: Owner): 
 }
 
 /** Compiles what a grant allows. Without rules, the targets of its mapping are readable. */
-export function accessOf({ mapping, rules }: Grant): Access {
-  return rules === null ? Access.ofTargets(mappedPaths(mapping)) : Access.ofRules(rules);
+export function accessOf({ mapping, rules }: Grant, profilePaths: readonly string[] = []): Access {
+  return rules === null
+    ? Access.ofTargets([...mappedPaths(mapping), ...profilePaths])
+    : Access.ofRules(rules, profilePaths);
 }
 
 /** Returns the paths of the allowing rules, or the mapping's targets if there are no rules. Wildcards become `ANY`. */

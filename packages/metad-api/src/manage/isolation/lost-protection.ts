@@ -1,5 +1,11 @@
 import { isAtOrBelow, type StateView } from '@metad/kv-store';
-import { type AccessChange, type Grant, type HostAccess, networkNameOf } from '@metad/kv-store/internal';
+import {
+  type AccessChange,
+  type Grant,
+  type HostAccess,
+  networkNameOf,
+  profilePathOf,
+} from '@metad/kv-store/internal';
 import {
   ALLOW,
   dataPathOf,
@@ -48,8 +54,8 @@ export function* lostProtection(
 }
 
 /** Returns a warning if the grant `after` shows a path that `before` has forbidden. `reader` is for the message. */
-function warningsOfLostRule(reader: string, before: Grant, after: Grant): string[] {
-  const path = findLostRestriction(before, after);
+function warningsOfLostRule(reader: string, before: Grant, after: Grant, host?: HostAccess): string[] {
+  const path = findLostRestriction(before, after, host?.profiles?.map(profilePathOf));
   return path === null ? [] : [`this lets ${reader} read ${quote(path)}, which was forbidden`];
 }
 
@@ -117,6 +123,7 @@ function* ofGrants(name: string, before: HostAccess, after: HostAccess): Iterabl
         `${address} of the host ${quote(name)}`,
         grantsBefore.get(address) ?? nextBefore,
         grant,
+        after,
       ),
     );
     const nextAddress = `the next address of the host ${quote(name)} in the network ${network}`;
@@ -125,7 +132,7 @@ function* ofGrants(name: string, before: HostAccess, after: HostAccess): Iterabl
       ([one]) => networkNameOf(one) === network && !grantsAfter.has(one),
     );
     const ofNext = [
-      ...warningsOfLostRule(nextAddress, nextBefore, nextAfter),
+      ...warningsOfLostRule(nextAddress, nextBefore, nextAfter, after),
       ...(hasLostAddress ? ofSiblings(nextAddress, before, nextBefore, nextAfter) : []),
     ];
     yield* [...ofAddresses, ...ofNext].slice(0, 1);

@@ -9,14 +9,19 @@ const MAX_PAIRS = 2000;
 /**
  * Compares two grants (mappings with their rules). Returns a path that the rules of `before` have hidden, and at which
  * `after` shows something; null if there is none. A new rule that makes an exception to a forbidding rule does not
- * count, because the restriction is still there.
+ * count, because the restriction is still there. `profilePaths` are readable without a rule.
  */
-export function findLostRestriction(before: Grant, after: Grant): string | null {
+export function findLostRestriction(
+  before: Grant,
+  after: Grant,
+  profilePaths: readonly string[] = [],
+): string | null {
   if (before.rules === null || isSameGrant(before, after)) return null;
   const modesAfter = new Map(after.rules?.map(({ path, mode }) => [path, mode]));
   const removed = before.rules.filter(({ path, mode }) => mode === FORBID && modesAfter.get(path) !== FORBID);
   if (removed.length === 0 && after.rules !== null) return null;
-  const [accessBefore, accessAfter, allowed] = [accessOf(before), accessOf(after), allowedPaths(after)];
+  const [accessBefore, accessAfter] = [accessOf(before, profilePaths), accessOf(after, profilePaths)];
+  const allowed = [...allowedPaths(after), ...profilePaths];
   const isGained = (path: string | null): boolean =>
     path !== null && accessAfter.allows(path) && !accessBefore.allows(path);
   if (removed.length * allowed.length > MAX_PAIRS) return removed[0]?.path ?? null;
