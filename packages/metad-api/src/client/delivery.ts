@@ -25,12 +25,12 @@ export interface Reader {
   readonly keys: readonly string[];
   /**
    * The path of the rule that allows `value`. Null if the reader has no rules, and so may read the targets of its
-   * mapping.
+   * mapping, or if only its profile allows the value.
    */
   readonly rule: string | null;
   /**
    * The names of the reader's boot files that are at or below the path. A boot file counts as
-   * `/nodes/HOST/cloud-init/NAME`.
+   * `/nodes/HOST/cloud-init/NAME`, or as `/profiles/PROFILE/cloud-init/NAME` if it comes from a profile.
    */
   readonly bootFiles: readonly string[];
 }

@@ -1,5 +1,14 @@
 import type { Setting, StateView } from '@metad/kv-store';
-import type { AccessChange, Grant, HostRecord, Preview } from '@metad/kv-store/internal';
+import {
+  type AccessChange,
+  fileOwnerOf,
+  fileOwnersOf,
+  type Grant,
+  type HostRecord,
+  type Preview,
+  profileNameOf,
+  winningFiles,
+} from '@metad/kv-store/internal';
 import { NO_GRANT } from '@metad/kv-store/internal/host-model';
 import { addressOf, inNetwork } from '../../http/client-name.ts';
 import { prefixLengthOf } from '../../http/prefix-set.ts';
@@ -11,8 +20,9 @@ import type { Scan } from '../scan/scans.ts';
 
 /**
  * The grant (mapping and rules) that applies to a client. If the client gets it from a range, `range` names that range.
+ * `profiles` are those of its host.
  */
-export interface GrantSource {
+export interface GrantSource extends Pick<HostRecord, 'profiles'> {
   readonly grant: Grant;
   readonly range?: string;
 }
@@ -34,11 +44,13 @@ export class AccessState {
   readonly changedClients = new Map<string, { readonly host: string | null; readonly grant: Grant }>();
   /** The names of the hosts whose records the preview changes, by their new instance ids. */
   readonly changedInstances = new Map<string, string>();
+  /** The names of the profiles whose boot files the preview changes. */
+  readonly changedProfiles = new Set<string>();
   readonly #view: StateView;
   /** The rows that the preview changes, by kind and name. Null: the row is removed. */
   readonly #records = new Map<string, string | null>();
-  /** The hosts for which the preview writes a boot file. */
-  readonly #newFiles = new Set<string>();
+  /** The names of the boot files that the preview writes or removes, by their owner. */
+  readonly #changedFiles = new Map<string, string[]>();
   #hasNewRanges = false;
 
   private constructor(view: StateView, policy: SessionPolicy) {
@@ -54,7 +66,7 @@ export class AccessState {
     const after = new AccessState(view, sessionSettings ? policyIn(sessionSettings) : before.policy);
     for (const { kind, path, after: text } of preview.changes) {
       if (kind === 'host' || kind === 'file') after.#records.set(`${kind} ${path}`, text);
-      if (kind === 'file' && text !== null) after.#newFiles.add(path.slice(0, path.indexOf('/')));
+      if (kind === 'file') after.#noteFile(path);
       if (kind === 'host' && text !== null) after.changedInstances.set(JSON.parse(text).instanceId, path);
       if (meter.shouldYieldAfter(kind === 'host' ? QUERY_COST : 1)) yield;
     }
@@ -70,6 +82,13 @@ export class AccessState {
       if (meter.shouldYieldAfter(QUERY_COST)) yield;
     }
     return { before, after };
+  }
+
+  #noteFile(record: string): void {
+    const owner = fileOwnerOf(record);
+    this.#changedFiles.set(owner, [...(this.#changedFiles.get(owner) ?? []), record.slice(owner.length + 1)]);
+    const profile = profileNameOf(owner);
+    if (profile !== null) this.changedProfiles.add(profile);
   }
 
   #applyChange(change: AccessChange): void {
@@ -114,16 +133,28 @@ export class AccessState {
   }
 
   hasBootFiles(host: string | null): boolean {
-    if (host === null) return false;
-    const isKept = ({ name }: { readonly name: string }) =>
-      this.#records.get(`file ${host}/${name}`) !== null;
-    return this.#newFiles.has(host) || this.#view.registry().files(host).some(isKept);
+    return host !== null && this.bootFiles(host).length > 0;
+  }
+
+  /** The boot files that a host gets. Those that the preview writes have no version. */
+  bootFiles(host: string): { readonly owner: string; readonly name: string }[] {
+    return winningFiles(fileOwnersOf(host, this.host(host)?.profiles), (owner) => {
+      const changed = this.#changedFiles.get(owner) ?? [];
+      const kept = this.#view
+        .registry()
+        .files(owner)
+        .filter(({ name }) => !changed.includes(name));
+      const written = changed.filter((name) => this.#records.get(`file ${owner}/${name}`) !== null);
+      return [...kept, ...written.map((name) => ({ name }))];
+    });
   }
 
   /** Returns the grant that applies to a client: its own, or that of its range. Null for an unknown client. */
   grantSourceOf(client: string): GrantSource | null {
     const grant = this.changedClients.get(client)?.grant ?? this.#view.effects().grant(client);
-    const hasOwnGrant = grant.mapping.length > 0 || grant.rules !== null || this.hostOf(client) !== null;
+    const host = this.hostOf(client);
+    if (host !== null) return { grant, profiles: this.host(host)?.profiles };
+    const hasOwnGrant = grant.mapping.length > 0 || grant.rules !== null;
     return hasOwnGrant ? { grant } : this.#rangeAround(client, Number.POSITIVE_INFINITY);
   }
 

@@ -7,7 +7,7 @@ import { Access } from '../../view/access.ts';
 import { LeafReader } from '../../view/leaf-reader.ts';
 import { entitlementOfGrant } from '../readers/candidates.ts';
 import { ENTITLEMENT_LOAD_COST, type Scan } from '../scan/scans.ts';
-import type { BeforeAndAfter } from './access-state.ts';
+import type { BeforeAndAfter, GrantSource } from './access-state.ts';
 import { grantsDiffer } from './reached-clients.ts';
 
 /** The maximum number of changed grants (mappings with their rules) that are compared. */
@@ -20,8 +20,8 @@ const NO_ACCESS = Access.ofRules([]);
 
 /** The grant of one host, address or range, before and after the write. */
 interface Comparison extends Pick<AccessEffect, 'host' | 'address' | 'range'> {
-  readonly before: Grant;
-  readonly after: Grant;
+  readonly before: GrantSource;
+  readonly after: GrantSource;
 }
 
 export interface Effects {
@@ -42,7 +42,7 @@ export function* findEffects(scan: Scan, states: BeforeAndAfter, { access }: Pre
     for (const change of access) {
       if ((change.type === 'range') !== isRange) continue;
       for (const { before, after, ...who } of comparisonsOf(change, states)) {
-        if (!grantsDiffer(before, after)) continue;
+        if (isAlike(before, after)) continue;
         if (++compared > MAX_COMPARED) return { effects, effectsTruncated: true };
         const [old, next] = [accessOf(before), accessOf(after)];
         const [gains, losses] = [
@@ -66,8 +66,8 @@ function comparisonsOf(change: AccessChange, { before, after }: BeforeAndAfter):
   const isRange = change.type === 'range';
   // The former address of a host is compared with that host.
   if (!isRange && before.hostOf(name) !== null && after.hostOf(name) === null) return [];
-  const [old = NO_GRANT, next = NO_GRANT] = [before, after].map(
-    (state) => (isRange ? state.grantSourceOfRange(name) : state.grantSourceOf(name))?.grant,
+  const [old = { grant: NO_GRANT }, next = { grant: NO_GRANT }] = [before, after].map(
+    (state) => (isRange ? state.grantSourceOfRange(name) : state.grantSourceOf(name)) ?? undefined,
   );
   const who = isRange
     ? { host: null, address: null, range: name }
@@ -84,21 +84,28 @@ function comparisonsOfHost({ name, before, after }: Extract<AccessChange, { type
   const firstOf = (host: HostAccess | null): Grant => host?.addresses[0]?.[1] ?? host?.parked ?? NO_GRANT;
   const old = new Map(before?.addresses);
   const who = { host: name, address: null, range: null };
+  const pairOf = (from: Grant, to: Grant) => ({
+    before: { grant: from, profiles: before?.profiles },
+    after: { grant: to, profiles: after?.profiles },
+  });
   const all = (after?.addresses ?? []).map(([address, grant]) => ({
     ...who,
     address,
-    before: old.get(address) ?? firstOf(before),
-    after: grant,
+    ...pairOf(old.get(address) ?? firstOf(before), grant),
   }));
-  const [first = { before: firstOf(before), after: firstOf(after) }] = all;
+  const [first = pairOf(firstOf(before), firstOf(after))] = all;
   const allChangeAlike = all.every(
-    (one) => !grantsDiffer(one.before, first.before) && !grantsDiffer(one.after, first.after),
+    (one) => isAlike(one.before, first.before) && isAlike(one.after, first.after),
   );
   return allChangeAlike ? [{ ...first, ...who }] : all;
 }
 
-function accessOf(grant: Grant): Access {
-  return entitlementOfGrant(grant).access ?? NO_ACCESS;
+function isAlike(one: GrantSource, other: GrantSource): boolean {
+  return !grantsDiffer(one.grant, other.grant) && one.profiles?.join() === other.profiles?.join();
+}
+
+function accessOf({ grant, profiles }: GrantSource): Access {
+  return entitlementOfGrant(grant, { profiles }).access ?? NO_ACCESS;
 }
 
 /** Lists the values that `one` allows and `other` does not. */

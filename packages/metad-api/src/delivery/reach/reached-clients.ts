@@ -1,9 +1,12 @@
+import { isDeepStrictEqual } from 'node:util';
 import {
   type AccessChange,
+  fileOwnerOf,
   type Grant,
   isMacClient,
   networkNameOf,
   type Preview,
+  profileNameOf,
   type RecordPage,
 } from '@metad/kv-store/internal';
 import { isSameGrant } from '@metad/kv-store/internal/host-model';
@@ -30,7 +33,7 @@ export class ReachedClients {
     this.#states = states;
   }
 
-  /** Adds the hosts, addresses and ranges whose own record, mapping, rules or boot files change. */
+  /** Adds the hosts, addresses and ranges whose record, mapping, rules or boot files change. */
   *addChanged({ access, changes }: Preview): Steps<void> {
     for (const change of access) {
       if (change.type === 'host' && this.#isNoticed(change)) this.hosts.add(change.name);
@@ -39,7 +42,15 @@ export class ReachedClients {
       if (this.#scan.meter.shouldYieldAfter(4 * QUERY_COST)) yield;
     }
     for (const { kind, path } of changes)
-      if (kind === 'file') this.hosts.add(path.slice(0, path.indexOf('/')));
+      if (kind === 'file' && profileNameOf(fileOwnerOf(path)) === null) this.hosts.add(fileOwnerOf(path));
+    // A file of a profile does not reach a host that gets another one in its place.
+    const { before, after } = this.#states;
+    const addIfFilesChange = (host: string): void => {
+      if (!isDeepStrictEqual(before.bootFiles(host), after.bootFiles(host))) this.hosts.add(host);
+    };
+    const registry = this.#scan.view.registry();
+    for (const name of after.changedProfiles)
+      yield* this.#each((page) => registry.hostsBy('user', name, page), addIfFilesChange, 8 * QUERY_COST);
   }
 
   /** Adds the hosts, addresses and ranges that get another session mode, or whose network gets other settings. */
@@ -121,8 +132,8 @@ export class ReachedClients {
         new Map([...addresses, ...others, ...(parked === null ? [] : [['', parked] as const])]),
     );
     const [facts, newFacts] = [this.#states.before, this.#states.after].map((state) => {
-      const { id, instanceId, tenant, identity } = state.host(name) ?? {};
-      return JSON.stringify([id, instanceId, tenant, identity, state.record('session', name)]);
+      const { id, instanceId, tenant, identity, profiles } = state.host(name) ?? {};
+      return JSON.stringify([id, instanceId, tenant, identity, profiles, state.record('session', name)]);
     });
     const keys = [...(old?.keys() ?? []), ...(next?.keys() ?? [])];
     return facts !== newFacts || keys.some((key) => grantsDiffer(old?.get(key), next?.get(key)));
@@ -161,13 +172,17 @@ export class ReachedClients {
   }
 
   /** Calls `visit` for each name of a list that is read in pages. */
-  *#each(read: (page: RecordPage) => string[], visit: (name: string) => void): Steps<void> {
+  *#each(
+    read: (page: RecordPage) => string[],
+    visit: (name: string) => void,
+    cost = 4 * QUERY_COST,
+  ): Steps<void> {
     const { meter } = this.#scan;
     for (let after: string | undefined = ''; after !== undefined; ) {
       const page = read({ after, limit: PAGE_NAMES });
       for (const name of page) {
         visit(name);
-        if (meter.shouldYieldAfter(4 * QUERY_COST)) yield;
+        if (meter.shouldYieldAfter(cost)) yield;
       }
       after = page[PAGE_NAMES - 1];
     }

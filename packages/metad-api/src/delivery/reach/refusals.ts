@@ -23,7 +23,7 @@ export function mayRefuseClient(states: BeforeAndAfter, client: string): boolean
   const { before, after } = states;
   const host = before.hostOf(client);
   if (mayRefuseByTokenOrProxy(states, { client, host })) return true;
-  if (!after.changedClients.has(client)) return false;
+  if (!after.changedClients.has(client) && after.changedProfiles.size === 0) return false;
   const hasLostFiles = before.hasBootFiles(host) && !after.hasBootFiles(after.hostOf(client));
   return hasLostFiles || isNarrowed(before.grantSourceOf(client), after.grantSourceOf(client));
 }
@@ -67,6 +67,7 @@ function isNarrowed(before: GrantSource | null, after: GrantSource | null): bool
   // A client that falls back to a range loses something in any case: a range serves no cloud-init documents from the
   // data.
   if (after === null || (before.range === undefined && after.range !== undefined)) return true;
+  if (before.profiles?.join() !== after.profiles?.join()) return true;
   return !isSameGrant(narrowest([before.grant, after.grant]), before.grant);
 }
 

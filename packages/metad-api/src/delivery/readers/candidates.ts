@@ -1,5 +1,12 @@
 import { type AccessMode, canonicalPath, isAtOrBelow, parentOf, ROOT } from '@metad/kv-store';
-import { type ClientKind, type Grant, type HostRecord, targetsOf } from '@metad/kv-store/internal';
+import {
+  type ClientKind,
+  type Grant,
+  type HostRecord,
+  PROFILES,
+  profilePathOf,
+  targetsOf,
+} from '@metad/kv-store/internal';
 import { ALLOW } from '@metad/kv-store/internal/host-model';
 import { BoundedCache } from '../../bounded-cache.ts';
 import { QUERY_COST, type Steps } from '../../steps.ts';
@@ -47,8 +54,8 @@ const MAX_KNOWN_CHARACTERS = 256 * 1024;
 
 /**
  * Finds the candidates for reading some data: the clients whose rules may allow that. A client without rules may read
- * the targets of its mapping. The class goes through all clients, because an index would cost time in every write. Most
- * clients are ruled out by the texts of their paths, and only the rules of the others are compiled.
+ * the targets of its mapping, and a host its profiles. The class goes through all clients, because an index would cost
+ * time in every write. Most clients are ruled out by the texts of their paths, and only the rules of the others are compiled.
  *
  * Each `each…` method starts after the name `after`, so '' starts at the beginning. Its `visit` returns true to go on.
  */
@@ -73,16 +80,23 @@ export class Candidates {
     visit: (client: string, isCandidate: boolean) => BooleanOrSteps,
   ): Steps<void> {
     const { view, meter } = this.#scan;
+    const profilesMatter =
+      this.#selection.mayBeIn(PROFILES) && view.registry().names('user', { limit: 1 }).length > 0;
     for (let last: string | undefined = after; last !== undefined; ) {
       const page = view.grants().page(kind, { after: last, limit: PAGE_CLIENTS });
       for (const [client, listed] of page) {
         const items = listed ?? itemsOf(view.effects().grant(client));
+        const profilePaths = profilesMatter
+          ? view.registry().profilesOf(client)?.map(profilePathOf)
+          : undefined;
+        const mayGiveAccess =
+          items.some((item) => this.#mayGiveAccess(item)) ||
+          profilePaths?.some((path) => this.#selection.mayBeIn(path)) === true;
         const isCandidate =
-          items.some((item) => this.#mayGiveAccess(item)) &&
-          (items.every(allowsWholeBranch) || (yield* this.#isAllowed(items)));
+          mayGiveAccess && (items.every(allowsWholeBranch) || (yield* this.#isAllowed(items, profilePaths)));
         const goesOn = visit(client, isCandidate);
         if (goesOn !== true && !(yield* resolveBoolean(goesOn))) return;
-        if (meter.shouldYieldAfter(TEXT_COST + items.length / 2)) yield;
+        if (meter.shouldYieldAfter(TEXT_COST + items.length / 2 + (profilesMatter ? QUERY_COST : 0))) yield;
       }
       last = page[PAGE_CLIENTS - 1]?.[0];
     }
@@ -101,8 +115,9 @@ export class Candidates {
       const page = view.grants().unbound({ after: last, limit: PAGE_HOSTS });
       for (const name of page.names) {
         const entitlements: Entitlement[] = [];
-        for (const grant of grantsOfNextAddresses(view.registry().host(name))) {
-          const entitlement = entitlementOfGrant(grant);
+        const host = view.registry().host(name);
+        for (const grant of grantsOfNextAddresses(host)) {
+          const entitlement = entitlementOfGrant(grant, { profiles: host?.profiles });
           if (entitlement.access && (yield* resolveBoolean(this.#selection.mayBeAllowed(entitlement.access))))
             entitlements.push(entitlement);
         }
@@ -143,8 +158,8 @@ export class Candidates {
   }
 
   /** Compiles the items, and returns whether they may allow some of the selected data. */
-  *#isAllowed(items: GrantItems): Steps<boolean> {
-    const text = JSON.stringify(items);
+  *#isAllowed(items: GrantItems, profilePaths: readonly string[] = []): Steps<boolean> {
+    const text = JSON.stringify([items, profilePaths]);
     const known = this.#allowedByItems.get(text);
     if (known !== undefined) return known;
     const rules = items.flatMap((item) => (typeof item === 'string' ? [] : { path: item[0], mode: item[1] }));
@@ -152,7 +167,10 @@ export class Candidates {
       typeof item === 'string' ? targetsOf(item).map(canonicalPath) : [],
     );
     if (this.#scan.meter.shouldYieldAfter(PATH_COST * items.length)) yield;
-    const access = rules.length > 0 ? Access.ofRules(rules) : Access.ofTargets(targets);
+    const access =
+      rules.length > 0
+        ? Access.ofRules(rules, profilePaths)
+        : Access.ofTargets([...targets, ...profilePaths]);
     const isAllowed = yield* resolveBoolean(this.#selection.mayBeAllowed(access));
     this.#allowedByItems.set(text, isAllowed, text.length);
     return isAllowed;
@@ -182,13 +200,16 @@ export function overlaps(one: string, other: string): boolean {
   return isAtOrBelow(one, other) || isAtOrBelow(other, one);
 }
 
+/** What an entitlement has besides its grant. */
+export type BesidesGrant = Pick<Entitlement, 'range' | 'boot'> & Pick<HostRecord, 'profiles'>;
+
 /**
  * Compiles an entitlement from a grant (a mapping with its rules), such as that of a range, or the one that a client had
  * earlier. All such entitlements have the id -1, so the id does not tell them apart.
  */
 export function entitlementOfGrant(
   grant: Grant | null,
-  more: Pick<Entitlement, 'range' | 'boot'> = {},
+  { profiles, ...more }: BesidesGrant = {},
 ): Entitlement {
   const { mapping: leaves = [], rules = null } = grant ?? {};
   const groups = new Set<string>();
@@ -198,5 +219,5 @@ export function entitlementOfGrant(
     '',
     leaves.filter(([key]) => !groups.has(key)),
   );
-  return { ...compileEntitlement(-1, rules, mapping), ...more };
+  return { ...compileEntitlement(-1, rules, mapping, profiles), ...more };
 }

@@ -1,8 +1,8 @@
 import { isAtOrBelow, ROOT, segmentsOf } from '@metad/kv-store';
-import type { RegistryView } from '@metad/kv-store/internal';
-import { bootPathOf } from '@metad/kv-store/internal';
+import { bootPathOf, fileOwnersOf, profilePathOf, type RegistryView } from '@metad/kv-store/internal';
 import type { Reader } from '../../client/delivery.ts';
 import { MAX_STEP_LEAVES, QUERY_COST, type Steps } from '../../steps.ts';
+import { BY_PROFILE } from '../../view/access.ts';
 import { bootOf } from '../../view/boot-files.ts';
 import { type Entitlement, NO_ENTITLEMENT } from '../../view/entitlements.ts';
 import { Layers } from '../../view/layers.ts';
@@ -45,7 +45,7 @@ const LAYER_LIMITS = { ...METADATA_LIMITS, maxLeaves: 1000 };
 /** A reader lists up to this many keys of its mapping. */
 const MAX_KEYS = 16;
 
-/** Returns a page of the readers of a path. A host's boot files count as values below `bootPathOf(host)`. */
+/** Returns a page of the readers of a path. Boot files count as values below `bootPathOf(owner)`. */
 export function* findReaders(
   scan: Scan,
   {
@@ -98,8 +98,9 @@ function withFiles(
   entitlements: readonly Entitlement[],
   { registry, name, path }: { readonly registry: RegistryView; readonly name: string; readonly path: string },
 ): readonly Entitlement[] {
-  const host = overlaps(path, bootPathOf(name)) ? registry.host(name) : undefined;
-  const boot = host?.addresses.length === 0 ? bootOf(registry, { name, host }, '') : null;
+  const host = registry.host(name);
+  const mayShow = fileOwnersOf(name, host?.profiles).some((owner) => overlaps(path, bootPathOf(owner)));
+  const boot = mayShow && host?.addresses.length === 0 ? bootOf(registry, { name, host }, '') : null;
   return boot === null
     ? entitlements
     : [...entitlements, NO_ENTITLEMENT].map((entitlement) => ({ ...entitlement, boot }));
@@ -108,6 +109,12 @@ function withFiles(
 /** Returns a test for whether a client may have boot files at or below a path. No rule applies to boot files. */
 function fileFilter({ view }: Scan, path: string): (client: string) => boolean {
   const [, name] = segmentsOf(path);
+  if (path !== ROOT && overlaps(path, bootPathOf(profilePathOf(name ?? 'any'))))
+    return (client) =>
+      view
+        .registry()
+        .profilesOf(client)
+        ?.some((one) => one === (name ?? one)) === true;
   if (!overlaps(path, bootPathOf(name ?? 'any'))) return () => false;
   if (name === undefined) return () => true;
   const addresses = new Set(view.registry().host(name)?.addresses);
@@ -120,8 +127,8 @@ type Visibility = Omit<Reader, 'host' | 'address' | 'range'>;
 function* findVisibility(scan: Scan, entitlement: Entitlement, path: string): Steps<Visibility | null> {
   const { access, mapping, boot, hasRules } = entitlement;
   if (scan.meter.shouldYieldAfter(ENTITLEMENT_LOAD_COST)) yield;
-  const files = (boot?.files ?? []).map(({ name }) => name);
-  const bootFiles = files.filter((name) => isAtOrBelow(`${bootPathOf(boot?.host ?? '')}/${name}`, path));
+  const files = boot?.files.filter(({ owner, name }) => isAtOrBelow(`${bootPathOf(owner)}/${name}`, path));
+  const bootFiles = [...new Set(files?.map(({ name }) => name))];
   // Data can also be read by their own paths. Only the data at `/self` can't, if the client has a mapping that takes
   // that path.
   let value = yield* firstLeaf(scan, entitlement, { path, ...(mapping !== null && { except: SELF }) });
@@ -133,7 +140,7 @@ function* findVisibility(scan: Scan, entitlement: Entitlement, path: string): St
   }
   if (value === null && bootFiles.length === 0) return null;
   const ruling = value !== null && hasRules ? access?.decidingRule(value) : null;
-  return { value, keys, rule: ruling?.path ?? null, bootFiles };
+  return { value, keys, rule: ruling && ruling.index !== BY_PROFILE ? ruling.path : null, bootFiles };
 }
 
 /** Returns the path of the first value at or below `source.path` that the client may read, or null. */

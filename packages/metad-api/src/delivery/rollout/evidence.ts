@@ -209,6 +209,6 @@ export class Evidence {
   #hasSameBoot({ name }: Machine): boolean {
     const { scan, timeline, entitlements } = this.#past;
     if (name === null || timeline.hasUnknownChanges || entitlements.hosts.get(name)) return false;
-    return scan.view.registry().files(name).length > 0;
+    return scan.view.registry().bootFiles(name).length > 0;
   }
 }

@@ -3,22 +3,27 @@ import {
   type AccessPrior,
   clientAt,
   type EarlierAccess,
+  fileOwnerOf,
   type Grant,
   type HostRecord,
   networkNameOf,
+  profileNameOf,
+  profilePathOf,
+  type RegistryView,
 } from '@metad/kv-store/internal';
 import { nextGrant } from '@metad/kv-store/internal/host-model';
 import { BoundedCache } from '../../bounded-cache.ts';
-import type { Steps } from '../../steps.ts';
+import { QUERY_COST, type Steps } from '../../steps.ts';
 import { type Boot, bootOf, readBootFile } from '../../view/boot-files.ts';
 import { UNKNOWN_VALUE } from '../../view/earlier-data.ts';
 import { type Entitlement, NO_ENTITLEMENT } from '../../view/entitlements.ts';
 import { findRange } from '../../view/ranges.ts';
-import { entitlementOfGrant } from '../readers/candidates.ts';
+import { type BesidesGrant, entitlementOfGrant } from '../readers/candidates.ts';
 import type { Scan } from '../scan/scans.ts';
 import { isIdentifiedByHost, type Machine } from './machine.ts';
 import { at, type Moment, type Timeline } from './timeline.ts';
 
+const PAGE_HOSTS = 256;
 const MAX_SHARED_CHARACTERS = 1024 * 1024;
 /**
  * Limits the cache to 64 entitlements. Most are used once. If many were kept, they would reach V8's old generation and
@@ -28,7 +33,7 @@ const MIN_WEIGHT = MAX_SHARED_CHARACTERS / 64;
 
 /**
  * Rebuilds the entitlement of a machine (a host, or an address without one) at any moment of a timeline. An *entitlement* is all
- * that decides what an address sees: its mapping, its rules and its boot files. Equal entitlements are usually one object.
+ * that decides what an address sees: its mapping, rules, profiles and boot files. Equal entitlements are usually one object.
  */
 export class PastEntitlements {
   /**
@@ -36,13 +41,15 @@ export class PastEntitlements {
    * version, whose rollout is checked, made one of the changes. It is false if only later versions did.
    */
   readonly clients = new Map<string, boolean>();
-  /** Likewise, the hosts whose record or boot files have changed. */
+  /** Likewise, the hosts whose record or own boot files have changed, and those whose profile got other files by the version. */
   readonly hosts = new Map<string, boolean>();
   readonly #scan: Scan;
   readonly #timeline: Timeline;
-  /** The names of the changed rows: those of the mapping by client, and those of boot files by host. */
+  /** The names of the changed rows: those of the mapping by client, and those of boot files by owner. */
   readonly #mappingRows = new Map<string, string[]>();
   readonly #fileRows = new Map<string, string[]>();
+  /** By address, the hosts with a changed record that have had both this address and profiles. */
+  readonly #hostsWithProfiles = new Map<string, Set<string>>();
   readonly #cache = new BoundedCache<Entitlement>({ maxWeight: MAX_SHARED_CHARACTERS });
   /** The id of the last entitlement made here. These ids are negative, so they differ from those of the scan's entitlements. */
   #lastId = 0;
@@ -54,18 +61,45 @@ export class PastEntitlements {
 
   static *read(scan: Scan, timeline: Timeline): Steps<PastEntitlements> {
     const entitlements = new PastEntitlements(scan, timeline);
+    const profiles = new Set<string>();
     for (const kind of ['mapping', 'rules', 'host', 'file'] as const) {
       for (const [name, changes] of timeline.rows(kind)) {
-        const owner = kind === 'mapping' ? clientAt(name) : (name.split('/', 1)[0] ?? '');
+        const owner = kind === 'mapping' ? clientAt(name) : kind === 'file' ? fileOwnerOf(name) : name;
         const owners = kind === 'mapping' || kind === 'rules' ? entitlements.clients : entitlements.hosts;
-        owners.set(owner, owners.get(owner) || timeline.isChangedByVersion(changes));
+        const profile = profileNameOf(owner);
+        if (profile === null) owners.set(owner, owners.get(owner) || timeline.isChangedByVersion(changes));
+        else if (timeline.isChangedByVersion(changes)) profiles.add(profile);
         const parts =
           kind === 'mapping' ? entitlements.#mappingRows : kind === 'file' ? entitlements.#fileRows : null;
         if (parts?.get(owner)?.push(name) === undefined) parts?.set(owner, [name]);
         if (scan.meter.shouldYieldAfter(1)) yield;
       }
     }
+    yield* entitlements.#readProfileUsers(profiles);
     return entitlements;
+  }
+
+  /** Fills `#hostsWithProfiles`, and adds to `hosts` those that have or have had one of the `changed` profiles. */
+  *#readProfileUsers(changed: ReadonlySet<string>): Steps<void> {
+    const [registry, { meter }] = [this.#scan.view.registry(), this.#scan];
+    for (const [name, changes] of this.#timeline.rows('host')) {
+      for (const text of [...changes.map(({ before }) => before), registry.row('host', name)?.value]) {
+        if (meter.shouldYieldAfter(QUERY_COST)) yield;
+        if (!text?.includes('"profiles":')) continue;
+        const { addresses, profiles }: HostRecord = JSON.parse(text);
+        if (profiles?.some((one) => changed.has(one))) this.hosts.set(name, true);
+        for (const client of addresses)
+          this.#hostsWithProfiles.set(client, (this.#hostsWithProfiles.get(client) ?? new Set()).add(name));
+      }
+    }
+    for (const profile of changed) {
+      for (let after: string | undefined = ''; after !== undefined; ) {
+        const page = registry.hostsBy('user', profile, { after, limit: PAGE_HOSTS });
+        for (const name of page) this.hosts.set(name, true);
+        after = page[PAGE_HOSTS - 1];
+        if (meter.shouldYieldAfter(QUERY_COST + page.length)) yield;
+      }
+    }
   }
 
   /**
@@ -78,7 +112,10 @@ export class PastEntitlements {
     if (name !== null && host !== null && this.hasConstantEntitlement(machine, client)) {
       // Nearly all hosts take this branch, so it reuses the host record that was already read.
       const boot = bootOf(view.registry(), { name, host }, client);
-      return this.#compileOrReuse(view.effects().grant(client), boot === null ? {} : { boot });
+      return this.#compileOrReuse(view.effects().grant(client), {
+        profiles: host.profiles,
+        ...(boot && { boot }),
+      });
     }
     if (this.hasConstantEntitlement(machine, client)) return this.#scan.entitlementOf(client);
     const grants = this.#grantsAt([client], moment);
@@ -86,9 +123,11 @@ export class PastEntitlements {
     if (name === null || !isIdentifiedByHost(machine, client)) {
       const grant = grants.grant(client);
       const boot = name === null ? null : this.#bootAt(name, client, moment);
-      const hasOwnEntitlement = grant.rules !== null || grant.mapping.length > 0 || boot !== null;
+      const profiles = this.#profilesAt(client, moment);
+      const hasOwnEntitlement =
+        grant.rules !== null || grant.mapping.length > 0 || boot !== null || profiles !== undefined;
       return hasOwnEntitlement
-        ? this.#compileOrReuse(grant, boot === null ? {} : { boot })
+        ? this.#compileOrReuse(grant, { profiles, ...(boot && { boot }) })
         : this.ofRange(client, moment);
     }
     const record = this.hostAt(name, moment);
@@ -98,12 +137,21 @@ export class PastEntitlements {
       ? grants.grant(client)
       : nextGrant(this.#grantsAt(record.addresses, moment).grantsOf(record), networkNameOf(client));
     const boot = this.#bootAt(name, client, moment);
-    return this.#compileOrReuse(grant, boot === null ? {} : { boot });
+    return this.#compileOrReuse(grant, { profiles: record.profiles, ...(boot && { boot }) });
+  }
+
+  /** Returns the profiles of whichever host had an address at a moment. */
+  #profilesAt(client: string, moment: Moment): HostRecord['profiles'] {
+    const names = this.#hostsWithProfiles.get(client);
+    if (names === undefined) return this.#scan.view.registry().profilesOf(client);
+    const hosts = [...names].map((name) => this.hostAt(name, moment));
+    return hosts.find((host) => host?.addresses.includes(client))?.profiles;
   }
 
   /** Whether the client has had its present entitlement throughout the timeline. */
-  hasConstantEntitlement({ name, clients }: Machine, client: string): boolean {
-    if (!clients.has(client) || this.clients.has(client)) return false;
+  hasConstantEntitlement({ name, host, clients }: Machine, client: string): boolean {
+    if (!clients.has(client) || this.clients.has(client) || this.#hostsWithProfiles.has(client)) return false;
+    if (host?.profiles?.some((one) => this.#fileRows.has(profilePathOf(one)))) return false;
     return name === null ? this.#timeline.rows('range').size === 0 : !this.hosts.has(name);
   }
 
@@ -120,10 +168,10 @@ export class PastEntitlements {
    */
   readDocument(boot: Boot, path: string): string | null {
     let isContentUnknown = false;
-    const file = (host: string, name: string): Buffer | undefined => {
-      const version = boot.files.find((one) => one.name === name)?.version ?? 0;
-      const change = this.#timeline.nextChange('file', `${host}/${name}`, at(version));
-      if (change === undefined) return this.#scan.view.registry().file(host, name);
+    const file = (owner: string, name: string): Buffer | undefined => {
+      const version = boot.files.find((one) => one.owner === owner && one.name === name)?.version ?? 0;
+      const change = this.#timeline.nextChange('file', `${owner}/${name}`, at(version));
+      if (change === undefined) return this.#scan.view.registry().file(owner, name);
       const isKept = !change.before?.startsWith(UNKNOWN_VALUE);
       isContentUnknown ||= !isKept;
       return isKept ? Buffer.from(change.before ?? '', 'base64') : undefined;
@@ -157,28 +205,28 @@ export class PastEntitlements {
     return this.#scan.view.effects().earlier(priors);
   }
 
+  #bootAt(name: string, client: string, moment: Moment): Boot | null {
+    const host = this.hostAt(name, moment);
+    return host && bootOf({ files: (owner) => this.#filesAt(owner, moment) }, { name, host }, client);
+  }
+
   /**
-   * Returns a host's boot files at a moment, each as a name and a version. A file that was replaced since gets the last
+   * Returns an owner's boot files at a moment, each as a name and a version. A file that was replaced since gets the last
    * version at which its old content existed, so that `readDocument` finds that content in the timeline.
    */
-  #bootAt(host: string, client: string, moment: Moment): Boot | null {
+  #filesAt(owner: string, moment: Moment): ReturnType<RegistryView['files']> {
     const files = new Map(
       this.#scan.view
         .registry()
-        .files(host)
+        .files(owner)
         .map((file) => [file.name, file]),
     );
-    for (const row of this.#fileRows.get(host) ?? []) {
-      const [name, change] = [row.slice(host.length + 1), this.#timeline.nextChange('file', row, moment)];
+    for (const row of this.#fileRows.get(owner) ?? []) {
+      const [name, change] = [row.slice(owner.length + 1), this.#timeline.nextChange('file', row, moment)];
       if (change?.before === null) files.delete(name);
       else if (change !== undefined) files.set(name, { name, version: versionOf(change.version - 1) });
     }
-    const inOrder = [...files.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
-    const record = this.hostAt(host, moment);
-    return (
-      record &&
-      bootOf({ files: (owner) => (owner === host ? inOrder : []) }, { name: host, host: record }, client)
-    );
+    return [...files.values()];
   }
 
   /**
@@ -198,7 +246,7 @@ export class PastEntitlements {
   }
 
   /** Compiles an entitlement, or returns an equal one from the cache. The checks compare entitlements by identity to save work. */
-  #compileOrReuse({ mapping: keys, rules }: Grant, more: Pick<Entitlement, 'range' | 'boot'>): Entitlement {
+  #compileOrReuse({ mapping: keys, rules }: Grant, more: BesidesGrant): Entitlement {
     const mapping = keys.toSorted(([a], [b]) => (a < b ? -1 : 1));
     const content = JSON.stringify([mapping, rules, more]);
     const known = this.#cache.get(content);

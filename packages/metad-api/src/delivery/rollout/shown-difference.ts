@@ -98,9 +98,13 @@ function hasSameValueSince(
 function keepsBoot(...boots: [before: Boot | undefined, after: Boot, later: Boot]): boolean {
   const [before, after, later] = boots.map((boot) => {
     const { files = [], ...facts } = boot ?? {};
+    // Several owners may have a `meta-data`.
+    const byName = Object.entries(Object.groupBy(files, ({ name }) => name));
     return new Map<string, unknown>([
       ...Object.entries(facts),
-      ...files.map(({ name, version }) => [name, version] as const),
+      ...byName.map(
+        ([name, parts]) => [name, parts?.map((one) => `${one.owner} ${one.version}`).join()] as const,
+      ),
     ]);
   });
   const at = (parts: typeof before, name: string): unknown => parts?.get(name) ?? '';

@@ -15,6 +15,7 @@ const KINDS: readonly ChangeKind[] = [
   'session',
   'range',
   'network',
+  'profile',
 ];
 /** The number of rows in one read of the history. A boot file may be large. */
 const PAGE_ROWS = { file: 4, others: 256 };
