@@ -62,6 +62,7 @@ export class CommandSize {
     );
     return (
       ROWS_PER_HOST +
+      (given?.profiles?.length ?? 0) +
       rowsPerAddress * (present.length + (given?.addresses?.length ?? 1) + (given?.macs?.length ?? 0))
     );
   }
