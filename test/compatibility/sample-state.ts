@@ -7,7 +7,7 @@ export const TOKEN = 'a-token-for-compatibility-tests';
 export const TOKEN_FLAGS = ['--manage_token', TOKEN, '--cluster_token', TOKEN];
 export const AS_ADMIN = { Authorization: `Bearer ${TOKEN}` };
 
-/** Also the name of a value, a credential, a host and a network, so that it fits the path parameter of every route. */
+/** Also the name of a value, a credential, a host, a profile and a network, so that it fits the path parameter of every route. */
 export const CLIENT = '10.0.0.1';
 /** Needs a session token, in releases that have them. */
 export const GUARDED_CLIENT = '10.0.0.2';
@@ -31,6 +31,8 @@ export const QUESTIONS = [
   'manage /v1/clients?macs=true',
   'manage /v1/preview/latest/meta-data/mac?ip=52:54:00:00:00:13@lan',
   '10.0.0.4 /self',
+  'manage /v1/profiles',
+  ...['/self', '/nocloud/user-data', '/nocloud/meta-data'].map((path) => `10.0.0.9 ${path}`),
 ];
 
 export function manage({ ports }: Node, method: string, path: string, body?: unknown): Promise<Reply> {
@@ -152,6 +154,23 @@ async function writeHosts(node: Node): Promise<void> {
   await write('PUT', '/v1/credentials/dhcp', { scopes: { addresses: ['red'] } });
   await writeIdentity(node);
   await writeMacs(node);
+  await writeProfiles(node);
+}
+
+/** Each command on profiles, and a host with two of them, if the cluster knows them. */
+async function writeProfiles(node: Node): Promise<void> {
+  const write = writerOf(node);
+  const base = { tenant: 'shop', cloudInit: { 'meta-data': 'zone: a' }, data: { ntp: 'one', port: '80' } };
+  if ((await manage(node, 'PUT', '/v1/profiles/base', base)).status !== 200) return;
+  const cloudInit = { 'meta-data': 'role: web', 'user-data': '#cloud-config\n' };
+  await write('PUT', `/v1/profiles/${CLIENT}`, { cloudInit, data: { port: '443' } });
+  await write('PUT', '/v1/hosts/shared', {
+    addresses: ['10.0.0.9'],
+    tenant: 'shop',
+    profiles: ['base', CLIENT],
+  });
+  await write('PUT', '/v1/profiles/gone', { cloudInit });
+  await write('DELETE', '/v1/profiles/gone');
 }
 
 /** Each place where a MAC address is stored, if the cluster knows them. */

@@ -122,6 +122,10 @@ function* ofRecord(host: HostRecord, { level, result }: Step): Iterable<Check> {
     host.identity === undefined || !host.followsSeed,
     'with an identity, no data decides its instance id',
   ];
+  yield [
+    host.profiles === undefined || (host.profiles.length > 0 && host.isRegistered && !host.followsSeed),
+    'with profiles, it is registered and follows no seed',
+  ];
   const kept = [parked ?? [], next?.map(([, grant]) => grant) ?? []].flat();
   yield [kept.every(({ mapping }) => isSorted(mapping.map(([key]) => key))), 'its kept grants are sorted'];
   if (next === undefined) return;
@@ -141,6 +145,7 @@ function* ofRecord(host: HostRecord, { level, result }: Step): Iterable<Check> {
 function* ofRows(name: string, host: HostRecord, is: Registry): Iterable<Check> {
   const { records } = is.rows;
   yield [host.addresses.every((one) => is.bindings.get(one)?.host === name), 'it owns its addresses'];
+  yield [(host.profiles ?? []).every((one) => records.has(`profile ${one}`)), 'its profiles exist'];
   const report: Report | null = JSON.parse(records.get(`report ${name}`) ?? 'null');
   yield [
     report === null || (report.id === host.id && report.instanceId === host.instanceId),
@@ -198,11 +203,12 @@ function* ofTable({ rows, hosts, bindings, granted }: Registry): Iterable<Check>
   const owned = [...hosts.values()].flatMap(({ addresses }) => addresses);
   yield [isUnique(owned), 'no address has two owners'];
   const needed = new Set([
-    ...[...hosts].flatMap(([name, { id, instanceId, networks, identity }]) => [
+    ...[...hosts].flatMap(([name, { id, instanceId, networks, identity, profiles = [] }]) => [
       `host ${name}`,
       `id ${id}/${name}`,
       `instance ${instanceId}/${name}`,
       ...networks.map((network) => `member ${network}/${name}`),
+      ...profiles.map((profile) => `user ${profile}/${name}`),
       ...(identity === undefined ? [] : [`identity ${name}`]),
     ]),
     ...owned.map((client) => `address ${client}`),
@@ -212,7 +218,10 @@ function* ofTable({ rows, hosts, bindings, granted }: Registry): Iterable<Check>
   for (const row of needed) yield [rows.records.has(row), `the row "${row}" exists`];
   for (const row of rows.records.keys()) {
     const [, host] = /^(?:file|session|report) ([^/]+)/.exec(row) ?? [];
-    yield [host === undefined ? needed.has(row) : hosts.has(host), `the row "${row}" has a reason to exist`];
+    const [, profile] = /^(?:profile |file \/profiles\/)([^/]+)/.exec(row) ?? [];
+    const isOwned =
+      host === undefined ? profile !== undefined && rows.records.has(`profile ${profile}`) : hosts.has(host);
+    yield [isOwned || needed.has(row), `the row "${row}" has a reason to exist`];
   }
 }
 
@@ -225,6 +234,19 @@ function* ofCommand(was: Registry, is: Registry, { level, operations, result }: 
   if (operations.every(knowsNoMacs))
     for (const mac of [...was.bindings.keys()].filter(isMacClient))
       yield [is.bindings.get(mac)?.tenure === was.bindings.get(mac)?.tenure, `${mac} stays with its host`];
+  // An undo may bring such a key back. The key of the profiles then hides it.
+  const hasOwnKey = (all: Registry, name: string): boolean => {
+    const host = all.hosts.get(name);
+    if (host?.profiles === undefined) return false;
+    const kept = [host.parked ?? [], host.next?.map(([, grant]) => grant) ?? []].flat();
+    const grants = [...kept, ...host.addresses.map((one) => all.grant(one))];
+    return grants.some(({ mapping }) => mapping.some(([key]) => key === '/profile'));
+  };
+  for (const name of operations[0]?.type === 'undo' ? [] : is.hosts.keys())
+    yield [
+      !hasOwnKey(is, name) || hasOwnKey(was, name),
+      `${name} does not get both profiles and the key \`profile\``,
+    ];
   const last = operations.at(-1);
   if (last?.type === 'putHost') {
     const host = is.hosts.get(last.name);
@@ -239,7 +261,8 @@ function* ofCommand(was: Registry, is: Registry, { level, operations, result }: 
     ];
   }
   // Other operations of the write could change the same rows.
-  if (last === undefined || operations.length > 1 || !('name' in last)) return;
+  if (last === undefined || operations.length > 1 || !('name' in last) || last.type.endsWith('Profile'))
+    return;
   const old = was.hosts.get(last.name);
   const lost = old?.addresses.filter((one) => !is.hosts.get(last.name)?.addresses.includes(one)) ?? [];
   yield [lost.every((one) => !is.granted.has(one)), 'a released address keeps no mapping and no rules'];

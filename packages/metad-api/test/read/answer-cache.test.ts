@@ -1,5 +1,5 @@
 import { type ContentCommand, version, writeOf } from '@metad/kv-store';
-import { HOSTS_LEVEL } from '@metad/kv-store/internal';
+import { PROFILES_LEVEL } from '@metad/kv-store/internal';
 import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { isLong } from '../../../../test/effort.ts';
@@ -98,7 +98,7 @@ test.for([...WORLDS, FIELDS])('$name: a cached response equals a new read of its
       const settings = { ...DEFAULT_METAD_SETTINGS, maxAnswerCacheBytes, maxCachedClients };
       const apps = withNetworks(createMetadApps({ replica, settings, clock: new ManualClock() }));
       try {
-        replica.applyAll([{ type: 'setFeatureLevel', level: HOSTS_LEVEL }]);
+        replica.applyAll([{ type: 'setFeatureLevel', level: PROFILES_LEVEL }]);
         replica.applyAll(start.map((command) => writeOf([command])));
         for (const { commands, publication, clients, isOnlySelf } of steps) {
           if (publication === 'late') replica.holdBack();

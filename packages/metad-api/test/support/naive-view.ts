@@ -27,9 +27,13 @@ export function naiveView(view: StateView, client: string, isTraced = false): Na
   };
   const isKnown = host !== undefined || own.rules !== null || own.mapping.length > 0;
   const { mapping, rules } = isKnown ? own : (registry.range(naiveRange(view, client) ?? '') ?? own);
-  const keys = mapping.map(([key, to]): [string, string[]] => [key, to[0] === '[' ? JSON.parse(to) : [to]]);
+  const profiles = (registry.host(host ?? '')?.profiles ?? []).map((name) => `/profiles/${name}`);
+  const keys = mapping
+    .filter(([key]) => profiles.length === 0 || namesOf(key)[0] !== 'profile')
+    .map(([key, to]): [string, string[]] => [key, to[0] === '[' ? JSON.parse(to) : [to]]);
+  if (profiles.length > 0) keys.push(['/profile', profiles]);
   const allowed = rules ?? keys.flatMap(([, targets]) => targets.map((path) => ({ path, mode: 1 as const })));
-  const readable = view.leaves('data', '/').filter(([path]) => allows(allowed, path));
+  const readable = view.leaves('data', '/').filter(([path]) => allows(allowed, path, profiles));
   const root = treeOf(readable);
   const self: Tree = {};
   for (const [key, targets] of keys) {
@@ -42,8 +46,10 @@ export function naiveView(view: StateView, client: string, isTraced = false): Na
       merged(targets.map((target) => (leaves.length > 0 ? find(treeOf(leaves), target) : undefined))),
     );
   }
-  const hasFiles = host !== undefined && registry.files(host).length > 0;
-  const userData = registry.file(host ?? '', 'user-data')?.toString() ?? '';
+  const owners = host === undefined ? [] : [...profiles, host];
+  const hasFiles = owners.some((owner) => registry.files(owner).length > 0);
+  const userData =
+    owners.flatMap((owner) => registry.file(owner, 'user-data')?.toString() ?? []).at(-1) ?? '';
   const at = (path: string): Node => {
     if (path === '/latest/user-data') {
       if (hasFiles) return userData;
@@ -58,17 +64,21 @@ export function naiveView(view: StateView, client: string, isTraced = false): Na
     if (keys.length === 0 && rules === null) return hasFiles ? 'forbidden' : 'none';
     const unmapped = path.startsWith('/self') ? [] : ['/'];
     const targets = keys.length > 0 ? keys.flatMap(([, to]) => to) : unmapped;
-    if (!targets.some((target) => allowsSomeLeaf(allowed, target))) return 'forbidden';
+    if (!targets.some((target) => allowsSomeLeaf(allowed, target, profiles))) return 'forbidden';
     return isKnown ? 'own' : 'range';
   };
   return { at: (path) => at(path) ?? NOT_FOUND, accessAt, hasFiles };
 }
 
 /** Whether any leaf at or below `target` could be read. It tries the most general leaf that each rule matches there. */
-function allowsSomeLeaf(rules: readonly AccessRule[], target: string): boolean {
-  return rules.some(({ path }) => {
+function allowsSomeLeaf(rules: readonly AccessRule[], target: string, profiles: readonly string[]): boolean {
+  return [...rules.map(({ path }) => path), ...profiles].some((path) => {
     const below = namesOf(path).slice(namesOf(target).length);
-    return allows(rules, [target, ...below.map((name) => (name === '*' ? 'unnamed' : name))].join('/'));
+    return allows(
+      rules,
+      [target, ...below.map((name) => (name === '*' ? 'unnamed' : name))].join('/'),
+      profiles,
+    );
   });
 }
 
@@ -101,7 +111,7 @@ function merged(layers: readonly Node[]): Node {
   return Object.fromEntries(names.map((name) => [name, merged(branches.map((branch) => branch[name]))]));
 }
 
-function allows(rules: readonly AccessRule[], leaf: string): boolean {
+function allows(rules: readonly AccessRule[], leaf: string, profiles: readonly string[]): boolean {
   const names = namesOf(leaf);
   const strength = ({ path }: AccessRule): string =>
     namesOf(path)
@@ -110,6 +120,7 @@ function allows(rules: readonly AccessRule[], leaf: string): boolean {
   const matching = rules.filter(({ path }) =>
     namesOf(path).every((name, i) => i < names.length && [names[i], '*'].includes(name)),
   );
+  if (matching.length === 0) return profiles.includes(`/${names[0]}/${names[1]}`);
   return matching.sort((a, b) => (strength(a) < strength(b) ? 1 : -1))[0]?.mode === 1;
 }
 

@@ -169,4 +169,64 @@ const HOSTS: World = {
   ),
 };
 
-export const WORLDS = [MAPPINGS, LAYERS, HOSTS];
+const profile = oneOf('p q');
+const profilePath = fc
+  .tuple(oneOf('/profiles/p /profiles/q'), oneOf('/b /b/c /d'))
+  .map((parts) => parts.join(''));
+const profileTarget = oneOf('/a /profiles /profiles/q');
+const profileRulePath = oneOf('/ /a /profiles /profiles/p /profiles/*/b /*/q/d /profiles/q/b/c');
+const bootFiles = fc.uniqueArray(
+  fc.oneof(
+    fc.tuple(oneOf('user-data user-data vendor-data'), oneOf('one two three').map(btoa)),
+    fc.tuple(fc.constant('meta-data'), fc.constantFrom('zone: a', 'zone: b', 'role: c').map(btoa)),
+  ),
+  { selector: ([file]) => file, maxLength: 2 },
+);
+const putProfile = (name: Texts): Commands =>
+  fc.record({ type: fc.constant('putProfile'), name, files: bootFiles });
+const put = {
+  type: fc.constant('putHost' as const),
+  creates: fc.constant(true),
+  takesOver: fc.constant(true),
+};
+const list = fc.shuffledSubarray(['p', 'q']);
+const lease = { name, address: fc.constantFrom(...PAIR) };
+
+/** One host has only its profiles, so no row of a mapping or of rules tells of its changes. */
+export const PROFILES: World = {
+  name: 'profiles',
+  clients: PAIR,
+  queries: '/ /self /self/profile /self/profile/b /profiles/p /latest/user-data'.split(' '),
+  start: fc
+    .tuple(writes(profilePath, { minLength: 4 }), putProfile(oneOf('p')), putProfile(oneOf('q')))
+    .map((first) => {
+      const host = { type: 'putHost', creates: true, takesOver: true } as const;
+      return [
+        ...first,
+        { ...host, name: 'web', addresses: ['10.1.0.1'], profiles: ['p', 'q'], rules: [] },
+        { ...host, name: 'db', addresses: ['10.1.0.2'], profiles: ['p'], mapping: [] },
+      ];
+    }),
+  command: fc.oneof(
+    often(4, dataChanges(fc.oneof(profilePath, profilePath, oneOf('/a/b')))),
+    often(4, putProfile(profile)),
+    often(4, fc.record({ ...put, name, profiles: list })),
+    often(2, clientChanges(PAIR, profileTarget, profileRulePath)),
+    fc.record({ ...put, name, files: bootFiles }),
+    fc.record({ ...put, name, rules: fc.option(rulesOf(profileRulePath)) }),
+    fc.record({ ...put, name, addresses: fc.subarray(PAIR), profiles: list }),
+    fc.oneof<Commands[]>(
+      fc.record({ type: fc.constant('deleteProfile'), name: profile }),
+      fc.record({ type: fc.constant('deleteHost'), name }),
+      fc.record({ type: fc.constant('releaseAddress'), ...lease }),
+      fc.record({
+        type: fc.constant('bindAddress'),
+        ...lease,
+        takesOver: put.takesOver,
+        addsNetwork: put.creates,
+      }),
+    ),
+  ),
+};
+
+export const WORLDS = [MAPPINGS, LAYERS, HOSTS, PROFILES];

@@ -6,7 +6,7 @@ import { isLong } from '../../../../../test/effort.ts';
 import { STATE_LIMITS } from '../../../src/apply/command-applier.ts';
 import { type ContentCommand, type Operations, writeOf } from '../../../src/commands/command.ts';
 import { commandForLevel, decodeCommand, encodeCommand } from '../../../src/commands/command-codec.ts';
-import { MACS_LEVEL } from '../../../src/commands/feature-level.ts';
+import { MACS_LEVEL, PROFILES_LEVEL } from '../../../src/commands/feature-level.ts';
 import type { Binding, HostRecord } from '../../../src/commands/registry.ts';
 import { version } from '../../../src/commands/version.ts';
 import { buildSnapshot } from '../../../src/snapshots/build-snapshot.ts';
@@ -23,12 +23,12 @@ const name = fc.constantFrom('a', 'b', 'c');
 const CLIENTS = ['10.0.0.1', '10.0.0.10', '::1', '10.0.0.1@red', '10.0.0.2@red'];
 const MACS = ['52:54:00:00:00:01', '52:54:00:00:00:01@red'];
 const key = fc.tuple(
-  fc.constantFrom('/node', '/node', '/node/x', '/y'),
+  fc.constantFrom('/node', '/node', '/node', '/node/x', '/y', '/profile'),
   name.map((one) => `/nodes/${one}`),
 );
 const rules = fc.subarray([{ path: '/', mode: 1 } as const, { path: '/a', mode: 0 } as const]);
 
-function stepsWith(macs: readonly string[]) {
+function stepsWith(macs: readonly string[], hasProfiles: boolean) {
   const clients = [...CLIENTS, ...macs];
   const address = fc.constantFrom(...clients);
   const leaves = fc.array(
@@ -69,13 +69,26 @@ function stepsWith(macs: readonly string[]) {
       grant: fc.record({ mapping: fc.array(key, { maxLength: 1 }), rules: fc.option(rules) }),
     }),
   );
-  /** A number undoes the version that many before the newest. */
-  return fc.oneof(
-    { arbitrary: fc.array(operation, { minLength: 1, maxLength: 3 }), weight: 3 },
-    is(0),
-    fc.nat(5),
+  // A profile may have the name of a host.
+  const profile = fc.constantFrom('a', 'p');
+  const files = maybe(fc.subarray([['user-data', 'AA=='] as const, ['vendor-data', 'AQ=='] as const]));
+  const profiles = fc.shuffledSubarray(['a', 'p']);
+  const ofProfiles: fc.Arbitrary<ContentCommand> = fc.oneof(
+    {
+      arbitrary: fc.record({ type: is('putProfile'), name: profile, files, tenant: maybe(name) }),
+      weight: 2,
+    },
+    fc.record({ type: is('deleteProfile'), name: profile }),
+    fc.tuple(putHost, profiles).map(([put, list]) => ({ ...put, profiles: list })),
+    fc.record({ type: is('putHost'), name, creates: is(true), takesOver, profiles }),
   );
+  const any = hasProfiles ? fc.oneof(operation, ofProfiles) : operation;
+  /** A number undoes the version that many before the newest. */
+  return fc.oneof({ arbitrary: fc.array(any, { minLength: 1, maxLength: 3 }), weight: 3 }, is(0), fc.nat(5));
 }
+
+const profileRowsIn = ({ records }: Rows) =>
+  [...records].filter(([row]) => /^(?:profile |user |file \/)/.test(row));
 
 /** A guest's report, which the state accepts if the address has an owner. */
 function reportFrom({ records }: Rows, client: string): ContentCommand {
@@ -86,13 +99,13 @@ function reportFrom({ records }: Rows, client: string): ContentCommand {
   return { type: 'addReport', address: client, tenure: leaseId, instanceId, part: 'boot', value: '' };
 }
 
-test.for([3, 4, 5, 6])(
+test.for([3, 4, 5, 6, 7])(
   'at level %i, every command keeps the invariants, an undo restores the hosts, and a node with a snapshot gets the same rows',
   (level) => {
     const macs = level < MACS_LEVEL ? [] : MACS;
     const clients = [...CLIENTS, ...macs];
     const property = fc.property(
-      fc.array(stepsWith(macs), { minLength: 30, maxLength: 40 }),
+      fc.array(stepsWith(macs, level >= PROFILES_LEVEL), { minLength: 30, maxLength: 40 }),
       fc.boolean(),
       (steps, isTight) => {
         const directory = temporaryDirectory();
@@ -135,6 +148,7 @@ test.for([3, 4, 5, 6])(
           if (same !== undefined) expect(rows).toEqual(same);
           else if (one === 0 && restored !== undefined) {
             expect(rows.grants).toEqual(restored.grants);
+            expect(profileRowsIn(rows)).toEqual(profileRowsIn(restored));
             expect(hostsIn(rows)).toEqual(
               expect.arrayContaining(
                 hostsIn(restored)

@@ -13,8 +13,10 @@ import { JSON_TYPE, type Sent } from '../../support/test-node.ts';
 const RUNS = isLong ? { numRuns: 300 } : { numRuns: 12, seed: 55 };
 const PROXIES = ['192.0.2.1', '192.0.2.2'] as const;
 const BRANCHES = ['/a', '/b', '/c'];
+const PROFILES = ['p', 'q'];
+const PROFILE_DATA = PROFILES.map((name) => `/profiles/${name}`);
 /** Each branch keeps its value `v`. So only a refusal turns one of these answers into an error. */
-const PATHS = ['/self', '/self/k/v', '/self/l/v', '/a/v', '/b/v'];
+const PATHS = ['/self', '/self/k/v', '/self/l/v', '/a/v', '/b/v', '/self/profile/v', '/latest/user-data'];
 const HOSTS = { h1: '10.0.0.1', h2: '10.0.0.2', r1: '10.0.0.1@red', r2: '10.0.0.2@red', n1: '10.0.0.1@nova' };
 const UNNAMED = '10.0.0.9';
 const RANGES = ['10.0.8.0/24', '10.0.0.0/16', '10.0.0.0/16@red'];
@@ -41,12 +43,28 @@ const mode = some('off', 'reported', 'required', 'required');
 const host = some(...Object.keys(HOSTS));
 const target = fc.oneof(branch, fc.shuffledSubarray(BRANCHES, { minLength: 2 }));
 const mapping = fc.record({ k: target, l: target }, { requiredKeys: ['k'] });
-const rule = fc.record({ path: some('/', '/*/v', ...BRANCHES, '/a/v', '/a/w/x'), mode: some(0, 1, 1) });
+const rule = fc.record({
+  path: some('/', '/*/v', ...BRANCHES, '/a/v', '/a/w/x', '/profiles', '/*/p'),
+  mode: some(0, 1, 1),
+});
 const grant = fc.record({ mapping, rules: fc.option(fc.array(rule, { maxLength: 3 }), { freq: 2 }) });
-const dataPath = fc.tuple(branch, some('/w', '/w/x', '/w/x/y')).map((parts) => `/v1/data${parts.join('')}`);
+const dataPath = fc
+  .tuple(some(...BRANCHES, ...PROFILE_DATA), some('/w', '/w/x', '/w/x/y'))
+  .map((parts) => `/v1/data${parts.join('')}`);
 const address = some(...CLIENTS.filter((client) => !client.includes('@')));
 
+const cloudInit = some({}, {}, { 'user-data': 'one' }, { 'user-data': 'two' }, { 'vendor-data': 'one' });
+const profile = some(...PROFILES).map((name) => `/v1/profiles/${name}`);
+
 const operation = fc.oneof(
+  { weight: 2, arbitrary: fc.record({ put: profile, value: fc.record({ cloudInit }) }) },
+  fc.record({ delete: profile }),
+  {
+    weight: 3,
+    arbitrary: fc
+      .tuple(host, fc.oneof(fc.record({ profiles: fc.shuffledSubarray(PROFILES) }), fc.record({ cloudInit })))
+      .map(([name, value]) => ({ patch: `/v1/hosts/${name}`, value })),
+  },
   fc.record({ put: dataPath, value: fc.nat().map(String) }),
   fc.record({ delete: dataPath }),
   fc.tuple(host, grant).map(([name, value]) => ({ patch: `/v1/hosts/${name}`, value })),
@@ -115,6 +133,8 @@ async function fleet(): Promise<ObservedNode> {
   await node.write('PUT', '/v1/networks/red', { proxies: PROXIES });
   await node.write('PUT', '/v1/networks/nova', { neutron: true, session: 'off' });
   for (const path of BRANCHES) await node.write('PUT', `/v1/data${path}`, { v: '1', w: '1' });
+  for (const name of PROFILES)
+    await node.write('PUT', `/v1/profiles/${name}`, { data: { v: name }, cloudInit: { 'user-data': name } });
   const keys = { k: '/a', l: '/b' };
   for (const [name, own] of Object.entries(HOSTS))
     await node.write('PUT', `/v1/hosts/${name}`, {
@@ -122,6 +142,7 @@ async function fleet(): Promise<ObservedNode> {
       mapping: keys,
       instanceId: name,
       tenant: 'shop',
+      profiles: name.endsWith('1') ? ['p'] : [],
     });
   await node.write('PUT', `/v1/mapping/${UNNAMED}`, keys);
   for (const range of RANGES.slice(1)) await node.write('PUT', `/v1/ranges/${range}`, { mapping: keys });

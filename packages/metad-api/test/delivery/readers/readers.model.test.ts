@@ -9,8 +9,20 @@ import { WORLDS, type World } from '../../support/wait-worlds.ts';
 // Readers and rollouts against real reads of the metadata port, in random states.
 
 const RUNS = isLong ? { numRuns: 400 } : { numRuns: 15, seed: 44 };
-const PATHS = ['', '/a', '/a/b', '/a/b/c', '/x', '/self', '/self/z', '/latest', '/none'];
-const KEYS = ['/cloud-init', '/g/m', '/g/n', '/k'];
+const PATHS = [
+  '',
+  '/a',
+  '/a/b',
+  '/a/b/c',
+  '/x',
+  '/self',
+  '/self/z',
+  '/latest',
+  '/none',
+  '/profiles/p',
+  '/profiles/q/b',
+];
+const KEYS = ['/cloud-init', '/g/m', '/g/n', '/k', '/profile'];
 
 async function nodeWith(commands: readonly ContentCommand[]): Promise<ObservedNode> {
   const node = new ObservedNode();

@@ -6,14 +6,14 @@ import { REQUEST_LIMITS } from '../../../src/delivery/request-log/quota.ts';
 import { ModelAgent } from '../../support/model-agent.ts';
 import { ModelGuests, markOf } from '../../support/model-guests.ts';
 import { ObservedNode } from '../../support/observed-nodes.ts';
-import { WORLDS, type World } from '../../support/wait-worlds.ts';
+import { PROFILES, WORLDS, type World } from '../../support/wait-worlds.ts';
 
 // Rollouts against what guests really got, under random writes, reads, leases and restarts.
 
 const RUNS = isLong ? { numRuns: 150 } : { numRuns: 10, seed: 55 };
 const CLAIM_RUNS = isLong ? { numRuns: 30 } : { numRuns: 3, seed: 58 };
 const AGENT_RUNS = isLong ? { numRuns: 300 } : { numRuns: 10, seed: 70 };
-const KEYS = ['/self/cloud-init', '/self/g/m', '/self/g/n', '/self/k'];
+const KEYS = ['/self/cloud-init', '/self/g/m', '/self/g/n', '/self/k', '/self/profile'];
 const PROXIES = ['192.0.2.1'];
 const LIMITS = { requestLimits: { ...REQUEST_LIMITS, ownPaths: REQUEST_LIMITS.maxPaths } };
 
@@ -279,7 +279,14 @@ test.for(Object.entries(EXAMPLES))('%s', async ([, steps]) => {
   expect(seen.failed).toBeGreaterThan(0);
 });
 
-describe.for([...WORLDS, LEASES])('$name', (world) => {
+/** The `meta-data` of a host and its profiles are merged, which the naive view of the other models does not know. */
+const BOOTS: World = {
+  ...PROFILES,
+  name: 'boot files of profiles',
+  queries: ['/latest/user-data', '/latest/meta-data/zone', '/nocloud/vendor-data'],
+};
+
+describe.for([...WORLDS, LEASES, BOOTS])('$name', (world) => {
   test('a rollout passes only if the guests have the version, and does so when they have read again', {
     timeout: 1_800_000,
   }, async () => {

@@ -1,15 +1,17 @@
 import { isDeepStrictEqual } from 'node:util';
 import { writeOf } from '@metad/kv-store';
-import { allAddressesOf, isMacClient, MACS_LEVEL } from '@metad/kv-store/internal';
+import { allAddressesOf, isMacClient, PROFILES_LEVEL } from '@metad/kv-store/internal';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isLong, seeds } from '../../../../../test/effort.ts';
 import { Followers, KINDS } from '../../support/followers.ts';
 import { ManagePort } from '../../support/manage-port.ts';
+import { naiveView } from '../../support/naive-view.ts';
 import { withNetworks } from '../../support/network-clients.ts';
 import { addGateway } from '../../support/test-gateway.ts';
+import { askMetadata, JSON_TYPE } from '../../support/test-node.ts';
 
-// Random calls of /v1/hosts, the Metad API, batches and undo, on so few names that they collide all the time.
+// Random calls of /v1/hosts, /v1/profiles, the Metad API, batches and undo, on so few names that they collide all the time.
 
 const BARE = ['10.0.0.1', '10.0.0.2'];
 const RED = ['10.0.0.1@red'];
@@ -26,11 +28,13 @@ interface Host extends Grant {
   readonly id: string;
   readonly addresses: readonly string[];
   readonly macs?: readonly string[];
+  readonly profiles?: readonly string[];
   readonly differs: Readonly<Record<string, Grant>>;
   readonly macsDiffer?: Readonly<Record<string, Grant>>;
 }
 
 interface State {
+  readonly profiles: readonly { readonly name: string; readonly hosts: number; readonly files: string[] }[];
   readonly hosts: readonly Host[];
   /** The hosts that a call of `/v1/hosts` has written. */
   readonly registered: readonly Host[];
@@ -46,6 +50,8 @@ interface Call {
   readonly host?: string;
   /** The addresses that it asks for without a takeover. */
   readonly requested?: readonly string[];
+  /** The list that it gives `host`. */
+  readonly profiles?: readonly string[];
 }
 
 const NONE: Grant = { mapping: {}, rules: null };
@@ -97,6 +103,31 @@ const plainCall = fc
       }
     );
   });
+const profile = fc.constantFrom('p', 'q');
+const cloudInit = fc.constantFrom(
+  {},
+  { 'user-data': 'one' },
+  { 'user-data': 'two' },
+  { 'vendor-data': 'one' },
+);
+const listCall = fc
+  .tuple(name, fc.shuffledSubarray(['p', 'q']))
+  .map(
+    ([host, profiles]): Call => ({
+      line: `PATCH /v1/hosts/${host}`,
+      body: { profiles },
+      host,
+      names: [],
+      profiles,
+    }),
+  );
+const profileCall = fc.oneof(
+  { weight: 3, arbitrary: listCall },
+  fc
+    .tuple(profile, fc.record({ cloudInit, data: fc.record({ v: name }) }))
+    .map(([one, body]): Call => ({ line: `PUT /v1/profiles/${one}`, body, names: [] })),
+  profile.map((one): Call => ({ line: `DELETE /v1/profiles/${one}`, names: [] })),
+);
 const otherCall = fc.oneof(
   address.map((one): Call => ({ line: `DELETE /v1/rule?hosts=${one}`, names: [one] })),
   fc.tuple(name, address).map(
@@ -114,7 +145,7 @@ const undo = fc.record({ back: fc.nat(6), overwrite: fc.boolean() });
 /** Each story ends with undos of old versions, whose addresses have had time to change owners. */
 const LATE_UNDOS = [8, 7, 6, 5, 4, 3].map((back) => ({ back, overwrite: true }));
 const steps = fc
-  .array(fc.oneof(plainCall, plainCall, otherCall, undo), { maxLength: 40, size: 'max' })
+  .array(fc.oneof(plainCall, plainCall, otherCall, profileCall, undo), { maxLength: 40, size: 'max' })
   .map((story) => [...story, ...LATE_UNDOS]);
 
 function batchOf(calls: readonly Call[]): Call {
@@ -127,15 +158,19 @@ function batchOf(calls: readonly Call[]): Call {
 }
 
 // These answers depend on the history, or on earlier items. Each status must come with its reason.
-const FORCED_UNDO = /^(?:200 |409 .*(?:never takes an address|got other addresses)|410 .*no longer kept)/;
+const FORCED_UNDO =
+  /^(?:200 |409 .*(?:never takes an address|got other addresses|has the profile|no profile is called)|410 .*no longer kept)/;
 const UNDO = new RegExp(`${FORCED_UNDO.source}|^412 .*after this version`);
 const BATCH = /^(?:200 |404 .*no host is called|409 .*take it over)/;
 
 /** The status of a single call. */
-function statusOf({ line, host, requested = [] }: Call, before: State): number {
+function statusOf({ line, host, requested = [], profiles = [] }: Call, before: State): number {
   const [, patched, bound] = /^PATCH \/v1\/hosts\/(\w+)|^PUT \/v1\/hosts\/(\w+)\/addresses/.exec(line) ?? [];
   const needed = patched ?? bound;
   if (needed !== undefined && !before.hosts.some(({ name }) => name === needed)) return 404;
+  if (profiles.some((one) => !before.profiles.some(({ name }) => name === one))) return 409;
+  if (before.hosts.some((one) => one.profiles?.some((name) => line === `DELETE /v1/profiles/${name}`)))
+    return 409;
   const isTaken = (one: string): boolean => {
     const owner = ownerOf(before, one);
     return owner === undefined ? !isDeepStrictEqual(before.grants[one], NONE) : owner.name !== host;
@@ -147,11 +182,11 @@ const SEEDS = seeds(isLong ? 10 : 1);
 
 test.for(SEEDS)('both APIs agree after any calls (seed %i)', async (seed) => {
   const property = fc.asyncProperty(steps, async (all) => {
-    const port = ManagePort.open(MACS_LEVEL);
+    const port = ManagePort.open(PROFILES_LEVEL);
+    const followers = await followAll(port);
     let before = await readState(port);
     /** By version. */
     const states = [before, before, before];
-    const followers = await followAll(port);
     for (const step of all) {
       const newest = states.length - 1;
       const undone = 'back' in step ? Math.max(3, newest - step.back) : 0;
@@ -180,7 +215,11 @@ async function followAll(port: ManagePort): Promise<Followers> {
     value: { mapping: { k: '/y' } },
   }));
   const data = { put: '/v1/data', value: { nodes: { a: 'a', b: 'b' }, x: 'x', y: 'y' } };
-  await port.must('POST /v1/batch', { do: [data, ...ranges] });
+  const profiles = ['p', 'q'].map((one) => ({
+    put: `/v1/profiles/${one}`,
+    value: { data: { v: one }, cloudInit: { 'user-data': one } },
+  }));
+  await port.must('POST /v1/batch', { do: [data, ...ranges, ...profiles] });
   port.node.replica.applyAll([writeOf([addGateway('default', 'red')])]);
   const followers = new Followers({ apps: withNetworks(port.node.apps) });
   for (const client of ADDRESSES) for (const kind of KINDS) followers.add(kind, '/self', { client });
@@ -220,14 +259,30 @@ async function readState(port: ManagePort): Promise<State> {
   const registered = port.node.replica.state.read((view) =>
     hosts.filter((host) => view.registry().host(host.name)?.isRegistered),
   );
-  return { hosts, registered, grants };
+  const { profiles } = await port.get<Pick<State, 'profiles'>>('/v1/profiles');
+  expect(profiles.flatMap(({ name, hosts }) => Array(hosts).fill(name))).toEqual(
+    hosts.flatMap((host) => host.profiles ?? []).sort(),
+  );
+  for (const client of BARE) {
+    const naive = port.node.replica.state.read((view) => naiveView(view, client));
+    const ask = (path: string) => askMetadata(port.node.apps, path, { client, headers: JSON_TYPE });
+    expect(await (await ask('/self/profile')).json()).toEqual(naive.at('/self/profile'));
+    const file = await ask('/latest/user-data');
+    expect(file.ok && (await file.text())).toBe(naive.hasFiles && naive.at('/latest/user-data'));
+  }
+  return { hosts, registered, grants, profiles };
 }
 
 function ownerOf(state: State | undefined, one: string): Host | undefined {
   return state?.hosts.find((host) => allAddressesOf(host).includes(one));
 }
 
-function checkCall({ names, host, requested = [] }: Call, before: State, after: State): void {
+function checkCall({ names, host, requested = [], profiles }: Call, before: State, after: State): void {
+  // Only a call that names the list changes it.
+  for (const { name, id, profiles: list = [] } of after.hosts) {
+    const old = before.hosts.find((one) => one.id === id)?.profiles ?? [];
+    expect([name, list]).toEqual([name, name === host ? (profiles ?? old) : old]);
+  }
   for (const one of ADDRESSES) {
     const owner = ownerOf(before, one);
     if (owner !== undefined && owner.name === host) continue;
@@ -246,6 +301,7 @@ function checkCall({ names, host, requested = [] }: Call, before: State, after: 
 /** `states` begins right before the undone version, and ends right before the undo. */
 function checkUndo(states: readonly State[], after: State, overwrites: boolean): void {
   const [original, made, before] = [states[0], states[1], states.at(-1)];
+  if (made === before) expect(after.profiles).toEqual(original?.profiles);
   for (const one of ADDRESSES) {
     const owner = ownerOf(before, one);
     if (made === before) expect([one, after.grants[one]]).toEqual([one, original?.grants[one]]);
