@@ -35,6 +35,13 @@ const TABLES = {
     whyNoHypervisor() === null && { gateway: ['a gateway with', 'a read, median', 'TCP between two VMs'] }),
   first: ['first GET /self', 'kept connections', 'new connections', 'CPU of a first read'],
   fleet: ['GET /self, JSON', 'one change answers', "cloud-init's crawl"],
+  profiles: [
+    'first boots among',
+    'a change of user-data',
+    "the node's CPU",
+    'the state',
+    'After each change',
+  ],
   identity: ['identity tokens', 'RS256, a learner', 'during ES256', 'comparison'],
   memory: ['An empty node has', 'hosts', '1000 hosts'],
   ...(whyNoReleases() === null && { release: ['peak RSS', 'CPU of a cached read', 'time of a backup'] }),

@@ -1,0 +1,107 @@
+import { join } from 'node:path';
+import { type FleetHost, nameOf, send } from '../../../examples/learner-capacity/fleet.ts';
+import { compare, printRows, repeated, type SuiteOptions, warmUp } from '../fleet/comparison.ts';
+import { type Question, sourceOf } from '../fleet/requests.ts';
+import { FleetNode, type Server, urlOf } from '../fleet/servers.ts';
+import { end } from '../processes.mjs';
+import { digits, printTable } from '../report.mjs';
+
+const HOSTS = 100_000;
+const BOOTING_HOSTS = 4000;
+const CHANGES_PER_PASS = 15;
+const PROFILE = '/v1/profiles/web';
+const USER_DATA = '/nocloud/user-data';
+const PATHS = ['/nocloud/meta-data', USER_DATA, '/nocloud/vendor-data'];
+const BOOT: Question = { type: 'crawl', paths: PATHS };
+
+/** About 2 kB. */
+function filesOf(release: number) {
+  const packages = Array.from({ length: 120 }, (_, i) => `  - package-${i}\n`).join('');
+  return { 'user-data': `#cloud-config\nfinal_message: release ${release}\npackages:\n${packages}` };
+}
+
+function hostWith(more: object): (n: number) => FleetHost {
+  return (n) => ({
+    addresses: [sourceOf(n)],
+    mapping: { node: `/nodes/${nameOf(n)}` },
+    rules: [],
+    data: {},
+    ...more,
+  });
+}
+
+/** Compares a node whose hosts share one profile with a node whose hosts each have a copy of its boot files. */
+export async function measureProfiles({ dir, passes, scale }: SuiteOptions): Promise<void> {
+  const [shared, copied] = [
+    await FleetNode.start(join(dir, 'shared')),
+    await FleetNode.start(join(dir, 'copied')),
+  ];
+  // A host boots once, so each pass has other hosts. The last block warms up.
+  const size = Math.ceil((BOOTING_HOSTS * scale) / (passes + 1));
+  const booting = size * (passes + 1);
+  const hosts = { from: 0, count: Math.max(Math.ceil(HOSTS * scale), booting + 1) };
+  await send('PUT', urlOf(shared.manage) + PROFILE, { cloudInit: filesOf(0) });
+  await shared.register(hosts, hostWith({ profiles: ['web'] }));
+  await copied.register(hosts, hostWith({ cloudInit: filesOf(0) }));
+
+  const servers: [Server, Server] = [
+    { name: 'a profile', port: shared.port, child: shared.child },
+    { name: 'own files', port: copied.port, child: copied.child },
+  ];
+  const part = (pass: number) => ({
+    hosts: { from: pass * size, count: size },
+    question: BOOT,
+    seconds: null,
+  });
+  await warmUp(servers, part(passes));
+  const rows = await compare(`${PATHS.length} new connections`, servers, repeated(passes, part));
+  printRows(`first boots among ${hosts.count} hosts`, rows);
+  const cpuMs = servers.map(
+    ({ name }) => (1000 * PATHS.length) / (rows.find(({ server }) => server === name)?.perCpuSecond ?? 0),
+  );
+
+  const mib = [];
+  for (const node of [shared, copied]) mib.push((await node.metric('metad_state_bytes')) / 2 ** 20);
+  const changeMs = await measureChanges(shared, copied, { host: booting, count: passes * CHANGES_PER_PASS });
+  const row = (name: string, [one = 0, other = 0]: number[], goal: string) => [
+    name,
+    ...[one, other, one / other].map((value) => digits(value, 2)),
+    goal,
+  ];
+  printTable(
+    ['comparison', ...servers.map(({ name }) => name), 'ratio', 'goal'],
+    [
+      row('a change of user-data, median ms', changeMs, 'at most 3'),
+      row("the node's CPU for a first boot, ms", cpuMs, 'at most 1'),
+      row('the state, MiB', mib, 'one copy'),
+    ],
+  );
+  console.log('After each change, the next request for user-data got the new file.\n');
+  for (const { child } of servers) await end(child, 'SIGTERM');
+}
+
+/** Changes the profile and one host's own files in turns. Returns the median time of each. */
+async function measureChanges(
+  shared: FleetNode,
+  copied: FleetNode,
+  { host, count }: { readonly host: number; readonly count: number },
+): Promise<number[]> {
+  const ways = [
+    { node: shared, method: 'PUT', path: PROFILE, times: [] as number[] },
+    { node: copied, method: 'PATCH', path: `/v1/hosts/${nameOf(host)}`, times: [] as number[] },
+  ];
+  for (let release = 1; release <= count; release += 1) {
+    const cloudInit = filesOf(release);
+    for (const { node, method, path, times } of ways) {
+      const start = performance.now();
+      await send(method, urlOf(node.manage) + path, { cloudInit });
+      times.push(performance.now() - start);
+      const boot = await fetch(urlOf(node.port) + USER_DATA, {
+        headers: { 'X-Forwarded-For': sourceOf(host) },
+      });
+      if ((await boot.text()) !== cloudInit['user-data'])
+        throw new Error(`a boot has missed the change of ${path}`);
+    }
+  }
+  return ways.map(({ times }) => times.toSorted((a, b) => a - b)[count >> 1] ?? 0);
+}
