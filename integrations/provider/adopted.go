@@ -5,8 +5,8 @@ import (
 	"slices"
 )
 
-// adopted records which parts of a host came into the state through an import or a refresh, and not from the configuration. If
-// the configuration omits such a part, the provider leaves it unmanaged instead of deleting it. The next update clears the
+// adopted records which parts of a host or a profile came into the state through an import or a refresh, and not from the
+// configuration. If that omits such a part, the provider leaves it unmanaged instead of deleting it. The next update clears the
 // record, because the state then matches the configuration.
 type adopted struct {
 	Data bool `json:"data,omitempty"`

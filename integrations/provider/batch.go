@@ -12,17 +12,19 @@ import (
 	"metad/integrations/client"
 )
 
-// How long to retry a write that needs another host's address. An apply can move an address between two hosts, and OpenTofu
-// changes both at the same time.
+// How long to retry a write that needs another write of the same apply, which OpenTofu may make at the same time. For example,
+// an address moves between two hosts.
 const (
-	addressWait  = 5 * time.Second
-	addressPause = 250 * time.Millisecond
+	conflictWait  = 5 * time.Second
+	conflictPause = 250 * time.Millisecond
 )
 
 // batch is the body of POST /v1/batch, a transaction: the cluster applies all operations in Do if all conditions in If hold.
 type batch struct {
 	If []object `json:"if,omitempty"`
 	Do []object `json:"do"`
+	// awaitsOthers is set if another write may resolve a conflict: it creates a profile, or takes one from a host.
+	awaitsOthers bool
 }
 
 // require adds the condition that a path is unchanged since `read`. If that read found nothing, the path must still be absent.
@@ -51,15 +53,18 @@ func (b batch) preview() client.Write {
 	return client.Write{Method: http.MethodPost, Path: "/v1/batch-preview", Body: b}
 }
 
-// send applies the batch. If another host has one of its addresses (the remedy "takeOver"), it retries for addressWait.
+// send applies the batch. If another host has one of its addresses (the remedy "takeOver"), or if it has a conflict
+// and awaitsOthers, it retries for conflictWait.
 func (b batch) send(ctx context.Context, api *client.Manage) (client.Answer, error) {
 	isVersioned := !slices.ContainsFunc(b.If, func(condition object) bool { return condition["version"] == nil })
-	for end := time.Now().Add(addressWait); ; client.Sleep(ctx, addressPause) {
+	for end := time.Now().Add(conflictWait); ; client.Sleep(ctx, conflictPause) {
 		answer, err := api.Write(ctx, client.Write{Method: http.MethodPost, Path: "/v1/batch", Body: b, IsVersioned: isVersioned})
 		refused, isRefused := errors.AsType[*client.Refusal](err)
 		switch {
 		case !isRefused || errors.Is(err, client.ErrUnknownOutcome):
 			return answer, err
+		case b.awaitsOthers && refused.Status == http.StatusConflict && time.Now().Before(end):
+			continue
 		case refused.Details.Remedy != "takeOver":
 			refused.Message = refused.WithoutPosition()
 			return answer, err

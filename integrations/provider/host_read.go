@@ -4,12 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"reflect"
-	"unicode/utf8"
-
-	"golang.org/x/text/unicode/norm"
 
 	"metad/integrations/client"
-	"metad/integrations/provider/plain"
 )
 
 // This file reads a host from the cluster, and converts it to the attributes of metad_host.
@@ -35,19 +31,11 @@ func readHost(ctx context.Context, api *client.Manage, prior object) (*remote, e
 	if prior["macs"] != nil {
 		host.attributes["macs"] = distinct(stored["macs"])
 	}
-	if err := readBootFiles(ctx, api, prior, stored, host.attributes); err != nil {
-		return nil, err
+	host.profiles, _ = asStrings(stored["profiles"])
+	if prior["profiles"] != nil {
+		host.attributes["profiles"] = distinct(stored["profiles"])
 	}
-	if prior["data"] != nil {
-		if host.data, err = readTree(ctx, api, dataPathOf(name)); err != nil {
-			return nil, err
-		}
-		host.attributes["data"] = plain.ShapedLike(host.data.attributes["value"], prior["data"])
-	}
-	if host.attributes[hiddenAttributeName], err = readHiddenIn(ctx, api, dataPathOf(name), host.data); err != nil {
-		return nil, err
-	}
-	return host, nil
+	return hosts.withContent(ctx, api, prior, stored, host)
 }
 
 func identityOf(stored object) any {
@@ -74,29 +62,4 @@ func differingGrants(stored object) object {
 		}
 	}
 	return differs
-}
-
-// readBootFiles adds the files' checksums to `attributes`. It adds a file's text only if the state already has it in
-// `boot_files`, because any other file may be a secret.
-func readBootFiles(ctx context.Context, api *client.Manage, prior, stored, attributes object) error {
-	checksums, texts := object{}, object{}
-	for _, item := range asList(stored["files"]) {
-		name := asString(item)
-		file, err := api.Read(ctx, "/v1/hosts/"+asString(prior["name"])+"/files/"+name)
-		if err != nil {
-			return err
-		}
-		if !file.Found {
-			continue
-		}
-		checksums[name] = checksumOf(file.Body)
-		if asObject(prior["boot_files"])[name] != nil && utf8.Valid(file.Body) {
-			texts[name] = norm.NFC.String(string(file.Body))
-		}
-	}
-	attributes[checksumsAttributeName] = checksums
-	if prior["boot_files"] != nil {
-		attributes["boot_files"] = texts
-	}
-	return nil
 }

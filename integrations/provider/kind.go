@@ -62,10 +62,12 @@ type remote struct {
 	attributes object
 	// version is that of the read. It is 0 if the resource is empty, so that nothing is stored.
 	version uint64
-	// Only a host has these. `addresses` and `macs` also have those that the resource does not manage.
+	// Only a host has these. They also have the items that the resource does not manage.
 	addresses []string
 	macs      []string
-	data      *remote
+	profiles  []string
+	// data is that of a host or a profile, if the resource manages it.
+	data *remote
 }
 
 // change is a write to make.
@@ -255,6 +257,11 @@ func normalizeSet(value any, _ object) (any, error) {
 	texts, err := asStrings(value)
 	slices.Sort(texts)
 	return slices.Compact(texts), err
+}
+
+// normalizeList keeps the order of a list of strings. Null is the empty list.
+func normalizeList(value any, _ object) (any, error) {
+	return asStrings(value)
 }
 
 // distinct removes duplicates from a list of the API, so that it can be the value of a set.

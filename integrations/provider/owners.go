@@ -11,13 +11,14 @@ import (
 const (
 	inData      = "data"
 	inHosts     = "host"
+	inProfiles  = "profile"
 	inRanges    = "range"
 	inNetworks  = "network"
 	inAddresses = "address"
 )
 
-// place is something in the cluster that only one resource may own: a data path, a host, a range, a network or an address. Its
-// name is canonical.
+// place is something in the cluster that only one resource may own: a data path, a host, a profile, a range, a network or an
+// address. Its name is canonical.
 type place struct {
 	tree, name string
 }

@@ -57,7 +57,7 @@ func (l *lifecycle) ownerOf(correlationID string, prior, config object) *owner {
 	}
 	advice := "For a new label or index, add a moved block. Otherwise keep the content with a removed block or `tofu state rm`, and import the new resource"
 	if prior["data"] != nil {
-		advice += ". " + adviceToKeepData(prior)
+		advice += ". " + adviceToKeepData(l.name, prior)
 	}
 	return l.owners.ownerOf(correlationID, &owner{before: before, after: after, prior: prior, advice: advice})
 }

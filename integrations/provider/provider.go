@@ -99,7 +99,7 @@ func timeoutOf(config object, fallback time.Duration) (time.Duration, error) {
 
 func (metadProvider) Resources(context.Context) []func() resource.Resource {
 	var factories []func() resource.Resource
-	for _, kind := range []kind{hostKind, dataKind, networkKind, rangeKind} {
+	for _, kind := range []kind{hostKind, profileKind, dataKind, networkKind, rangeKind} {
 		factories = append(factories, func() resource.Resource { return &lifecycle{kind: kind} })
 	}
 	return factories

@@ -18,7 +18,7 @@ import (
 
 func TestTheSchemasAreValid(t *testing.T) {
 	schemas, err := providerserver.NewProtocol6(New("test")())().GetProviderSchema(t.Context(), &tfprotov6.GetProviderSchemaRequest{})
-	if err != nil || len(schemas.Diagnostics) > 0 || len(schemas.ResourceSchemas) != 4 || len(schemas.DataSourceSchemas) != 2 {
+	if err != nil || len(schemas.Diagnostics) > 0 || len(schemas.ResourceSchemas) != 5 || len(schemas.DataSourceSchemas) != 2 {
 		t.Fatal(schemas, err)
 	}
 }

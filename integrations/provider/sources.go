@@ -88,6 +88,7 @@ func (*hostSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *d
 		"addresses":          list("The IP addresses of the host, each as ADDRESS or ADDRESS@NETWORK"),
 		"macs":               list("The MAC addresses of the host, each as MAC or MAC@NETWORK"),
 		"networks":           list("All networks of the host"),
+		"profiles":           list("The profiles of the host, of which later ones win"),
 		"booted_at":          text("The time at which the guest has reported its boot"),
 		"hostname":           text("The hostname that the guest has reported"),
 		"fqdn":               text("The FQDN that the guest has reported"),
@@ -162,7 +163,7 @@ func hostWithReport(host, report object) object {
 	boot := asObject(report["boot"])
 	return object{
 		"id": host["id"], "instance_id": host["instanceId"], "tenant": host["tenant"],
-		"addresses": host["addresses"], "macs": distinct(host["macs"]), "networks": allNetworksOf(host),
+		"addresses": host["addresses"], "macs": distinct(host["macs"]), "networks": allNetworksOf(host), "profiles": distinct(host["profiles"]),
 		"booted_at": boot["time"], "hostname": boot["hostname"], "fqdn": boot["fqdn"], "ssh_host_keys": boot["keys"],
 		"encrypted_password": asObject(report["password"])["encrypted"],
 	}

@@ -45,7 +45,7 @@ describe("the provider's reference", { ...skipFor(missingTofu), timeout: GO_LIMI
 
     const tofu = await open();
     const commands = textsOf(/import\.sh$/).flatMap((text) => text.match(/(?<=^tofu ).*/gm) ?? []);
-    expect(commands).toHaveLength(5);
+    expect(commands).toHaveLength(6);
     for (const command of commands) await tofu.ok(...command.split(' '));
   });
 });

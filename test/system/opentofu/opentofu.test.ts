@@ -131,6 +131,26 @@ const STORIES: readonly Story[] = [
     drift: ['PUT', { mapping: { config: '/sites/c' } }, '/sites/c'],
   },
   {
+    type: 'metad_profile',
+    id: 'shared',
+    path: '/v1/profiles/shared',
+    created: [
+      `name = "shared"
+       tenant = "shop"
+       data = { cores = 4, keys = ["a", "b"] }
+       boot_files = { meta-data = "zone: a\\n" }
+       boot_files_base64 = { user-data = "${BINARY.toString('base64')}" }`,
+      { name: 'shared', tenant: 'shop', files: ['meta-data', 'user-data'], hosts: 0 },
+    ],
+    updated: [
+      `name = "shared"
+       data = { cores = 8, keys = ["a"] }
+       boot_files_base64_wo = { user-data = "${BINARY.toString('base64')}" }`,
+      { name: 'shared', files: ['user-data'], hosts: 0 },
+    ],
+    drift: ['PUT', { tenant: 'other', cloudInit: { 'vendor-data': '#!/bin/by-hand' } }, 'vendor-data'],
+  },
+  {
     type: 'metad_host',
     id: 'full',
     path: '/v1/hosts/full',
@@ -471,6 +491,26 @@ describe('the provider, with three nodes', skipFor(missingTofu), () => {
     await tofu.expectEmptyPlan();
     await tofu.ok('destroy', '-auto-approve');
   });
+
+  test.for(['metad_profile.it.name', '"pool"'])(
+    'a host and its profile %s come and go in one run',
+    async (name) => {
+      const profile = resource('metad_profile', 'name = "pool"\ndata = { port = 80 }');
+      const source = `data "metad_host" "it" {\nname = metad_host.pooled.name\n}
+      output "profiles" {\nvalue = data.metad_host.it.profiles\n}\n`;
+      const tofu = await open(
+        profile + host('pooled', `addresses = ["10.6.1.1"]\nprofiles = [${name}]`) + source,
+      );
+      await tofu.apply();
+      expect(JSON.parse(await tofu.ok('output', '-json', 'profiles'))).toEqual(['pool']);
+      await tofu.expectEmptyPlan();
+      const refusal = await tofu.fails('apply', '-auto-approve', '-replace=metad_profile.it');
+      expect(refusal).toMatch(/has the profile "pool".*first apply those hosts/);
+      await tofu.ok('destroy', '-auto-approve');
+      for (const path of ['/v1/hosts/pooled', '/v1/profiles/pool', '/v1/data/profiles/pool'])
+        expect(await read(path)).toBeNull();
+    },
+  );
 
   test('binary user-data arrives byte for byte, and a changed text shows in the plan', async () => {
     const tofu = await open(

@@ -1,0 +1,2 @@
+# The id cache/without-data would leave /profiles/cache to others.
+tofu import metad_profile.cache cache

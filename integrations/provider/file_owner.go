@@ -1,0 +1,274 @@
+package provider
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
+	"github.com/hashicorp/terraform-plugin-framework/types"
+	"golang.org/x/text/unicode/norm"
+
+	"metad/integrations/client"
+	"metad/integrations/provider/plain"
+)
+
+// fileOwner has what hosts and profiles share. Each is a named record with boot files, and may own a branch of the data.
+type fileOwner struct {
+	// tree is also the word for the record in messages. The name of a record follows route and dataRoot.
+	tree, route, dataRoot string
+}
+
+var (
+	hosts    = fileOwner{inHosts, "/v1/hosts/", "/nodes/"}
+	profiles = fileOwner{inProfiles, "/v1/profiles/", "/profiles/"}
+)
+
+// recordAdder adds the operation that creates or changes a record to the batch.
+type recordAdder func(c change, files bootFiles, b *batch) error
+
+// If an import id ends with this, the resource does not manage the record's data.
+const withoutData = "/without-data"
+
+// withContentAttributes adds the attributes for boot files and hidden values.
+func withContentAttributes(attributes map[string]schema.Attribute) map[string]schema.Attribute {
+	maps.Copy(attributes, map[string]schema.Attribute{
+		"boot_files":           schema.MapAttribute{Optional: true, ElementType: types.StringType, Description: "Boot files as text, by name: user-data, vendor-data, meta-data, network-config or network_data.json"},
+		"boot_files_base64":    schema.MapAttribute{Optional: true, ElementType: types.StringType, Description: "Boot files by name, in base64"},
+		"boot_files_wo":        schema.MapAttribute{Optional: true, WriteOnly: true, ElementType: types.StringType, Description: "Like boot_files, but in neither the state nor the plan"},
+		"boot_files_base64_wo": schema.MapAttribute{Optional: true, WriteOnly: true, ElementType: types.StringType, Description: "Like boot_files_base64, but in neither the state nor the plan"},
+		"boot_files_sha256":    schema.MapAttribute{Computed: true, ElementType: types.StringType, Description: "The SHA-256 checksum of each boot file, by name"},
+		hiddenAttributeName:    hiddenAttribute,
+	})
+	return attributes
+}
+
+func (o fileOwner) dataPathOf(name string) string {
+	return o.dataRoot + name
+}
+
+// owns returns the places of the record and its data. Unknown data does not count yet, because it may turn out to be null.
+func (o fileOwner) owns(resource object) []place {
+	name, isKnown := resource["name"].(string)
+	if !isKnown {
+		return nil
+	}
+	places := []place{{o.tree, name}}
+	if data := resource["data"]; data != nil && data != (plain.Unknown{}) {
+		places = append(places, place{inData, o.dataPathOf(name)})
+	}
+	return places
+}
+
+func (fileOwner) imported(id string) object {
+	name, omitsData := strings.CutSuffix(id, withoutData)
+	if omitsData {
+		return object{"name": name}
+	}
+	return object{"name": name, "data": []any{}}
+}
+
+func adviceToKeepData(noun string, prior object) string {
+	return fmt.Sprintf("To leave the data of the %s to others, run `tofu state rm` for it, and import it as %q", noun, asString(prior["name"])+withoutData)
+}
+
+func (o fileOwner) plan(config, prior object, a adopted) (computed object, warnings []string, err error) {
+	files, err := bootFilesOf(config)
+	if err != nil {
+		return nil, nil, err
+	}
+	computed = object{checksumsAttributeName: files.plannedChecksums(asObject(prior[checksumsAttributeName]))}
+	computed[hiddenAttributeName] = plannedHidden("data", config, prior)
+	if prior == nil {
+		return computed, nil, nil
+	}
+	subject := place{o.tree, asString(prior["name"])}
+	if a.keepsFiles(config) && len(asObject(prior[checksumsAttributeName])) > 0 {
+		computed[checksumsAttributeName] = prior[checksumsAttributeName]
+		warnings = append(warnings, fmt.Sprintf("%s keeps its imported boot files; to remove them, set boot_files = {}", subject))
+	}
+	if path := o.dataPathOf(asString(prior["name"])); config["data"] == nil && a.Data {
+		warnings = append(warnings, fmt.Sprintf("%s leaves its imported data to others, so %s stays", subject, path))
+	} else if config["data"] == nil && prior["data"] != nil {
+		warnings = append(warnings, fmt.Sprintf("removing data from %s deletes %s. %s", subject, path, adviceToKeepData(o.tree, prior)))
+	}
+	return computed, warnings, nil
+}
+
+// withContent adds the boot files and the data to a record whose document is `stored`.
+func (o fileOwner) withContent(ctx context.Context, api *client.Manage, prior, stored object, record *remote) (*remote, error) {
+	path := o.dataPathOf(asString(prior["name"]))
+	err := o.readBootFiles(ctx, api, prior, stored, record.attributes)
+	if err != nil {
+		return nil, err
+	}
+	if prior["data"] != nil {
+		if record.data, err = readTree(ctx, api, path); err != nil {
+			return nil, err
+		}
+		record.attributes["data"] = plain.ShapedLike(record.data.attributes["value"], prior["data"])
+	}
+	if record.attributes[hiddenAttributeName], err = readHiddenIn(ctx, api, path, record.data); err != nil {
+		return nil, err
+	}
+	return record, nil
+}
+
+// readBootFiles adds the files' checksums to `attributes`. It adds a file's text only if the state already has it in
+// `boot_files`, because any other file may be a secret.
+func (o fileOwner) readBootFiles(ctx context.Context, api *client.Manage, prior, stored, attributes object) error {
+	checksums, texts := object{}, object{}
+	for _, item := range asList(stored["files"]) {
+		name := asString(item)
+		file, err := api.Read(ctx, o.route+asString(prior["name"])+"/files/"+name)
+		if err != nil {
+			return err
+		}
+		if !file.Found {
+			continue
+		}
+		checksums[name] = checksumOf(file.Body)
+		if asObject(prior["boot_files"])[name] != nil && utf8.Valid(file.Body) {
+			texts[name] = norm.NFC.String(string(file.Body))
+		}
+	}
+	attributes[checksumsAttributeName] = checksums
+	if prior["boot_files"] != nil {
+		attributes["boot_files"] = texts
+	}
+	return nil
+}
+
+// write creates, changes or removes a record and its data, in one batch.
+func (o fileOwner) write(ctx context.Context, api *client.Manage, c change, add recordAdder) (result writeResult, files bootFiles, err error) {
+	// Hosts may give a profile up in the same apply.
+	b := batch{awaitsOthers: o == profiles && (c.wanted == nil || c.relocates)}
+	if c.relocates {
+		// A record can't be renamed, so the batch removes it and adds another.
+		b.require(o.tree, "/"+c.priorKey, c.before)
+		b.remove(o.route + c.priorKey)
+		if _, err := o.addData(ctx, api, change{key: c.priorKey, before: c.before}, &b); err != nil {
+			return writeResult{}, files, err
+		}
+		c.before = nil
+	}
+	b.require(o.tree, "/"+c.key, c.before)
+	if files, err = bootFilesOf(c.config); err != nil {
+		return writeResult{}, files, err
+	}
+	if c.wanted == nil {
+		b.remove(o.route + c.key)
+	} else if err := add(c, files, &b); err != nil {
+		return writeResult{}, files, err
+	}
+	if result.warnings, err = o.addData(ctx, api, c, &b); err != nil {
+		return writeResult{}, files, err
+	}
+	hiddenChanges := func() []string { return nil }
+	if writesData := len(b.Do) > 1; writesData {
+		hiddenChanges = watchHiddenAbove(ctx, api, o.dataPathOf(c.key))
+	}
+	answer, err := b.send(ctx, api)
+	if err != nil {
+		return writeResult{}, files, err
+	}
+	result.warnings = slices.Concat(result.warnings, answer.Warnings, hiddenChanges())
+	return result, files, nil
+}
+
+// addFiles adds the boot files to a record's document, but only if they differ. If the planned checksums equal the present ones,
+// the plan keeps the files, such as imported ones.
+func addFiles(c change, files bootFiles, document object) {
+	var present any = object{}
+	if c.before != nil {
+		present = c.before.attributes[checksumsAttributeName]
+	}
+	if !reflect.DeepEqual(files.checksums(), present) && !reflect.DeepEqual(c.config[checksumsAttributeName], present) {
+		document["cloudInit"] = files.document()
+	}
+}
+
+func (o fileOwner) preview(t plannedWrite, add recordAdder) client.Write {
+	var b batch
+	c := change{key: asString(t.config["name"]), config: t.config, wanted: t.wanted}
+	if old := asString(t.prior["name"]); t.replaces() {
+		b.remove(o.route + old)
+		if t.prior["data"] != nil {
+			b.remove("/v1/data" + o.dataPathOf(old))
+		}
+	} else if !t.isNew {
+		c.before = &remote{attributes: t.prior, macs: macsOf(t.prior["macs"])}
+		c.before.profiles, _ = asStrings(t.prior["profiles"])
+	}
+	// Neither call can fail here: the plan has already refused invalid files, and the preview knows of no leases.
+	files, _ := bootFilesOf(t.config)
+	_ = add(c, files, &b)
+	if t.config["data"] != nil {
+		b.add("post", "/v1/data"+o.dataPathOf(c.key), orEmpty(t.wanted["data"]))
+	}
+	return b.preview()
+}
+
+func (o fileOwner) checkFree(ctx context.Context, api *client.Manage, t plannedWrite) error {
+	name := asString(t.config["name"])
+	if name != t.prior["name"] {
+		if err := checkAbsent(ctx, api, o.route+name); err != nil {
+			return err
+		}
+	}
+	if t.config["data"] == nil || (name == t.prior["name"] && t.prior["data"] != nil) {
+		return nil
+	}
+	data, err := readTree(ctx, api, o.dataPathOf(name))
+	if err == nil && data.version != 0 && !reflect.DeepEqual(data.attributes["value"], t.wanted["data"]) {
+		return refusal{error: otherDataError(o.dataPathOf(name))}
+	}
+	return err
+}
+
+// addData adds the change of the data, if the resource owns their path before or after the write.
+func (o fileOwner) addData(ctx context.Context, api *client.Manage, c change, b *batch) (warnings []string, err error) {
+	path, wanted := o.dataPathOf(c.key), c.wanted["data"]
+	var data *remote
+	if c.before != nil {
+		data = c.before.data
+	}
+	if data == nil {
+		if c.config["data"] == nil {
+			return nil, nil
+		}
+		if data, err = readTree(ctx, api, path); err != nil {
+			return nil, err
+		}
+		if data.version != 0 {
+			if !reflect.DeepEqual(data.attributes["value"], wanted) {
+				return nil, o.refuseOtherData(ctx, api, c)
+			}
+			warnings = append(warnings, fmt.Sprintf("%s already had these data; from now on they are removed with the %s", path, o.tree))
+		}
+	}
+	b.require(inData, path, data)
+	if !reflect.DeepEqual(data.attributes["value"], wanted) {
+		b.add("post", "/v1/data"+path, orEmpty(wanted))
+	}
+	return warnings, nil
+}
+
+// refuseOtherData explains why the data are in the way. If a record to be created already exists, it reports that
+// instead, so that nobody is advised to delete its data.
+func (o fileOwner) refuseOtherData(ctx context.Context, api *client.Manage, c change) error {
+	if c.before == nil {
+		if err := checkAbsent(ctx, api, o.route+c.key); err != nil {
+			return err
+		}
+	}
+	return otherDataError(o.dataPathOf(c.key))
+}
+
+func otherDataError(path string) error {
+	return fmt.Errorf("%s has other data, which the plan has not shown. Nothing was written. Copy them into data, or delete them", path)
+}
