@@ -6,8 +6,8 @@ import type { BatchPlan } from '../../shared/previews.ts';
 import { mergeText } from '../changes/merge-text.ts';
 import type { PlanContext } from '../changes/review.tsx';
 import { readStoredFile, textIn } from '../parts/boot-text.ts';
-import { profileTargetOf, readExistingProfile } from '../profiles/profile-plans.ts';
 import { readExisting } from './host-plans.ts';
+import { profileTargetOf, readExistingProfile } from './profile-plans.ts';
 
 export interface FileEdit {
   readonly file: BootFile;

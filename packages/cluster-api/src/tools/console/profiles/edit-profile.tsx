@@ -1,10 +1,10 @@
 import { PROFILE_NAME } from '@metad/kv-store/internal/host-model';
 import { FormCard } from '../changes/form-card.tsx';
 import { Review } from '../changes/review.tsx';
+import { type ProfileDraft, planProfile } from '../hosts/profile-plans.ts';
 import { Field } from '../parts/fields.tsx';
 import { MAX_NAME_CHARACTERS } from '../parts/limits.ts';
 import { LINKS, navigate } from '../state/route.ts';
-import { type ProfileDraft, planProfile } from './profile-plans.ts';
 
 const NAME_RULE =
   'A name has up to 63 letters, digits, dots, hyphens and underscores, and starts with a letter or digit.';

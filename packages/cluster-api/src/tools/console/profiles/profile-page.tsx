@@ -5,6 +5,7 @@ import { BootFiles } from '../hosts/boot-files.tsx';
 import { FileEditor, useFileDraft } from '../hosts/edit-boot-file.tsx';
 import { Removal } from '../hosts/edit-host.tsx';
 import { HistoryCard } from '../hosts/host-page.tsx';
+import { type ProfileDraft, planProfileRemoval } from '../hosts/profile-plans.ts';
 import { Card, Facts, PageHead } from '../parts/layout.tsx';
 import { Empty, Loaded, Warnings } from '../parts/notice.tsx';
 import { count, DataLink, MachineLink, Text } from '../parts/text.tsx';
@@ -14,7 +15,6 @@ import { hasScope } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 import { ProfileEditor } from './edit-profile.tsx';
-import { type ProfileDraft, planProfileRemoval } from './profile-plans.ts';
 
 const MAX_HOSTS = 20;
 

@@ -1,3 +1,4 @@
+import type { ProfileDraft } from '../hosts/profile-plans.ts';
 import { Icon } from '../parts/icon.tsx';
 import { PageHead, Table } from '../parts/layout.tsx';
 import { Empty, Loaded } from '../parts/notice.tsx';
@@ -7,7 +8,6 @@ import { hasScope } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 import { ProfileEditor } from './edit-profile.tsx';
-import type { ProfileDraft } from './profile-plans.ts';
 
 /** The page Profiles: the boot files and data that many hosts share. */
 export function ProfilesPage() {
