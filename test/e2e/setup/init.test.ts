@@ -120,7 +120,7 @@ test('init founds no second cluster, whatever is lost', LONG, async () => {
     refusal(/node 3 has an empty data/),
   );
   await lab.ok(OPERATOR, 'metadctl member replace 3 3 10.0.0.3:21001 && metadctl member remove 3');
-  expect(await lab.run(OPERATOR, init)).toEqual(refusal(/no node at 10\.0\.0\.3; .* init --add 10\.0\.0\.3/));
+  expect(await lab.run(OPERATOR, init)).toEqual(refusal(/no node at 10\.0\.0\.3\..* init --add 10\.0\.0\.3/));
   await lab.ok(OPERATOR, 'metadctl init --add 10.0.0.3 --ssh root');
   await expectThreeVoters(lab);
   expect(await lab.ok(OPERATOR, 'metadctl get /kept -o value')).toBe('yes\n');
