@@ -110,17 +110,15 @@ const cloudInit = fc.constantFrom(
   { 'user-data': 'two' },
   { 'vendor-data': 'one' },
 );
-const listCall = fc
-  .tuple(name, fc.shuffledSubarray(['p', 'q']))
-  .map(
-    ([host, profiles]): Call => ({
-      line: `PATCH /v1/hosts/${host}`,
-      body: { profiles },
-      host,
-      names: [],
-      profiles,
-    }),
-  );
+const listCall = fc.tuple(name, fc.shuffledSubarray(['p', 'q'])).map(
+  ([host, profiles]): Call => ({
+    line: `PATCH /v1/hosts/${host}`,
+    body: { profiles },
+    host,
+    names: [],
+    profiles,
+  }),
+);
 const profileCall = fc.oneof(
   { weight: 3, arbitrary: listCall },
   fc
@@ -191,7 +189,7 @@ test.for(SEEDS)('both APIs agree after any calls (seed %i)', async (seed) => {
       const newest = states.length - 1;
       const undone = 'back' in step ? Math.max(3, newest - step.back) : 0;
       const { status, version, text } = await ('back' in step
-        ? port.ask('POST /v1/undo', { version: undone, overwrite: step.overwrite })
+        ? port.ask('POST /v1/undo', { version: undone, overwrite: step.overwrite, expose: true })
         : port.ask(step.line, step.body));
       const after = await readState(port);
       if ('back' in step) expect(`${status} ${text}`).toMatch(step.overwrite ? FORCED_UNDO : UNDO);
