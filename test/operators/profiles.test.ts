@@ -138,6 +138,7 @@ test.for([2, 1100])('one apply creates, and one removes, a profile with %i hosts
   );
   const created = await site.must(`apply ${site.fileWith({ hosts, profiles: { web } })} --yes`);
   expect(warningsIn(created)[0]).toMatch(/fleet.json:1: user-data: /);
+  expect(created).not.toContain('a later write is refused');
   expect(await site.read('10.0.0.1', '/self/profile/port')).toBe('80');
   const apply = `apply ${site.fileWith({ data: { a: 1 } })} --yes --prune /profiles`;
   expect(await site.run(apply)).toEqual({ code: 4, output: expect.stringContaining('hosts still have') });

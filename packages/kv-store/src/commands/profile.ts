@@ -12,23 +12,6 @@ export const PROFILE_KEY = '/profile';
 /** The data of all profiles are below this path. */
 export const PROFILES = '/profiles';
 
-export interface ProfileRecord {
-  /** The owner of the profile; empty for none. */
-  readonly tenant: string;
-}
-
-/** Creates or changes a profile. A part that is undefined stays as it is. */
-export interface PutProfile {
-  readonly type: 'putProfile';
-  readonly name: string;
-  /** Replaces all boot files. */
-  readonly files?: readonly (readonly [name: string, base64: string])[] | undefined;
-  readonly tenant?: string | undefined;
-}
-
-/** `deleteProfile` is refused while a host has the profile. */
-export type ProfileCommand = PutProfile | { readonly type: 'deleteProfile'; readonly name: string };
-
 /** The path of a profile's data. It is also the owner of the profile's boot files. */
 export function profilePathOf(name: string): string {
   return `${PROFILES}/${name}`;

@@ -1,5 +1,4 @@
 import { isMacClient } from './mac-address.ts';
-import type { ProfileCommand } from './profile.ts';
 import type { AccessRule, Leaf, Setting } from './state-content.ts';
 import type { Version } from './version.ts';
 
@@ -147,6 +146,24 @@ export interface PutHost {
   /** Replaces the list of profiles. Needs `PROFILES_LEVEL`. */
   readonly profiles?: readonly string[] | undefined;
 }
+
+/** See profile.ts. */
+export interface ProfileRecord {
+  /** The owner of the profile; empty for none. */
+  readonly tenant: string;
+}
+
+/** Creates or changes a profile. A part that is undefined stays as it is. */
+export interface PutProfile {
+  readonly type: 'putProfile';
+  readonly name: string;
+  /** Replaces all boot files. */
+  readonly files?: readonly (readonly [name: string, base64: string])[] | undefined;
+  readonly tenant?: string | undefined;
+}
+
+/** `deleteProfile` is refused while a host has the profile. */
+export type ProfileCommand = PutProfile | { readonly type: 'deleteProfile'; readonly name: string };
 
 /**
  * The parts of a report, which a guest posts after its boot. `boot` is cloud-init's `phone_home`; `password` is the

@@ -13,9 +13,8 @@ import type { Version } from '../../commands/version.ts';
 import type { Recording } from '../history/prior-values.ts';
 import type { ChangedRows } from '../tables/change.ts';
 import type { ClientRows } from './client-rows.ts';
-import { mayHaveProfiles } from './profile-plan.ts';
 import type { RecordEdits } from './record-edits.ts';
-import { type IndexKind, indexName } from './registry-view.ts';
+import { type IndexKind, indexName, mayHaveProfiles } from './registry-view.ts';
 
 /**
  * Changes hosts (the records of VMs) during one write, together with their indexes and bindings. A binding says which

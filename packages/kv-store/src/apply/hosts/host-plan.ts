@@ -10,7 +10,8 @@ import {
   nextGrant,
 } from '../../commands/host-model.ts';
 import { byKind, inHostOrder } from '../../commands/mac-address.ts';
-import { type ProfileCommand, type ProfileRecord, profilePathOf } from '../../commands/profile.ts';
+import { profilePathOf } from '../../commands/profile.ts';
+import type { ProfileCommand, ProfileRecord } from '../../commands/registry.ts';
 import {
   CLIENT_MODE_SETTING,
   DEFAULT_NETWORK,

@@ -1,10 +1,11 @@
 import type { ContentCommand } from '../../commands/command.ts';
 import { isAtOrBelow } from '../../commands/path.ts';
-import { PROFILE_KEY, type ProfileRecord } from '../../commands/profile.ts';
+import { PROFILE_KEY } from '../../commands/profile.ts';
+import type { ProfileRecord } from '../../commands/registry.ts';
 import { clientAt, type Grant, type HostConflict, type HostRecord } from '../../commands/registry.ts';
 import type { HostEdits } from './host-edits.ts';
 import type { PlannedGrants } from './planned-grants.ts';
-import type { RegistryView } from './registry-view.ts';
+import { mayHaveProfiles, type RegistryView } from './registry-view.ts';
 
 // Two rules hold after every write: each profile of a host exists, and a host with profiles has no mapping key of its
 // own where it reads their data. They are checked at the end of a write, so the order of its operations does not matter.
@@ -67,11 +68,6 @@ export function findProfileConflict(edits: HostEdits, grants: PlannedGrants): Ho
     if (all.some(hasKey)) return { cause: 'ownProfileKey', host: name, address: '' };
   }
   return null;
-}
-
-/** A quick test of the stored texts of a host's record. */
-export function mayHaveProfiles(...records: readonly (string | null)[]): boolean {
-  return records.some((text) => text?.includes('"profiles":'));
 }
 
 function hasKey(grant: Grant | null): boolean {

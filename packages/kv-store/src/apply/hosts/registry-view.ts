@@ -1,6 +1,7 @@
 import type Database from 'better-sqlite3';
 import { canonicalPath, isAtOrBelow } from '../../commands/path.ts';
-import { fileOwnersOf, type ProfileRecord, winningFiles } from '../../commands/profile.ts';
+import { fileOwnersOf, winningFiles } from '../../commands/profile.ts';
+import type { ProfileRecord } from '../../commands/registry.ts';
 import {
   type Binding,
   type Grant,
@@ -217,6 +218,11 @@ export class RegistryView {
     const value = this.#statements.value.get(kind, name);
     return value === undefined ? undefined : JSON.parse(value);
   }
+}
+
+/** Whether one of these stored texts of a host's record may have profiles. It saves parsing them. */
+export function mayHaveProfiles(...records: readonly (string | null)[]): boolean {
+  return records.some((text) => text?.includes('"profiles":'));
 }
 
 const SEED_KEY = '/cloud-init';

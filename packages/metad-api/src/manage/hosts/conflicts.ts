@@ -4,9 +4,10 @@ import {
   MAX_HOST_CHARACTERS,
   MAX_HOST_ROWS,
   networkNameOf,
+  profilePathOf,
 } from '@metad/kv-store/internal';
 import { unreachable } from '@metad/raft-core';
-import { advised, badRequest, type Problem, tooLarge } from '../../http/problem.ts';
+import { advised, badRequest, detailed, type Problem, tooLarge } from '../../http/problem.ts';
 
 export function noSuchHost(name: string): Problem {
   return { reason: 'notFound', message: `no host is called ${JSON.stringify(name)}` };
@@ -65,15 +66,13 @@ export function describeConflict(
         message: `the host ${name} was removed or got other addresses after this version; write it again instead`,
       };
     case 'noProfile':
-      return {
-        reason: 'conflict',
-        message: `${noSuchProfile(address).message}, which ${name} would get; ${isUndoing ? 'create it again first' : 'check the name, or create it first'}`,
-      };
-    case 'profileInUse':
-      return {
-        reason: 'conflict',
-        message: `the host ${name} has the profile ${JSON.stringify(address)}; take it from all its hosts first`,
-      };
+    case 'profileInUse': {
+      const message =
+        cause === 'noProfile'
+          ? `${noSuchProfile(address).message}, which ${name} would get; ${isUndoing ? 'create it again first' : 'check the name, or create it first'}`
+          : `the host ${name} has the profile ${JSON.stringify(address)}; take it from all its hosts first`;
+      return detailed<Problem>({ reason: 'conflict', message }, { path: profilePathOf(address) });
+    }
     case 'ownProfileKey':
       return {
         reason: 'conflict',

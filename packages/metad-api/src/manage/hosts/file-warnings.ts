@@ -30,34 +30,44 @@ export function warningsOfFiles(
   sender: Identity,
 ): Promise<string[]> {
   const written = new WrittenFiles(operations);
-  const checkedLists = new Set<string>();
   const owners = operations.flatMap((one): Host | [] => {
     if (one.type === 'putProfile')
       return one.files?.length ? { name: profilePathOf(one.name), files: one.files } : [];
     return one.type === 'putHost' && (one.files?.length || one.profiles?.length) ? one : [];
   });
+  // Many hosts have the same profiles. Their files are checked once, and each warning about them is given once.
+  const [checkedLists, given] = [new Set<string>(), new Set<string>()];
   const steps = review(owners, owners.length > 1, function* ({ name, files, macs }) {
-    if (profileNameOf(name) !== null)
-      return yield* bootWarnings(
-        readerOf((files ?? []).map(([name, base64]) => ({ name, base64 }))),
-        'profile',
-      );
+    const profile = profileNameOf(name);
+    if (profile !== null) {
+      const read = readerOf((files ?? []).map(([name, base64]) => ({ name, base64 })));
+      const warnings = yield* bootWarnings(read, 'profile');
+      for (const text of warnings) given.add(fromProfile(text, profile));
+      return warnings;
+    }
     yield;
     const readable = feed
       .read((view) => written.of(view.registry(), name))
       .filter(
         ({ owner }) => (owner === name && files !== undefined) || allows(sender, 'read', bootPathOf(owner)),
       );
-    // Hosts that have only the same profiles would repeat each other's warnings.
     const list = readable.map(({ owner }) => owner).join();
     if (readable.length === 0 || checkedLists.has(list)) return [];
     if (!readable.some((file) => file.name.startsWith('network'))) checkedLists.add(list);
-    return yield* warningsOfMerged(readable, readerOf(readable), {
-      name,
-      macs: macs ?? storedMacs(name, feed),
-    });
+    const host = { name, macs: macs ?? storedMacs(name, feed) };
+    const warnings = (yield* warningsOfMerged(readable, readerOf(readable), host)).filter(
+      (text) => !given.has(text),
+    );
+    for (const text of warnings) if (text.includes(FROM_PROFILE)) given.add(text);
+    return warnings;
   });
   return inTurns(steps);
+}
+
+const FROM_PROFILE = ' (from the profile ';
+
+function fromProfile(warning: string, profile: string | null): string {
+  return profile === null ? warning : `${warning}${FROM_PROFILE}${JSON.stringify(profile)})`;
 }
 
 /** The warnings about the boot files that a host gets. One about a profile's file names the profile. */
@@ -68,9 +78,7 @@ export function* warningsOfMerged(
 ): Steps<string[]> {
   return [...(yield* bootWarningsByFile(read, host))].flatMap(([file, texts]) => {
     const profile = profileNameOf(files.findLast(({ name }) => name === file)?.owner ?? '');
-    return texts.map((text) =>
-      profile === null ? text : `${text} (from the profile ${JSON.stringify(profile)})`,
-    );
+    return texts.map((text) => fromProfile(text, profile));
   });
 }
 

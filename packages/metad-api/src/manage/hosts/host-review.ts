@@ -11,7 +11,7 @@ import { readMetaData } from '../../boot/files/meta-data.ts';
 import { findSessionProblem } from '../../hosts/networks.ts';
 import { type Checked, detailed, ok, type Problem, refuse } from '../../http/problem.ts';
 import { keyCommands, NO_POLICY } from '../../sessions/policy.ts';
-import { warningsOfForeignProfiles, warningsOfProfile } from '../profiles/profile-review.ts';
+import { warningsOfForeignProfiles, warningsOfProfile } from './profile-review.ts';
 
 interface ReviewedWrite {
   readonly operations: readonly ContentCommand[];

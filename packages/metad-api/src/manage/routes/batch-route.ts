@@ -39,7 +39,7 @@ import {
 } from '../commands/tree-commands.ts';
 import { WriteSize } from '../commands/write-size.ts';
 import { addressCommand, putHost, readClient } from '../hosts/host-commands.ts';
-import { putProfile } from '../profiles/profile-commands.ts';
+import { putProfile } from '../hosts/profile-commands.ts';
 import { previewOf, refuseConditions, WRITE_HEADERS, WRITE_RESPONSES, write } from '../write/write.ts';
 import { rangeOperation } from './range-routes.ts';
 

@@ -30,7 +30,7 @@ import {
 } from '../base/common.ts';
 import { WriteSize } from '../commands/write-size.ts';
 import { noSuchProfile } from '../hosts/conflicts.ts';
-import { PROFILE_INPUT, putProfile } from '../profiles/profile-commands.ts';
+import { PROFILE_INPUT, putProfile } from '../hosts/profile-commands.ts';
 import { CONDITIONAL_HEADERS, conditionsOfRecord, WRITE_RESPONSES, write } from '../write/write.ts';
 import { fileRoutes, PAGE_QUERY } from './host-read-routes.ts';
 

@@ -7,8 +7,8 @@ import { isAdministrative } from '../base/permissions.ts';
 import type { Warning } from '../base/warning-list.ts';
 import { type BootChange, warningsOfBootedGuests } from '../hosts/booted-guests.ts';
 import { warningsOfFiles, warningsOfNewMacs } from '../hosts/file-warnings.ts';
+import { warningsOfNewTenants } from '../hosts/profile-review.ts';
 import { hasHandover } from '../isolation/new-machines.ts';
-import { warningsOfNewTenants } from '../profiles/profile-review.ts';
 import { warningsOf } from './warnings.ts';
 
 /** The remarks in the response to a write or its preview. */

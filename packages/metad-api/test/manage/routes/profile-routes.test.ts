@@ -173,6 +173,14 @@ test('writes warn of what sharing does', async () => {
   expect(await put(WEB, { cloudInit: { 'user-data': 'a: b' } })).toEqual(
     matching(/only first boots/, /^user-data: /),
   );
+  const faulty = { put: '/v1/profiles/faulty', value: { cloudInit: { 'user-data': 'a: b' } } };
+  const user = (name: string) => ({
+    put: `/v1/hosts/${name}`,
+    value: { addresses: [], profiles: ['faulty'], cloudInit: { 'meta-data': `a: ${name}` } },
+  });
+  expect(await warnings(faulty, user('one'), user('two'))).toEqual(
+    matching(/^"\/profiles\/faulty": user-data: /),
+  );
   await must('PUT /v1/data/profiles/old', { a: '1' });
   expect(await put('/v1/profiles/old', {})).toEqual(matching(/data from before/));
   const network = 'version: 2\nethernets: {eth0: {addresses: [10.0.0.5/24]}}';

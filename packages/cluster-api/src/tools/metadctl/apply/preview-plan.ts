@@ -1,4 +1,5 @@
 import { isAtOrBelow, markHandled } from '@metad/kv-store';
+import { profileNameOf } from '@metad/kv-store/internal/host-model';
 import type { Warned, WritePreview } from '@metad/metad-api/client';
 import type { Difference } from '../../shared/differences.ts';
 import { detailsOf, operationOf, warningsExcept, withoutOperation } from '../../shared/error-texts.ts';
@@ -140,6 +141,9 @@ class PreviewRunner {
       if (!(error instanceof Error) || ![400, 409, 413].includes(Number(status))) throw error;
       const { refused, rest } = part.split(operationOf(error));
       const text = refused === null ? withoutOperation(error) : locate(error, refused, this.#locations);
+      // `planProfiles` has made sure that an earlier write resolves a conflict over a profile.
+      if (status === 409 && !isFirst && profileNameOf(detailsOf(error)?.path ?? '') !== null)
+        return NO_PREVIEW;
       if (status === 409 && !isFirst)
         return {
           preview: null,

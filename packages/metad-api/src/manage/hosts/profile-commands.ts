@@ -12,7 +12,7 @@ import type { Steps } from '../../steps.ts';
 import { dataTree } from '../commands/data-tree.ts';
 import { type LeafLimits, writeTree } from '../commands/tree-commands.ts';
 import type { WriteSize } from '../commands/write-size.ts';
-import { CLOUD_INIT, HOST_INPUT, PROFILE, readBoot } from '../hosts/host-commands.ts';
+import { CLOUD_INIT, HOST_INPUT, PROFILE, readBoot } from './host-commands.ts';
 
 // Checks the body of `PUT /v1/profiles/NAME`, and converts it to commands. Batches use this too.
 
