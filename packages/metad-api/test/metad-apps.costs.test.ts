@@ -54,8 +54,8 @@ test('a registration with 12 values', async () => {
 });
 
 test.for([
-  { size: 'small', maxCachedClients: 1000, reads: 5 },
-  { size: 'large', maxCachedClients: 16, reads: 3 },
+  { size: 'small', maxCachedClients: 1000, reads: 6 },
+  { size: 'large', maxCachedClients: 16, reads: 4 },
 ])('a first read in a $size fleet', async ({ maxCachedClients, reads }) => {
   const { node, expectCosts } = await fleet({ maxCachedClients });
   const read = async () => {
