@@ -149,22 +149,23 @@ test.for([2, 1100])('one apply creates, and one removes, a profile with %i hosts
 test('a table sets profiles and values, and an empty cell sets nothing', async () => {
   const site = await siteWithProfiles();
   const apply = (text: string) => `apply ${fileOf(site, 'hosts.csv', text)} --yes`;
-  const table = apply(
-    'name,ip,Profiles,meta.Rack,meta.role\nweb-1,10.0.0.1,,007,\nweb-2,10.0.0.2,"web, base",a: b,no\n',
-  );
+  const table = `${apply('name,ip,Profiles,Rack,role\nweb-1,10.0.0.1,,007,\nweb-2,10.0.0.2,"web, base",a: b,no\n')} --profile-column profiles --meta-column rack --meta-column role`;
   expect(await site.must(table, table)).toBe('Nothing to change.\n');
-  expect(await metaDataOf(site, 'web-1')).toBe('role: "front"\nRack: "007"\n');
-  expect(await metaDataOf(site, 'web-2')).toBe('Rack: "a: b"\nrole: "no"\n');
-  await site.must(
-    apply('name,profiles\nweb-1,web\n'),
-    `${apply('name,ip,profiles\nweb-2,10.0.0.2,x\n')} --data-column profiles`,
+  expect(await metaDataOf(site, 'web-1')).toBe('role: "front"\nrack: "007"\n');
+  expect(await metaDataOf(site, 'web-2')).toBe('rack: "a: b"\nrole: "no"\n');
+  await site.must(`${apply('name,profiles\nweb-1,web\n')} --profile-column profiles`);
+  // Earlier releases stored such a column as data.
+  expect(await site.must(apply('name,ip,profiles\nweb-2,10.0.0.2,x\n'))).toContain(
+    '--profile-column "profiles"',
   );
   expect((await site.manage('/v1/hosts')).hosts).toMatchObject([
     { profiles: ['web'] },
     { profiles: ['web', 'base'] },
   ]);
   expect(await site.manage('/v1/data/nodes')).toEqual({ 'web-2': { profiles: 'x' } });
-  const twice = await site.run(apply('name,ip,profiles\na,10.0.1.1,web\na,10.0.1.2,base\n'));
+  const twice = await site.run(
+    `${apply('name,ip,profiles\na,10.0.1.1,web\na,10.0.1.2,base\n')} --profile-column profiles`,
+  );
   expect(twice.output).toContain('two machines');
 });
 

@@ -60,10 +60,10 @@ export class KeptBranches {
     return this.#seeks(version, tree).some((seek) => seek(path) === path || seek(from)?.startsWith(from));
   }
 
-  /** The records that the version changed. Only hosts have their earlier text. */
+  /** The records that the version changed. Only hosts and profiles have their earlier text. */
   records(version: Version): KeptRecord[] {
     const ofKind = this.#db.prepare<[number, RecordKind], KeptRecord>(
-      "SELECT kind, name AS path, iif(kind = 'host', before, NULL) AS before FROM kept WHERE version = ? AND kind = ?",
+      "SELECT kind, name AS path, iif(kind IN ('host', 'profile'), before, NULL) AS before FROM kept WHERE version = ? AND kind = ?",
     );
     return RECORD_KINDS.flatMap((kind) => ofKind.all(version, kind));
   }

@@ -1,4 +1,6 @@
 import { isAtOrBelow } from '@metad/kv-store';
+import { PROFILE_KEY, PROFILES, profilePathOf } from '@metad/kv-store/internal';
+import type { Access } from './access.ts';
 import { bootAt } from './cloud-init.ts';
 import type { Entitlement } from './entitlements.ts';
 import { SELF } from './mapping.ts';
@@ -12,31 +14,40 @@ import { SELF } from './mapping.ts';
  */
 export type GuestAccess = 'own' | 'range' | 'forbidden' | 'none';
 
-/** Results of `allowsSomeTarget`. A mapping may have thousands of keys, and an entitlement never changes. */
-const checkedEntitlements = new WeakMap<Entitlement, boolean>();
+/** Whether the rules allow a target of the stored mapping; null without one. A mapping may have thousands of keys, and an entitlement never changes. */
+const checkedEntitlements = new WeakMap<Entitlement, boolean | null>();
 
 /**
  * Returns the access of a guest that asks for a canonical path. It reads no data, and does not ask whether the rules
  * allow this one path. So a forbidden path still looks like a missing one.
  */
 export function guestAccessOf(entitlement: Entitlement, path: string): GuestAccess {
-  const { access, mapping, boot, range } = entitlement;
+  const { access, boot, range } = entitlement;
   if (bootAt(entitlement, path) !== null) return 'own';
   if (access === null) return boot === undefined ? 'none' : 'forbidden';
-  // A guest without a mapping has nothing at `/self`, but its rules may allow other paths.
-  const isUsable =
-    mapping === null ? access.allowsAnything && !isAtOrBelow(path, SELF) : allowsSomeTarget(entitlement);
+  const isUsable = allowsSomething(entitlement, access, path);
   if (!isUsable) return 'forbidden';
   return range === undefined ? 'own' : 'range';
 }
 
-function allowsSomeTarget(entitlement: Entitlement): boolean {
-  const { access, mapping, hasRules } = entitlement;
-  if (access === null || mapping === null) return false;
+/**
+ * The data of profiles need no rule. So they count only at their own key, or for a host without other keys. Otherwise they
+ * would hide that a mistake in the rules has locked the guest out of its own data.
+ */
+function allowsSomething(entitlement: Entitlement, access: Access, path: string): boolean {
+  const { mapping, hasRules, profiles } = entitlement;
   if (!hasRules) return true;
-  const allows =
-    checkedEntitlements.get(entitlement) ??
-    mapping.some(({ targets }) => targets.some((target) => access.searchPaths(target).length > 0));
-  checkedEntitlements.set(entitlement, allows);
-  return allows;
+  const allowsSome = (paths: readonly string[]) => paths.some((one) => access.searchPaths(one).length > 0);
+  let ofOwnKeys = checkedEntitlements.get(entitlement);
+  if (ofOwnKeys === undefined) {
+    const own = mapping?.filter(({ key }) => profiles === undefined || key !== PROFILE_KEY) ?? [];
+    ofOwnKeys = own.length === 0 ? null : own.some(({ targets }) => allowsSome(targets));
+    checkedEntitlements.set(entitlement, ofOwnKeys);
+  }
+  if (ofOwnKeys === true) return true;
+  // A guest without keys has nothing else at `/self`, but its rules may allow other paths.
+  if (ofOwnKeys === null && !isAtOrBelow(path, SELF)) return access.allowsAnything;
+  const countsProfiles =
+    ofOwnKeys === null || isAtOrBelow(path, SELF + PROFILE_KEY) || isAtOrBelow(path, PROFILES);
+  return countsProfiles && allowsSome(profiles?.map(profilePathOf) ?? []);
 }

@@ -7,8 +7,8 @@ import type { HostEdits } from './host-edits.ts';
 import type { PlannedGrants } from './planned-grants.ts';
 import { mayHaveProfiles, type RegistryView } from './registry-view.ts';
 
-// Two rules hold after every write: each profile of a host exists, and a host with profiles has no mapping key of its
-// own where it reads their data. They are checked at the end of a write, so the order of its operations does not matter.
+// Each profile of a host must exist, and no write may give a host both profiles and a mapping key of its own where it
+// reads their data. This is checked at the end of a write, so the order of its operations does not matter.
 
 /** The profiles and hosts that a write or an undo changes, as it leaves them. Null: it removes that one. */
 export interface ChangedRecords {
@@ -60,18 +60,17 @@ export function findProfileConflict(edits: HostEdits, grants: PlannedGrants): Ho
   for (const name of new Set([...changed.hosts.keys(), ...owners])) {
     const host = changed.hosts.has(name) ? changed.hosts.get(name) : edits.records.stored.host(name);
     if (!host?.profiles) continue;
-    const all = [
-      ...host.addresses.map((one) => grants.get(one)),
-      host.parked,
-      ...(host.next ?? []).map(([, one]) => one),
-    ];
-    if (all.some(hasKey)) return { cause: 'ownProfileKey', host: name, address: '' };
+    // An undo can bring such a key back. It is then hidden, and must not block the host's other writes.
+    const stored = edits.records.stored.host(name);
+    if (stored?.profiles && hasKey(stored, (one) => edits.rows.grant(one))) continue;
+    if (hasKey(host, (one) => grants.get(one))) return { cause: 'ownProfileKey', host: name, address: '' };
   }
   return null;
 }
 
-function hasKey(grant: Grant | null): boolean {
-  return grant?.mapping.some(([key]) => isAtOrBelow(key, PROFILE_KEY)) ?? false;
+function hasKey({ addresses, parked, next = [] }: HostRecord, grantOf: (client: string) => Grant): boolean {
+  const grants = [...addresses.map(grantOf), parked, ...next.map(([, grant]) => grant)];
+  return grants.some((grant) => grant?.mapping.some(([key]) => isAtOrBelow(key, PROFILE_KEY)));
 }
 
 function clientsWithKey(command: ContentCommand): string[] {

@@ -6,7 +6,7 @@ import type { Vm, VmReports } from '../../delivery/gateways/vm-reports.ts';
 import type { DeliveryTracker } from '../../delivery/peer-queries/delivery-tracker.ts';
 import { isBootFile } from '../../delivery/request-log/reasons.ts';
 import { UUID } from '../../http/gateway-protocol.ts';
-import { readerOf, WrittenFiles } from './written-files.ts';
+import { areSameFiles, readerOf, WrittenFiles } from './written-files.ts';
 
 // Tells the writer of boot files what a guest that already runs will make of them.
 
@@ -45,9 +45,9 @@ export function findBootChanges(view: StateView, operations: Operations): BootCh
     const namesFiles = earlier?.namesFiles || (one.files ?? one.profiles) !== undefined;
     if (namesFiles || instanceId !== undefined) writes.set(one.name, { namesFiles, instanceId, macs });
   }
-  const [registry, stored, written] = [view.registry(), new WrittenFiles(), new WrittenFiles(operations)];
+  const [registry, written] = [view.registry(), new WrittenFiles(operations)];
   return [...writes].flatMap(([name, { namesFiles, instanceId: given, macs }]): BootChange | [] => {
-    const files = written.of(registry, name);
+    const files = written.after(registry, name);
     // Without files, there is nothing that a guest could apply.
     if (namesFiles && files.length === 0) return [];
     const host = registry.host(name);
@@ -58,10 +58,7 @@ export function findBootChanges(view: StateView, operations: Operations): BootCh
       const addresses = macs ?? host?.addresses.filter(isMacClient) ?? [];
       return namesFiles && addresses.length > 0 ? { name, addresses, after, before: null } : [];
     }
-    const before = stored.of(registry, name);
-    const keepsFiles =
-      files.length === before.length &&
-      files.every(({ name, base64 }, i) => before[i]?.name === name && before[i].base64 === base64);
+    const keepsFiles = areSameFiles(files, written.before(registry, name));
     if (keepsFiles && after.instanceId === present.instanceId) return [];
     return {
       name,

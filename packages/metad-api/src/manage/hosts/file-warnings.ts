@@ -36,34 +36,41 @@ export function warningsOfFiles(
     return one.type === 'putHost' && (one.files?.length || one.profiles?.length) ? one : [];
   });
   // Many hosts have the same profiles. Their files are checked once, and each warning about them is given once.
-  const [checkedLists, given] = [new Set<string>(), new Set<string>()];
+  const [checked, given] = [new Set<string>(), new Set<string>()];
   const steps = review(owners, owners.length > 1, function* ({ name, files, macs }) {
-    const profile = profileNameOf(name);
+    yield;
+    const readable = feed
+      .read((view) => written.after(view.registry(), name))
+      .filter(
+        ({ owner }) => (owner === name && files !== undefined) || allows(sender, 'read', bootPathOf(owner)),
+      );
+    if (readable.length === 0) return [];
+    const [read, profile] = [readerOf(readable), profileNameOf(name)];
     if (profile !== null) {
-      const read = readerOf((files ?? []).map(([name, base64]) => ({ name, base64 })));
       const warnings = yield* bootWarnings(read, 'profile');
       for (const text of warnings) given.add(fromProfile(text, profile));
       return warnings;
     }
-    yield;
-    const readable = feed
-      .read((view) => written.of(view.registry(), name))
-      .filter(
-        ({ owner }) => (owner === name && files !== undefined) || allows(sender, 'read', bootPathOf(owner)),
-      );
-    const list = readable.map(({ owner }) => owner).join();
-    if (readable.length === 0 || checkedLists.has(list)) return [];
-    if (!readable.some((file) => file.name.startsWith('network'))) checkedLists.add(list);
-    const host = { name, macs: macs ?? storedMacs(name, feed) };
-    const warnings = (yield* warningsOfMerged(readable, readerOf(readable), host)).filter(
-      (text) => !given.has(text),
-    );
+    // These two files may be large, and their warnings depend on nothing else of a host.
+    const pair = readable
+      .filter((file) => SCRIPTS.includes(file.name))
+      .map((file) => [file.name, file.owner])
+      .join();
+    const isChecked = checked.has(pair);
+    checked.add(pair);
+    const readUnchecked = (file: string) => (isChecked && SCRIPTS.includes(file) ? undefined : read(file));
+    const found = yield* warningsOfMerged(readable, readUnchecked, {
+      name,
+      macs: macs ?? storedMacs(name, feed),
+    });
+    const warnings = found.filter((text) => !given.has(text));
     for (const text of warnings) if (text.includes(FROM_PROFILE)) given.add(text);
     return warnings;
   });
   return inTurns(steps);
 }
 
+const SCRIPTS = ['user-data', 'vendor-data'];
 const FROM_PROFILE = ' (from the profile ';
 
 function fromProfile(warning: string, profile: string | null): string {

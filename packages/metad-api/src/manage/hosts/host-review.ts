@@ -11,7 +11,7 @@ import { readMetaData } from '../../boot/files/meta-data.ts';
 import { findSessionProblem } from '../../hosts/networks.ts';
 import { type Checked, detailed, ok, type Problem, refuse } from '../../http/problem.ts';
 import { keyCommands, NO_POLICY } from '../../sessions/policy.ts';
-import { warningsOfForeignProfiles, warningsOfProfile } from './profile-review.ts';
+import { warningsOfProfile } from './profile-review.ts';
 
 interface ReviewedWrite {
   readonly operations: readonly ContentCommand[];
@@ -38,9 +38,9 @@ export function reviewHosts(view: StateView, operations: readonly ContentCommand
   const registry = view.registry();
   const modes = new Map<string, SessionMode | null>();
   const warnings: string[] = [];
-  const profiles = new Map(operations.flatMap((one) => (one.type === 'putProfile' ? [[one.name, one]] : [])));
-  for (const profile of profiles.values())
-    if (warnings.length < MAX_WARNINGS) warnings.push(...warningsOfProfile(view, profile, operations));
+  for (const profile of operations)
+    if (profile.type === 'putProfile' && warnings.length < MAX_WARNINGS)
+      warnings.push(...warningsOfProfile(view, profile, operations));
   for (const operation of operations) {
     if (
       operation.type !== 'putHost' &&
@@ -73,7 +73,6 @@ export function reviewHosts(view: StateView, operations: readonly ContentCommand
     if (yamlProblem !== null) return refuse(detailed(yamlProblem, { file: 'meta-data' }));
     if (operation.type === 'putHost' && warnings.length < MAX_WARNINGS)
       warnings.push(
-        ...warningsOfForeignProfiles(view, operation, profiles),
         ...warningsAbout(view, operation, presentAddresses, operations),
       );
   }
@@ -143,12 +142,13 @@ function* warningsAbout(
   )
     yield `another host has the instance id of ${host}; Neutron's proxy finds neither of them`;
   const mappedInstanceId =
-    addresses.length === 0 ||
-    (files ?? registry.files(name)).length > 0 ||
-    registry.bootFiles(name, profiles).some(({ owner }) => owner !== name)
+    addresses.length === 0 || (files ?? registry.files(name)).length > 0
       ? undefined
       : registry.seededInstanceId(addresses);
   if (mappedInstanceId === undefined) return;
+  if (profiles?.length)
+    yield `${host} maps a branch as cloud-init, and gets none of it while a profile has boot files; give it "cloudInit" files`;
+  if (registry.bootFiles(name, profiles).some(({ owner }) => owner !== name)) return;
   if ((instanceId ?? mappedInstanceId) !== mappedInstanceId)
     yield `${host} boots from the branch that it maps as cloud-init, and gets the instance-id there until it has "cloudInit" files`;
   const branch = bootPathOf(name);

@@ -1,11 +1,12 @@
 import { type ContentCommand, isAtOrBelow, type Operations, type StateView } from '@metad/kv-store';
-import { type PutHost, type PutProfile, profilePathOf } from '@metad/kv-store/internal';
-import { inTurns, type Steps } from '../../steps.ts';
+import { type AccessChange, type PutProfile, profilePathOf } from '@metad/kv-store/internal';
+import type { Steps } from '../../steps.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
 
 // The warnings about sharing. Those about the content of boot files are in `file-warnings.ts`.
 
 const HOSTS_PER_STEP = 256;
+const MAX_WARNINGS = 5;
 
 /** Compares the write of a profile with the state before it. */
 export function* warningsOfProfile(
@@ -30,50 +31,58 @@ export function* warningsOfProfile(
     yield `the boot files of ${profile} reach only first boots; VMs that have booted follow its data, through the agent`;
 }
 
-/** Warns if a write gives a host a profile of another tenant, or gives it another tenant than that of a profile. */
+/** The tenant that a write gives to a profile, by the profile's name. */
+export type NewTenants = ReadonlyMap<string, string>;
+
+/** Compares a write with the state before it. */
+export function findNewTenants(view: StateView, operations: Operations): NewTenants {
+  const tenants = new Map<string, string>();
+  for (const one of operations)
+    if (
+      one.type === 'putProfile' &&
+      one.tenant !== undefined &&
+      one.tenant !== view.registry().profile(one.name)?.tenant
+    )
+      tenants.set(one.name, one.tenant);
+  return tenants;
+}
+
+/** Warns if a write or an undo makes a host read the profile of another tenant. */
 export function* warningsOfForeignProfiles(
-  view: StateView,
-  put: PutHost,
-  written: ReadonlyMap<string, PutProfile>,
-): Iterable<string> {
-  if ((put.profiles ?? put.tenant) === undefined) return;
-  const registry = view.registry();
-  const host = registry.host(put.name);
-  const tenant = put.tenant ?? host?.tenant ?? '';
-  for (const name of put.profiles ?? host?.profiles ?? []) {
-    const owner = written.get(name)?.tenant ?? registry.profile(name)?.tenant ?? '';
-    const isNew = tenant !== host?.tenant || !host.profiles?.includes(name);
-    if (isNew && owner !== '' && owner !== tenant)
-      yield describe({ name, owner }, { name: put.name, tenant });
-  }
-}
-
-/** Warns if a write gives a profile a tenant, and a host of another one has that profile. */
-export function warningsOfNewTenants(operations: Operations, feed: ChangeFeed): Promise<string[]> {
-  return inTurns(findForeignUsers(operations, feed));
-}
-
-function* findForeignUsers(operations: Operations, feed: ChangeFeed): Steps<string[]> {
+  access: readonly AccessChange[],
+  newTenants: NewTenants,
+  feed: ChangeFeed,
+): Steps<string[]> {
   const warnings: string[] = [];
-  const tenants = new Map(
-    operations.flatMap((one) => (one.type === 'putHost' ? [[one.name, one.tenant]] : [])),
-  );
-  for (const operation of operations) {
-    if (operation.type !== 'putProfile' || !operation.tenant) continue;
-    const { name, tenant: owner } = operation;
-    for (let after: string | undefined = ''; after !== undefined; yield) {
+  const changedHosts = new Set<string>();
+  for (const change of access) {
+    if (change.type !== 'host') continue;
+    const { name: host, before, after } = change;
+    changedHosts.add(host);
+    if (after?.profiles === undefined || warnings.length >= MAX_WARNINGS) continue;
+    for (const name of after.profiles) {
+      if (before?.tenant === after.tenant && before.profiles?.includes(name) && !newTenants.has(name))
+        continue;
+      const owner = newTenants.get(name) ?? feed.read((view) => view.registry().profile(name)?.tenant);
+      if (owner && owner !== after.tenant)
+        warnings.push(describe({ name, owner }, { name: host, tenant: after.tenant }));
+    }
+    if (changedHosts.size % HOSTS_PER_STEP === 0) yield;
+  }
+  for (const [name, owner] of newTenants) {
+    for (let after: string | undefined = owner ? '' : undefined; after !== undefined; yield) {
       const users: { name: string; tenant: string }[] = feed.read((view) =>
         view
           .registry()
           .hostsBy('user', name, { after, limit: HOSTS_PER_STEP })
-          .map((one) => ({ name: one, tenant: tenants.get(one) ?? view.registry().host(one)?.tenant ?? '' })),
+          .map((one) => ({ name: one, tenant: view.registry().host(one)?.tenant ?? '' })),
       );
-      const foreign = users.find(({ tenant }) => tenant !== owner);
+      const foreign = users.find((one) => one.tenant !== owner && !changedHosts.has(one.name));
       if (foreign !== undefined) warnings.push(describe({ name, owner }, foreign));
       after = foreign === undefined ? users[HOSTS_PER_STEP - 1]?.name : undefined;
     }
   }
-  return warnings;
+  return warnings.slice(0, MAX_WARNINGS);
 }
 
 function describe(

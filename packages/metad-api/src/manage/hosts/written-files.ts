@@ -1,5 +1,11 @@
 import type { Operations } from '@metad/kv-store';
-import { fileOwnersOf, profilePathOf, type RegistryView, winningFiles } from '@metad/kv-store/internal';
+import {
+  fileOwnersOf,
+  profileNameOf,
+  profilePathOf,
+  type RegistryView,
+  winningFiles,
+} from '@metad/kv-store/internal';
 
 /** A boot file with its content. Its owner is a host, or the path of a profile. */
 export interface FileContent {
@@ -8,35 +14,59 @@ export interface FileContent {
   readonly base64: string;
 }
 
-/** Tells which boot files hosts get after a write. What the write does not name is read from the state. */
-export class WrittenFiles {
-  readonly #files = new Map<string, readonly (readonly [name: string, base64: string])[]>();
-  readonly #profiles = new Map<string, readonly string[]>();
+type Files = readonly Omit<FileContent, 'owner'>[];
 
-  constructor(operations: Operations = []) {
+/** Tells which boot files hosts get before and after a write. What the write does not name is read from the state. */
+export class WrittenFiles {
+  readonly #files = new Map<string, Files>();
+  readonly #profiles = new Map<string, readonly string[]>();
+  /** A thousand hosts may share a large file, so each profile is read only once. */
+  readonly #storedOfProfiles = new Map<string, Files>();
+
+  constructor(operations: Operations) {
     for (const one of operations) {
-      if (one.type === 'putProfile' && one.files) this.#files.set(profilePathOf(one.name), one.files);
-      if (one.type === 'putHost' && one.files) this.#files.set(one.name, one.files);
+      if (one.type !== 'putProfile' && one.type !== 'putHost') continue;
+      const files = one.files?.map(([name, base64]) => ({ name, base64 }));
+      if (files) this.#files.set(one.type === 'putHost' ? one.name : profilePathOf(one.name), files);
       if (one.type === 'putHost' && one.profiles) this.#profiles.set(one.name, one.profiles);
     }
   }
 
-  /** The host's own files, and those of its profiles that count. */
-  of(registry: RegistryView, host: string): FileContent[] {
-    const profiles = this.#profiles.get(host) ?? registry.host(host)?.profiles;
-    return winningFiles(
-      fileOwnersOf(host, profiles),
-      (owner) =>
-        this.#files.get(owner)?.map(([name, base64]) => ({ name, base64 })) ??
-        registry
-          .files(owner)
-          .map(({ name }) => ({ name, base64: registry.row('file', `${owner}/${name}`)?.value ?? '' })),
+  before(registry: RegistryView, host: string): FileContent[] {
+    return winningFiles(fileOwnersOf(host, registry.host(host)?.profiles), (owner) =>
+      this.#stored(registry, owner),
     );
+  }
+
+  /** `owner` may also be the path of a profile. */
+  after(registry: RegistryView, owner: string): FileContent[] {
+    const profiles = this.#profiles.get(owner) ?? registry.host(owner)?.profiles;
+    return winningFiles(
+      fileOwnersOf(owner, profiles),
+      (one) => this.#files.get(one) ?? this.#stored(registry, one),
+    );
+  }
+
+  #stored(registry: RegistryView, owner: string): Files {
+    const files =
+      this.#storedOfProfiles.get(owner) ??
+      registry
+        .files(owner)
+        .map(({ name }) => ({ name, base64: registry.row('file', `${owner}/${name}`)?.value ?? '' }));
+    if (profileNameOf(owner) !== null) this.#storedOfProfiles.set(owner, files);
+    return files;
   }
 }
 
+export function areSameFiles(one: Files, other: Files): boolean {
+  return (
+    one.length === other.length &&
+    one.every(({ name, base64 }, i) => other[i]?.name === name && other[i].base64 === base64)
+  );
+}
+
 /** Returns a reader of these files. Of several `meta-data`, it reads the last one. */
-export function readerOf(files: readonly Omit<FileContent, 'owner'>[]): (name: string) => Buffer | undefined {
+export function readerOf(files: Files): (name: string) => Buffer | undefined {
   return (name) => {
     const found = files.findLast((one) => one.name === name);
     return found && Buffer.from(found.base64, 'base64');

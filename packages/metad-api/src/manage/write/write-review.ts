@@ -7,7 +7,7 @@ import { isAdministrative } from '../base/permissions.ts';
 import type { Warning } from '../base/warning-list.ts';
 import { type BootChange, warningsOfBootedGuests } from '../hosts/booted-guests.ts';
 import { warningsOfFiles, warningsOfNewMacs } from '../hosts/file-warnings.ts';
-import { warningsOfNewTenants } from '../hosts/profile-review.ts';
+import { type NewTenants, warningsOfForeignProfiles } from '../hosts/profile-review.ts';
 import { hasHandover } from '../isolation/new-machines.ts';
 import { warningsOf } from './warnings.ts';
 
@@ -37,6 +37,7 @@ export async function reviewWrite(
     /** The warnings that were found before the write was proposed. */
     readonly warnings: readonly string[];
     readonly bootChanges: readonly BootChange[];
+    readonly newTenants: NewTenants;
     readonly identity: Identity;
     readonly mayReadRules: boolean;
   },
@@ -49,8 +50,8 @@ export async function reviewWrite(
   return {
     warnings: [
       ...(mayReadRules || isolation.length === 0 ? isolation : [SHOWS_MORE]),
+      ...(await inTurns(warningsOfForeignProfiles(mayReadRules ? access : [], write.newTenants, feed))),
       ...write.warnings,
-      ...(await warningsOfNewTenants(operations, feed)),
       ...(await warningsOfNewMacs(operations, feed, write.identity)),
       ...(await warningsOfBootedGuests(write.bootChanges, mayReadRules, parts)),
       ...warningsOf(operations),

@@ -15,6 +15,7 @@ import {
   HOST_TEXTS_LEVEL,
   HOSTS_LEVEL,
   levelOfOperations,
+  namesProfile,
 } from '@metad/kv-store/internal';
 import type { MiddlewareHandler } from 'hono';
 import { z } from 'zod';
@@ -41,6 +42,7 @@ import { findBootChanges, mayChangeBoot } from '../hosts/booted-guests.ts';
 import { withoutPresentModes } from '../hosts/host-permissions.ts';
 import { isReviewed, reviewHosts } from '../hosts/host-review.ts';
 import { findLaterPart, withoutEmptyLaterParts } from '../hosts/level.ts';
+import { findNewTenants, type NewTenants } from '../hosts/profile-review.ts';
 import { PREVIEW_QUERY, PREVIEW_RESPONSES, previewDocument } from './preview-answer.ts';
 import { problemOf } from './write-problems.ts';
 import { readAccessChanges, reviewWrite, type WriteReview } from './write-review.ts';
@@ -190,11 +192,16 @@ async function checkAndPropose(c: PortContext, plan: WritePlan, parts: ManagePar
   const bootChanges = operations.some(mayChangeBoot)
     ? parts.feed.read((view) => findBootChanges(view, operations))
     : [];
+  const newTenants = operations.some(namesProfile)
+    ? parts.feed.read((view) => findNewTenants(view, operations))
+    : NO_NEW_TENANTS;
   const review = (access: readonly AccessChange[]) =>
-    reviewWrite({ operations, access, warnings, bootChanges, identity, mayReadRules }, parts);
+    reviewWrite({ operations, access, warnings, bootChanges, newTenants, identity, mayReadRules }, parts);
   const checked = { command, plan, request, review, mayReadRules };
   return await (plan.isPreview ? preview(checked, parts) : replicate(checked, parts));
 }
+
+const NO_NEW_TENANTS: NewTenants = new Map();
 
 /** A write that has passed the checks of this node. */
 interface CheckedWrite {

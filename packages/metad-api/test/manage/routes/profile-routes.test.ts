@@ -123,6 +123,42 @@ test('a host never has a profile that does not exist, not even by an undo', asyn
   expect((await get('/v1/hosts?profile=base&search=web')).hosts).toEqual([]);
 });
 
+test('a key that an undo brings back is hidden, and blocks no write', async () => {
+  const { must, json } = await twoProfiles({ profiles: [], mapping: { node: '/a', profile: '/b' } });
+  const { version } = await must(`DELETE /v1/mapping/${client}/profile`);
+  await must(`PATCH ${HOST}`, { profiles: ['base'] });
+  await must('POST /v1/undo', { version, overwrite: true });
+  await must(`PUT ${HOST}/addresses/10.0.0.2`);
+  expect(await json('/self/profile/ntp')).toBe('one');
+});
+
+test('an undo warns if the name of a profile has passed to another tenant', async () => {
+  const { must } = await twoProfiles({ tenant: 'shop' });
+  const { version } = await must(`DELETE ${HOST}`);
+  await must(`DELETE ${WEB}`);
+  await must(`PUT ${WEB}`, { tenant: 'bank' });
+  const { headers } = await must('POST /v1/undo', { version, expose: true });
+  expect(headers.get('x-metad-warning')).toMatch(/web-1.*shop.*bank/);
+});
+
+test('a profile does not hide from the agent that its rules lock it out', async () => {
+  const { json } = await twoProfiles({ rules: [] });
+  expect(await json('/self?envelope=true')).toMatchObject({ access: 'forbidden' });
+  expect(await json('/self/profile?envelope=true')).toMatchObject({ access: 'own' });
+});
+
+test('giving profiles to a host that boots from the data warns', async () => {
+  const data = { 'cloud-init': { 'meta-data': { 'instance-id': 'i-1' } } };
+  const { warnings } = await twoProfiles({
+    profiles: [],
+    mapping: { 'cloud-init': '/nodes/web-1/cloud-init' },
+    data,
+  });
+  expect(await warnings({ patch: HOST, value: { profiles: ['base'] } })).toContainEqual(
+    expect.stringContaining('gets none of it'),
+  );
+});
+
 test('an undo asks before it shows old data to a host that got the profile later', async () => {
   const { must, refused } = await twoProfiles({ profiles: ['web'] });
   const { version } = await must('DELETE /v1/data/profiles/base/app/secret');

@@ -11,8 +11,8 @@ import type { ExportFlags } from './export.ts';
 
 const APPLY_NOTES = `
 Apply changes what the files state, and leaves the rest. Lists are replaced whole.
-A table needs columns for names and addresses; other columns become the host's data,
-except "profiles" and "meta.KEY". --prune /profiles also removes unused profiles.
+A table needs columns for names and addresses; other columns become the host's data.
+--prune /profiles also removes unused profiles.
 
   metadctl apply fleet/ --prune /nodes --prune default
   metadctl apply fleet/ --dry-run --exit-code
@@ -86,6 +86,12 @@ export function applyCommand(options: ProgramOptions): Command {
     .option('--tenant_column <heading>', 'Column of a table with the tenants of the hosts')
     .option('--network_column <heading>', "Column of a table with the network of each row's addresses")
     .option('--cloud_init_column <heading>', 'Column of a table with paths of user-data files or of folders')
+    .option('--profile_column <heading>', 'Column of a table with the profiles of the hosts')
+    .option(
+      '--meta_column <heading>',
+      'Column of a table with values for this key of meta-data (repeatable)',
+      collect(String),
+    )
     .option(
       '--data_column <heading>',
       'Store only this column of a table as data, or "none" (repeatable)',

@@ -43,6 +43,8 @@ const TABLE_FLAGS = [
   'tenant_column',
   'network_column',
   'cloud_init_column',
+  'profile_column',
+  'meta_column',
   'network',
   'skip_invalid',
   'fix_names',

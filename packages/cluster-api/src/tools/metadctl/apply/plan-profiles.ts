@@ -62,12 +62,9 @@ export function planProfiles(
     for (const name of settings?.profiles ?? []) {
       if (seen.has(name)) continue;
       seen.add(name);
-      const other = desired.tableHosts.has(host)
-        ? '; if the column is only data, add --data-column profiles'
-        : '';
       const reason = actual.profiles.has(name)
         ? `--prune would remove the profile ${name} of ${host}; add it to the files`
-        : describeMissing(name, existing) + other;
+        : describeMissing(name, existing);
       refusals.push(desired.locations.locate(`hosts/${host}`, reason));
     }
   if (refusals.length > 0) throw refusalOf(refusals, EXIT.conflict);

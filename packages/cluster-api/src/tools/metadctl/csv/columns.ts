@@ -4,9 +4,8 @@ import { isHostName } from '../framework/argument-parsers.ts';
 import { addressTexts, cellText, hasAddress, keyOf, withoutPrefixLength } from './cells.ts';
 
 // `metadctl apply` reads CSV tables of hosts from many tools, each with its own headings. This file decides which
-// columns hold the names, the addresses and the data. A tenant, a network, a MAC address or boot files come only from a
-// column that a flag names, because earlier releases stored such columns as data. The columns `profiles` and `meta.KEY` need
-// no flag, and are data only if `--data-column` names them.
+// columns hold the names, the addresses and the data. A tenant, a network, a MAC address, boot files, profiles and values
+// of meta-data come only from a column that a flag names, because earlier releases stored such columns as data.
 
 /** The headings that the user has chosen. */
 export interface ColumnFlags {
@@ -18,6 +17,8 @@ export interface ColumnFlags {
   readonly tenant_column?: string;
   readonly network_column?: string;
   readonly cloud_init_column?: string;
+  readonly profile_column?: string;
+  readonly meta_column?: readonly string[];
 }
 
 export interface Row {
@@ -42,9 +43,8 @@ export interface Columns {
   readonly tenant: number;
   readonly network: number;
   readonly cloudInit: number;
-  /** -1 without a column `profiles`. */
   readonly profiles: number;
-  /** The columns `meta.KEY`. */
+  /** The columns of `--meta-column`. Their headings are the keys. */
   readonly meta: readonly number[];
   readonly data: readonly number[];
   /**
@@ -84,19 +84,13 @@ const SETTINGS = {
   network_column: /^network(?:name)?$/,
   mac_column: /^mac(?:s|addr|addr?ess?(?:es?)?)?$/,
   cloud_init_column: /^(?:cloudinit|userdata|bootfiles?)$/,
+  profile_column: /^profiles$/,
 };
 export type SettingFlag = keyof typeof SETTINGS;
 
 /** Matches the words of a heading, with a space between them. MAAS has a BMC's password in `power_parameters` too. */
 const SECRET =
   /pass ?w|pass ?phrase|credential|(?:api|private) ?key|power ?parameters|snmp ?community|(?:(?<!by|com)pass(?! thr)|pwd?|psk|secrets?|token)\b/i;
-
-export const META_PREFIX = 'meta.';
-
-/** Whether a column sets the profiles of hosts, or a key of their meta-data. */
-export function isBootColumn(heading: string): boolean {
-  return keyOf(heading) === 'profiles' || keyOf(heading).startsWith(META_PREFIX);
-}
 
 const MAX_LISTED = 40;
 
@@ -132,8 +126,9 @@ export function needsNoAddresses(headings: readonly string[], flags: ColumnFlags
   const { address_column: addresses = [], tenant_column: tenant, cloud_init_column: cloudInit } = flags;
   return (
     (addresses.includes('none') && flags.mac_column === undefined) ||
-    headings.some(isBootColumn) ||
-    [tenant, cloudInit].some((one) => one !== undefined && positionOf(headings, one) >= 0)
+    [tenant, cloudInit, flags.profile_column, ...(flags.meta_column ?? [])].some(
+      (one) => one !== undefined && positionOf(headings, one) >= 0,
+    )
   );
 }
 
@@ -185,24 +180,23 @@ class ColumnChooser {
     const prefixes = name_prefix_column.map((one) => this.#chosen(one));
     const { mac_column = [], tenant_column, network_column, cloud_init_column } = this.#flags;
     const macs = mac_column.map((one) => this.#chosen(one));
-    const [tenant = -1, network = -1, cloudInit = -1] = [
+    const meta = (this.#flags.meta_column ?? []).map((one) => this.#chosen(one));
+    const [tenant = -1, network = -1, cloudInit = -1, profiles = -1] = [
       tenant_column,
       network_column,
       cloud_init_column,
+      this.#flags.profile_column,
     ].map((one) => (one === undefined ? undefined : this.#chosen(one)));
-    const settings = [...macs, tenant, network, cloudInit].filter((at) => at >= 0);
+    const settings = [...macs, tenant, network, cloudInit, profiles, ...meta].filter((at) => at >= 0);
     const addresses =
       address_column?.flatMap((one) => (one === 'none' ? [] : this.#chosen(one))) ??
       this.#findAddresses(macs);
     const chosenData = data_column?.flatMap((one) => (one === 'none' ? [] : this.#chosen(one)));
     const rest = this.#all.filter((at) => at !== name && !addresses.includes(at) && !settings.includes(at));
     const keys = this.#headings.map(keyOf);
-    const boot = rest.filter((at) => isBootColumn(keys[at] ?? '') && !chosenData?.includes(at));
-    const profiles = boot.find((at) => keys[at] === 'profiles') ?? -1;
-    const meta = boot.filter((at) => at !== profiles);
-    const data = chosenData ?? rest.filter((at) => !boot.includes(at));
+    const data = chosenData ?? rest;
     const columnsByKey = Map.groupBy(keys, (key) => key);
-    for (const at of [name, ...prefixes, ...addresses, ...settings, ...boot, ...data])
+    for (const at of [name, ...prefixes, ...addresses, ...settings, ...data])
       if (columnsByKey.get(keys[at] ?? '')?.length !== 1)
         this.#fail(`the column ${JSON.stringify(keys[at])} occurs twice; rename one`);
     const invalidKey = data.map((at) => keys[at]).find((key) => canonicalPath(`/${key}`) !== `/${key}`);

@@ -2,8 +2,8 @@ import { existsSync, realpathSync } from 'node:fs';
 import { dirname, join, resolve, sep } from 'node:path';
 import { InvalidArgumentError } from 'commander';
 import { reasonOf } from '../../../common/process/reason.ts';
-import { DITTO } from '../csv/cells.ts';
-import { META_PREFIX, textAt } from '../csv/columns.ts';
+import { DITTO, keyOf } from '../csv/cells.ts';
+import { textAt } from '../csv/columns.ts';
 import { fixNetwork, type NamedRow } from '../csv/row-names.ts';
 import { parseNetwork, parseProfiles } from '../framework/argument-parsers.ts';
 import { type BootFiles, readBootFiles } from '../framework/boot-files.ts';
@@ -61,7 +61,7 @@ export class RowSettingsReader {
     const meta = new Map<string, string>();
     for (const at of row.columns.meta) {
       const value = parse(parseMetaValue, textAt(row, at));
-      const key = textAt(row.header, at).slice(META_PREFIX.length);
+      const key = keyOf(row.header.cells[at] ?? '');
       if (value !== undefined) meta.set(parseName(parseMetaKey, key, where), value);
     }
     return {

@@ -4,7 +4,6 @@ import { stringify } from 'csv-stringify/sync';
 import { formatYaml } from '../../shared/files/format-yaml.ts';
 import { escapeFormula } from '../../shared/spreadsheet-cells.ts';
 import { cellText, keyOf } from '../csv/cells.ts';
-import { isBootColumn } from '../csv/columns.ts';
 import { isHostName } from '../framework/argument-parsers.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { withoutControls } from '../framework/output.ts';
@@ -58,7 +57,6 @@ function csvPrinter(columns: readonly string[], cells: Cells, { print, warn }: M
   for (const column of columns) {
     if (['name', 'address'].includes(keyOf(column)))
       warn(`apply refuses a table with a second column ${column}`);
-    else if (isBootColumn(column)) warn(`apply stores the column ${column} as data only with --data-column`);
     else if (column !== keyOf(column))
       warn(`apply would store the column ${column} as another key, ${keyOf(column)}`);
     const survivesReimport = (value = '') => cellText(escapeFormula(value)) === value;
