@@ -18,14 +18,14 @@ type reload struct {
 	task
 	line    string
 	targets []*target
-	// Whether this run has locked the targets. Outside of Agent.updateFiles, that means that the command is queued or running.
+	// Whether this process has locked the targets. Outside of Agent.updateFiles, that means that the command is queued or running.
 	isReserved bool
 	lock       *os.File
 	// When the command was queued. Zero if it is not queued.
 	queuedAt time.Time
 	// Zero unless the command runs.
 	startedAt time.Time
-	// Whether this run has ever started or postponed the command; see maybePostpone.
+	// Whether this process has ever started or postponed the command; see maybePostpone.
 	wasAttempted bool
 }
 
@@ -76,8 +76,8 @@ func (a *Agent) groupReloads() {
 	a.reloads = append(a.reloads, slices.DeleteFunc(known, func(r *reload) bool { return r.targets != nil || !r.isRunning() })...)
 }
 
-// reserve takes the lock for the target's reload. It returns false while another run, or a command that an earlier run has
-// left running, holds that lock.
+// reserve takes the lock for the target's reload. It returns false while another agent process, or a command that an earlier
+// one has left running, holds that lock.
 func (a *Agent) reserve(t *target) bool {
 	r := t.reload
 	if r == nil || r.isRunning() {
@@ -97,8 +97,8 @@ func (a *Agent) maybeLock(r *reload) bool {
 	return r.isReserved
 }
 
-// queueReloads queues each reserved reload that has a replaced file, whichever version or run has replaced it. It releases the
-// locks of the others.
+// queueReloads queues each reserved reload that has a file that was replaced, even by an earlier agent process, and not yet
+// reloaded. It releases the locks of the others.
 func (a *Agent) queueReloads() {
 	now := time.Now()
 	for _, r := range a.reloads {
@@ -198,7 +198,7 @@ func (a *Agent) endReload(ended endedReload) {
 	}
 	if errors.Is(ended.err, command.ErrLeftRunning) {
 		a.log.Info("the reload goes on without the agent", about...)
-		// The command keeps the lock, so the next run waits for its outcome.
+		// The command keeps the lock, so the next agent process waits for its outcome.
 		r.lock.Close()
 		r.lock, r.startedAt = nil, time.Time{}
 		return

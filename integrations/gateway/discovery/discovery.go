@@ -41,7 +41,8 @@ type NIC struct {
 	Source string `json:"source,omitempty"`
 	State  State  `json:"state"`
 	Reason string `json:"reason,omitempty"`
-	// NeedsGroup is true if the tap is on none of the networks' bridges or VLANs. Only topology.GuardedGroup then makes the guard protect it.
+	// NeedsGroup is true if the tap is on none of the networks' bridges or VLANs. The gateway then puts it into the device group
+	// topology.GuardedGroup, so that the guard (nftables rules that stop guests from posing as the metadata service) covers it too.
 	NeedsGroup bool `json:"-"`
 }
 

@@ -14,7 +14,10 @@ export interface SourceFlags extends BackupSourceFlags {
   readonly yes?: true;
 }
 
-/** Calls `use` with the backup as a plain file, once it is verified and the operator has agreed. So no node gets the private key. */
+/**
+ * Calls `use` with the backup as a plain file, once it is verified and the operator has agreed. It is decrypted on this machine,
+ * so that no node needs the private key. That key defaults to the file `KEY`, and the S3 credentials to those of `schedule`.
+ */
 export async function withConfirmedBackup(
   source: string,
   {
