@@ -6,7 +6,8 @@
 //   - A task is due when it should be attempted as soon as possible.
 //   - A claim tells a node that the agent has applied a version, or at which step it has failed.
 //   - The access says how the nodes know this machine: as a registered host, by an address range, or not at all.
-//   - A run is one process of the agent. Several runs may work on the same files, such as a service and a call with -once.
+//
+// Several agent processes may work on the same files, such as a service and a call with -once.
 package agent
 
 import (
@@ -58,7 +59,7 @@ type Agent struct {
 	drafts map[*target]*draft
 	// Receives each draft whose check has ended in the background.
 	checked chan *draft
-	// The Writing lock of all targets. It is held while there are drafts, because another run would delete their files.
+	// The Writing lock of all targets. It is held while there are drafts, because another agent process would delete their files.
 	writing *os.File
 	// Whether other reloads and retries are waiting for a running reload; see nextReloadAt.
 	isWaitingForReload bool
@@ -67,7 +68,7 @@ type Agent struct {
 	progress int
 	// The number of retries in a row. The pause before the next retry grows with it.
 	retries int
-	// Whether the staged copies of earlier runs are gone.
+	// Whether the staged copies of earlier agent processes are gone.
 	areLeftoversRemoved bool
 	// The claims for the last outcome. They stay in effect while the next version is being applied.
 	claims        claims

@@ -11,7 +11,7 @@ import (
 // This file is the agent's main step: it brings each destination file (a target) up to date, and then runs the reload commands.
 
 // apply updates the files, starts the reloads, and retries failed tasks. It returns when the remaining work must wait for a
-// reload or for another run. Call it again after each event.
+// reload or for another agent process. Call it again after each event.
 func (a *Agent) apply(ctx context.Context) {
 	for ctx.Err() == nil {
 		select {
@@ -41,8 +41,8 @@ func (a *Agent) handleSIGHUP() {
 	a.markAllDue()
 }
 
-// updateFiles handles the due targets in order, and queues their reloads. A target stays due while another run has locked it,
-// or while its reload or a slow check is running.
+// updateFiles handles the due targets in order, and queues their reloads. A target stays due while another agent process has
+// locked it, or while its reload or a slow check is running.
 func (a *Agent) updateFiles(ctx context.Context) {
 	a.locks.forgetConflicts()
 	if !a.hasDueTask() && !a.hasOutsideWrites() {
@@ -73,7 +73,7 @@ func (a *Agent) unlock() {
 }
 
 // updateDueTargets makes one pass over the due targets, and returns whether another pass is needed. `isFresh` is true once the
-// metadata has been read under this run's lock.
+// metadata has been read under the lock that this process holds.
 func (a *Agent) updateDueTargets(ctx context.Context, isFresh *bool) (again bool) {
 	for _, t := range a.targets {
 		if !t.isDue || !a.reserve(t) {

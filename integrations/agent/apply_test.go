@@ -253,7 +253,7 @@ func TestAWrittenResourceFileIsPartOfTheVersion(t *testing.T) {
 	g.must(g.once())
 	g.expectFile("reloads", "x")
 
-	// A version that breaks the resource file fails, and keeps no later run from correcting it.
+	// A version that breaks the resource file fails, and keeps no later agent process from correcting it.
 	g.node.Set(twoPathsAt(2, "'"))
 	g.mustFail(g.once())
 	g.untilClaim("/self render 2")

@@ -71,7 +71,7 @@ func (a *Agent) claimsForPolls() claims {
 	return held
 }
 
-// report sends the claims with ordinary reads. It is for runs without -watch, which have no long polls.
+// report sends the claims with ordinary reads. It is for an agent without -watch, which has no long polls.
 func (a *Agent) report(ctx context.Context) {
 	forEachParallel(a.sources, func(s *source) {
 		if a.claims[s].Version == 0 || s.problem != "" {

@@ -39,7 +39,8 @@ func hiddenName(dest string) string {
 	return filepath.Join(filepath.Dir(dest), name)
 }
 
-// cleanUpAtStart calls removeLeftovers at the start. If another run has locked the files, Agent.updateFiles calls it later.
+// cleanUpAtStart calls removeLeftovers at the start. If another agent process has locked the files, Agent.updateFiles calls it
+// later.
 func (a *Agent) cleanUpAtStart() {
 	if lock, isAcquired := a.locks.take(state.Writing, realDests(a.targets)); isAcquired {
 		defer state.Release(lock)
@@ -47,7 +48,8 @@ func (a *Agent) cleanUpAtStart() {
 	}
 }
 
-// removeLeftovers removes the staged copies of earlier runs, which may contain secrets. The caller has locked the targets.
+// removeLeftovers removes the staged copies of earlier agent processes, which may contain secrets. The caller has locked the
+// targets.
 func (a *Agent) removeLeftovers() {
 	if a.areLeftoversRemoved || a.settings.DryRun {
 		return
@@ -57,7 +59,7 @@ func (a *Agent) removeLeftovers() {
 	for _, t := range a.targets {
 		a.removeCopies(t.Dest, listings)
 	}
-	// These destinations have no resource any more, or belong to a run with another conf.d.
+	// These destinations have no resource any more, or belong to an agent process with another conf.d.
 	for _, dest := range a.staged.Saved() {
 		if lock, err := a.locks.Take(state.Writing, []string{config.RealDest(dest)}); err == nil {
 			a.removeCopies(dest, map[string][]os.DirEntry{})

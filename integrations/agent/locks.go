@@ -9,7 +9,7 @@ import (
 	"metad/integrations/agent/state"
 )
 
-// locks keeps two processes of the agent (runs) from working on the same destination file. It remembers which locks were refused,
+// locks keeps two processes of the agent from working on the same destination file. It remembers which locks were refused,
 // so that the agent can wait for them.
 type locks struct {
 	state.Locks
@@ -26,8 +26,8 @@ type conflict struct {
 	dests []string
 }
 
-// take locks the destinations, or returns false if another run has locked one. If no lock file can be opened, it warns, and
-// returns true with a nil file.
+// take locks the destinations, or returns false if another agent process has locked one. If no lock file can be opened, it
+// warns, and returns true with a nil file.
 func (l *locks) take(kind state.LockKind, dests []string) (file *os.File, isAcquired bool) {
 	if l.isOff || len(dests) == 0 {
 		return nil, true
@@ -63,13 +63,14 @@ func (l *locks) hasFreedLock() bool {
 	return slices.ContainsFunc(l.conflicts, func(c conflict) bool { return !l.AreLocked(c.kind, c.dests) })
 }
 
-// hasOutsideWrites tells a watching agent whether a run without -watch has replaced a file. That run may have written a version
-// that this agent never saw. If that version was undone, this agent sees no change, but must still restore the file.
+// hasOutsideWrites tells a watching agent whether an agent process without -watch has replaced a file. That process may have
+// written a version that this agent never saw. If that version was undone, this agent sees no change, but must still restore
+// the file.
 func (a *Agent) hasOutsideWrites() bool {
 	return a.isWatching() && !a.locks.isOff && a.writeLog.HasNewEntries()
 }
 
-// markOutsideWritesDue makes the targets due whose files another run has written. The caller has locked the targets.
+// markOutsideWritesDue makes the targets due whose files another agent process has written. The caller has locked the targets.
 func (a *Agent) markOutsideWritesDue() {
 	if !a.hasOutsideWrites() {
 		return

@@ -33,7 +33,7 @@ func TestASlowRunBesideTheServiceTurnsNoFileBack(t *testing.T) {
 	g.expectFile("out/a", "2")
 }
 
-// The other run may have written the file, or may have found it right.
+// The other agent process may have written the file, or may have found it right.
 func TestAnAnswerFromBeforeAnotherRunReplacesNoFile(t *testing.T) {
 	for _, c := range []struct {
 		isWatch bool

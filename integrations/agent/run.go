@@ -16,7 +16,7 @@ import (
 // This file has the main loops of the agent's three modes: -once, -watch, and reading at an interval.
 
 const (
-	// How often the agent checks whether another run has released its locks.
+	// How often the agent checks whether another agent process has released its locks.
 	lockPause = 25 * time.Millisecond
 	// Most reloads end within this time. The agent delays its next long poll until then, so that the poll can carry their
 	// claim.
@@ -46,8 +46,8 @@ func (a *Agent) isWatching() bool {
 }
 
 func (a *Agent) runOnce(ctx context.Context) error {
-	// If a command of another agent has started this run, that agent is waiting for it. Waiting for that agent's reloads would
-	// deadlock. This run also sends no claim, and leaves that to the other agent.
+	// If a command of another agent has started this process, that agent is waiting for it. Waiting for that agent's reloads
+	// would deadlock. This process also sends no claim, and leaves that to the other agent.
 	isNested := command.IsNested()
 	deadline := time.Now().Add(a.settings.RetryFor)
 	for ctx.Err() == nil {
@@ -78,7 +78,7 @@ func (a *Agent) runOnce(ctx context.Context) error {
 	return nil
 }
 
-// settleOnce applies the metadata that was read. It gives up on files that another run keeps locked for too long.
+// settleOnce applies the metadata that was read. It gives up on files that another agent process keeps locked for too long.
 func (a *Agent) settleOnce(ctx context.Context, isNested bool) {
 	timeout := a.settings.RetryFor + a.settings.CommandTimeout
 	for a.apply(ctx); !a.isSettled() && ctx.Err() == nil; a.apply(ctx) {

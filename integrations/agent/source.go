@@ -112,8 +112,8 @@ func (a *Agent) catchUp(ctx context.Context) {
 	}
 }
 
-// readAgain reads all paths linearizably, so that the states are at least as new as those of any other run. If that fails, no
-// existing file is replaced.
+// readAgain reads all paths linearizably, so that the states are at least as new as those of any other agent process. If that
+// fails, no existing file is replaced.
 func (a *Agent) readAgain(ctx context.Context) {
 	for _, s := range a.sources {
 		s.watch.Doubt()

@@ -16,7 +16,7 @@ import (
 // This file handles the agent's shutdown. The hard case is a reload command that restarts the agent itself: the agent must
 // neither wait for it for long, nor repeat it for ever.
 
-// shutDown waits for the running commands, installs the checked files, and leaves the queued reloads to the next run.
+// shutDown waits for the running commands, installs the checked files, and leaves the queued reloads to the next agent process.
 func (a *Agent) shutDown(ctx context.Context) {
 	for _, d := range a.drafts {
 		for d.isRunning {

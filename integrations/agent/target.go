@@ -33,7 +33,7 @@ type target struct {
 	sources []*source
 	// Nil without a command.
 	reload *reload
-	// The destination's fingerprint when this run last wrote it, or found it up to date.
+	// The destination's fingerprint when this process last wrote it, or found it up to date.
 	destFingerprint fingerprint
 	// Whether the target's own reload has changed the destination since then, as some services do.
 	isEditedByReload bool
@@ -143,9 +143,9 @@ func (t *target) fileWith(content []byte, old *file) file {
 	return wanted
 }
 
-// destMayBeNewer tells whether another run may have seen a later version than this run has. An untouched file does not rule that
-// out, because the other run may have found nothing to change. Only a watching agent can trust an untouched file, because it
-// will get any later version at once.
+// destMayBeNewer tells whether another agent process may have seen a later version than this one. An untouched file does not
+// rule that out, because the other process may have found nothing to change. Only a watching agent can trust an untouched file,
+// because it will get any later version at once.
 func (t *target) destMayBeNewer(c *change) bool {
 	return c.old != nil && !t.agent.settings.DryRun && (!t.agent.isWatching() || t.destFingerprint != fingerprintOf(t.Dest))
 }

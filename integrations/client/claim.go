@@ -5,7 +5,7 @@ import (
 	"strconv"
 )
 
-// Step is a part of applying a version.
+// Step is a stage in which the agent applies a version of the metadata to its files.
 type Step string
 
 const (
@@ -18,7 +18,7 @@ const (
 // Claim tells a node what the client has done with an answer for the same path. The zero value claims nothing.
 type Claim struct {
 	Version uint64
-	// Failed is empty if the client has applied the answer.
+	// Failed is the step that has failed. It is empty if the client has applied the answer.
 	Failed Step
 }
 

@@ -20,7 +20,7 @@ import (
 const (
 	connectTimeout = 3 * time.Second
 	maxHeaderBytes = 64 << 10
-	// The largest answer of a node, and room for its envelope.
+	// The largest answer of a node, and room for the JSON envelope around it (see envelopedState).
 	maxAnswerBytes = 64<<20 + 1<<10
 )
 
@@ -33,13 +33,13 @@ type Options struct {
 	Log *slog.Logger
 	// AttemptTimeout limits one request to one node. The duration of a long poll is added. Default 8 s.
 	AttemptTimeout time.Duration
-	// Wait is the duration of a long poll. Default 20 s, because Neutron's proxy cuts a request after 32 s.
+	// Wait is the duration of a long poll. Default 20 s, because OpenStack's metadata proxy (Neutron) cuts a request after 32 s.
 	Wait time.Duration
 	// Backoff is the pause after failures. Default from 200 ms to 5 s.
 	Backoff Backoff
 }
 
-// Client is safe for concurrent use.
+// Client reads from the metadata ports of one cluster. It is safe for concurrent use.
 type Client struct {
 	options   Options
 	nodes     []*url.URL

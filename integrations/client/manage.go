@@ -98,7 +98,7 @@ func NewManage(options ManageOptions) (*Manage, error) {
 	return &Manage{client: client, header: header, timeout: options.Timeout}, nil
 }
 
-// Read is linearizable.
+// Read gets a path. It is linearizable: it sees every write that was confirmed before the call.
 func (m *Manage) Read(ctx context.Context, path string) (Answer, error) {
 	return m.Query(ctx, path, nil)
 }

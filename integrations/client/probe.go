@@ -28,7 +28,7 @@ const (
 	current
 )
 
-// replacedNode is the failure of a node that a call has left for a better one.
+// replacedNode is the error of an attempt that was cancelled in favour of a healthier node, whose index is `replacement`.
 type replacedNode struct {
 	error
 	replacement int

@@ -52,7 +52,7 @@ func (c *Client) send(ctx context.Context, node *url.URL, r request) (response, 
 }
 
 // renew asks for a new session token. It fails only if the node does not answer. A refusal is normal if sessions are off, and
-// behind Neutron's proxy.
+// behind OpenStack's metadata proxy.
 func (c *Client) renew(ctx context.Context, node *url.URL) (response, error) {
 	header := http.Header{"X-Metad-Token-Ttl-Seconds": {strconv.Itoa(int(tokenLifetime.Seconds()))}}
 	answer, err := c.exchange(ctx, node, request{method: http.MethodPut, path: "/latest/api/token", header: header})

@@ -19,7 +19,7 @@ type State struct {
 	Value any
 	// Stale is set if no current node has answered. The state may then miss writes.
 	Stale bool
-	// Access is empty if the node does not tell it, like those before 0.6.0.
+	// Access is empty if the node does not send it. Nodes before release 0.6.0 never do.
 	Access Access
 }
 
@@ -27,7 +27,7 @@ type State struct {
 type Access string
 
 const (
-	// AccessOwn is a grant of the guest's own, as through its host.
+	// AccessOwn is the guest's own grant, such as that of its registered host.
 	AccessOwn Access = "own"
 	// AccessRange is the grant of a range. The guest has no host.
 	AccessRange Access = "range"
@@ -37,7 +37,8 @@ const (
 	AccessNone Access = "none"
 )
 
-// The node ends an open request in this way when the address gets another owner. Such an answer shows no state.
+// errHandover means that the node has ended an open request because the guest's address got another owner. The answer has no
+// state.
 var errHandover = errors.New("the address has changed hands")
 
 // Every node would tell this guest to wait for its registration, so the client asks no other.
@@ -66,6 +67,7 @@ func (r response) state() (State, error) {
 	return State{}, fmt.Errorf("answered %d without a version: a proxy has made this answer, or hides the headers of an older node", r.status)
 }
 
+// envelopedState reads an envelope: a JSON body with the version beside the value, for proxies that drop response headers.
 func (r response) envelopedState() (State, error) {
 	var envelope struct {
 		Version *uint64

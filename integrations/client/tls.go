@@ -14,7 +14,7 @@ type PEMFile struct {
 	Setting, Name string
 }
 
-// LoadTLS returns the TLS of Options. Without `ca`, the system's authorities count. Errors name the setting.
+// LoadTLS builds the value for Options.TLS. Without `ca`, it trusts the system's authorities. Errors name the setting.
 func LoadTLS(read func(name string) (string, error), ca, cert, key PEMFile) (*tls.Config, error) {
 	config := &tls.Config{}
 	if ca.Name != "" {
@@ -41,7 +41,8 @@ func LoadTLS(read func(name string) (string, error), ca, cert, key PEMFile) (*tl
 	return config, nil
 }
 
-// ExplainExpiry adds the remedy to the error of an expired certificate, and leaves out the time, which would fill a log.
+// ExplainExpiry adds the remedy to the error of an expired certificate, and leaves out the current time, which would make each
+// repetition look like a new error.
 func ExplainExpiry(err error) error {
 	// A certificate that is not valid yet has the same reason.
 	if bad, ok := errors.AsType[x509.CertificateInvalidError](err); ok && bad.Reason == x509.Expired && time.Now().After(bad.Cert.NotAfter) {

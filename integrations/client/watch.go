@@ -22,7 +22,7 @@ type Watch struct {
 	// The version of the last state, and whether that state was stale.
 	version uint64
 	isStale bool
-	// Whether a linearizable read has succeeded. Before it, an earlier process may have seen a newer version.
+	// Whether a linearizable read has succeeded. Until then, a state may be older than one that an earlier process has seen.
 	isProven bool
 	// Whether the next request may be a long poll. After a failure it must be a plain read, because a long poll would miss
 	// that a new cluster has reached the same version with other data.

@@ -20,18 +20,18 @@ const (
 type LockKind int64
 
 const (
-	// Writing is held for all destinations of a run at once, while the run compares and replaces files.
+	// Writing is held for all destinations of an agent process at once, while it compares and replaces files.
 	Writing LockKind = iota
 	// Reloading is held for all destinations of one reload command, from their comparison to the end of the command.
 	Reloading
 )
 
-// ErrLocked means that another run, or a command of an earlier one, has one of the destinations.
+// ErrLocked means that another agent process, or a command of an earlier one, has one of the destinations.
 var ErrLocked = errors.New("another run works on the file")
 
-// Locks keeps simultaneous runs of one user from working on the same destination, even if they have different state folders.
-// Each lock is one byte of a shared file, which only that user can open. A lock on the destination's folder would let every
-// user of the machine block the agent.
+// Locks keeps simultaneous agent processes of one user from working on the same destination, even if they have different state
+// folders. Each lock is one byte of a shared file, which only that user can open. A lock on the destination's folder would let
+// every user of the machine block the agent.
 type Locks struct {
 	// Candidates for the lock file. The first that can be opened is used.
 	files []string

@@ -1,4 +1,4 @@
-// Package state has what one process of the agent (a run) leaves on disk for later runs, and the locks between simultaneous ones.
+// Package state has what one process of the agent leaves on disk for later ones, and the locks between simultaneous ones.
 package state
 
 import (
@@ -32,7 +32,7 @@ func Staged(folder string) *Markers {
 	return &Markers{folder, "staged-", false, map[string]bool{}}
 }
 
-// Has also sees the changes of other runs.
+// Has also sees the changes of other agent processes.
 func (m *Markers) Has(dest string) bool {
 	if has, isUnsaved := m.unsaved[dest]; isUnsaved {
 		return has

@@ -19,12 +19,12 @@ func (s Stops) Count(dest string) int {
 	return count
 }
 
-// Add counts one more attempt.
+// Add counts one more stop during the destination's reload.
 func (s Stops) Add(dest string) {
 	_ = write(s.File(dest), strconv.Itoa(s.Count(dest)+1))
 }
 
-// Clear forgets the attempts.
+// Clear resets the destination's counter to 0.
 func (s Stops) Clear(dest string) {
 	_ = os.Remove(s.File(dest))
 }

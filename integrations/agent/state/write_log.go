@@ -8,12 +8,12 @@ import (
 // The list is emptied when it reaches this size.
 const maxWriteLogBytes = 1 << 20
 
-// WriteLog tells an agent with -watch which destination files other runs, such as one with -once, have replaced. Those runs
-// append to a list, and a WriteLog remembers how far it has read. The list is stored in the lock file, because runs may have
-// different state folders.
+// WriteLog tells an agent with -watch which destination files other agent processes, such as one with -once, have replaced. They
+// append to a list, and a WriteLog remembers how far it has read. The list is stored in the lock file, because the processes
+// may have different state folders.
 type WriteLog struct {
 	Locks Locks
-	// How much of the list this run has read.
+	// How much of the list this process has read.
 	offset int64
 }
 

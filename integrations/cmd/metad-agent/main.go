@@ -28,13 +28,13 @@ const (
 )
 
 func main() {
-	// By default, the heap grows to 4 MiB before the first collection.
+	// Collect garbage early to save memory. By default, the heap grows to 4 MiB before the first collection.
 	debug.SetGCPercent(25)
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	hangups := make(chan os.Signal, 1)
 	signal.Notify(hangups, syscall.SIGHUP)
-	// A log without a reader must not end the agent. Commands would inherit signal.Ignore.
+	// Survive if the reader of the log exits. Don't use signal.Ignore: the agent's child processes would inherit it.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	if os.Getpid() == 1 {
 		command.StartReaper()

@@ -21,11 +21,13 @@ import (
 	"metad/integrations/gateway/topology"
 )
 
+// This file implements the subcommands. The help text in main.go describes them.
+
 const maxVMNameBytes = 128
 
 var errNeedsRoot = errors.New("this command needs root")
 
-// options are those of a service, which must call flush before it ends.
+// options returns the options for `run` and `guard`. They log in the background, so the caller must call flush before it exits.
 func (in *invocation) options() (_ gateway.Options, flush func()) {
 	lines := background.NewLog(in.stderr)
 	// This handler quotes control characters, so the name of a VM can't forge a line.
@@ -110,7 +112,7 @@ func setList(in *invocation) error {
 	if os.Geteuid() != 0 {
 		return errNeedsRoot
 	}
-	// Otherwise one of two simultaneous commands would undo the other. `load` reports a missing folder.
+	// Lock the folder, or one of two simultaneous commands would undo the other. `load` reports a missing folder.
 	if folder, err := os.Open(filepath.Dir(config.DefaultPath)); err == nil {
 		defer folder.Close()
 		syscall.Flock(int(folder.Fd()), syscall.LOCK_EX)

@@ -65,7 +65,7 @@ Usage:
   metad-gateway --version
 `
 
-// The main thread must stay in the machine's network namespace: /proc/self shows that of this thread.
+// The main thread must stay in the machine's network namespace: /proc/self shows the namespace of the main thread.
 func init() {
 	runtime.LockOSThread()
 }
@@ -73,15 +73,15 @@ func init() {
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
-	// A log without a reader must not end the gateway.
+	// Catch SIGPIPE, so that the gateway survives if the reader of its log exits.
 	signal.Notify(make(chan os.Signal, 1), syscall.SIGPIPE)
 	code := make(chan int)
-	// A goroutine that is locked to its thread is slow to wake.
+	// Work in another goroutine: init has locked this one to its thread, which makes it slow to wake.
 	go func() { code <- run(ctx, os.Args[1:], os.Stdout, os.Stderr) }()
 	os.Exit(<-code)
 }
 
-// usageError is a mistake in the arguments or in the file. Trying again can't help.
+// usageError is a mistake in the arguments or in the configuration file. Trying again can't help.
 type usageError struct{ error }
 
 func usagef(format string, args ...any) error {
@@ -134,7 +134,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) (exitCode
 	return exitFailure
 }
 
-// parse takes options before and after the operand. A command has one operand if it is named, and otherwise none.
+// parse takes options before and after the operand. It requires one operand, or none if operandName is empty.
 func (in *invocation) parse(operandName string) (operand string, err error) {
 	var operands []string
 	for rest := in.args; ; rest = in.flags.Args()[1:] {

@@ -11,11 +11,12 @@ import (
 	"metad/integrations/provider"
 )
 
-// The release sets it.
+// The release build sets it.
 var version = "dev"
 
 func main() {
-	// At lower levels, the plugin framework logs the path of each part of a value. The path into a set has the item, which may be a secret.
+	// At lower levels, the plugin framework logs the path of each part of a value. The path of an item in a set contains the
+	// item itself, which may be a secret.
 	if err := os.Setenv("TF_LOG_SDK_FRAMEWORK", "warn"); err != nil {
 		log.Fatal(err)
 	}

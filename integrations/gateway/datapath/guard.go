@@ -18,7 +18,8 @@ var (
 	guardChains = map[nft.Table][]chain{guardTable: bridgeChains(), routerTable: routerChains()}
 )
 
-// The nftables sets that hold topology.Exempt.Ports and topology.Exempt.Trunks.
+// The nftables sets of the bridge ports that are not guarded: those that carry none of the gateway's networks, and trunks, on
+// which only untagged frames are exempt. See topology.Exempt.
 const (
 	exemptSet = "foreign_ports"
 	trunkSet  = "foreign_without_tag"
@@ -164,7 +165,7 @@ func (g *Guard) Unguarded() []int {
 // ErrRunning means that another process of the gateway owns a table.
 var ErrRunning = errors.New("another metad-gateway is running on this machine")
 
-// Remove deletes the tables, and any wires that a killed gateway has left.
+// Remove deletes the tables, and any wires (the veth pairs between taps and listeners) that a killed gateway has left.
 func (g *Guard) Remove() error {
 	if ownership, err := g.conn.Ownership(wireTable); err != nil {
 		return err

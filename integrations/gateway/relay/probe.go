@@ -70,7 +70,7 @@ type Status struct {
 	Current bool `json:"current"`
 	// The host that has the NIC. Empty if there is none.
 	Host string `json:"host"`
-	// Whether the node asks for the condition report, because it does not have the one whose digest the probe carried.
+	// Whether the node asks for the gateway's report on its VMs (report.go), because it does not know the digest in the probe.
 	WantsVMs bool `json:"wantsVms"`
 	// The remaining fields are set only in the answer to a probe. An invited learner sends neither a version nor members.
 	Node    identity `json:"node"`
@@ -82,7 +82,7 @@ type Status struct {
 	Reloads int `json:"reloads"`
 }
 
-// Nodes returns the nodes of the file in its order, and then the learned ones.
+// Nodes returns the nodes of the configuration file in its order, and then those learned from the answers to probes.
 func (r *Relay) Nodes() []NodeState {
 	return mapSlice(r.nodes(), func(n *node) NodeState {
 		state := n.state.Load()

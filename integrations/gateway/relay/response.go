@@ -62,7 +62,7 @@ func (r *response) closeBody() {
 	r.Body = http.NoBody
 }
 
-// isDraining tells whether the node is about to stop. One of release 0.6.0 says that by closing the connection.
+// isDraining tells whether the node is about to stop. A node of release 0.6.0 shows that only by closing the connection.
 func (r *response) isDraining() bool {
 	return r.Close || r.Header[drainingHeader] != nil
 }

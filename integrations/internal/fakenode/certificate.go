@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// Certificate returns a self-signed one for 127.0.0.1 that is valid for a day from this time on.
+// Certificate returns a self-signed certificate for 127.0.0.1 that is valid for a day, starting at `from`.
 func Certificate(from time.Time) tls.Certificate {
 	public, key, _ := ed25519.GenerateKey(nil)
 	template := &x509.Certificate{NotBefore: from, NotAfter: from.Add(24 * time.Hour), IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}}

@@ -21,17 +21,17 @@ type State struct {
 	// The whole tree as JSON.
 	Root  string
 	Stale bool
-	// The member `access` of the envelope. Empty: a node of 0.5.0.
+	// The member `access` of the envelope. If empty, it is left out, as in release 0.5.0.
 	Access string
-	// It looks current, but fails linearizable reads.
+	// The node looks current, but fails linearizable reads.
 	CutOff bool
-	// The session token that it requires, if any.
+	// The session token that the node requires, if any.
 	Token string
-	// A node of 0.4.0.
+	// The node ignores `envelope=true` and sends the bare value, like release 0.4.0.
 	NoEnvelope bool
-	// Behind a proxy that drops the headers in both directions.
+	// The node acts as if behind OpenStack's metadata proxy, which drops the headers in both directions.
 	Neutron bool
-	// Answers in place of the node.
+	// If set, it answers in place of the node.
 	Handler http.HandlerFunc
 }
 
@@ -71,7 +71,7 @@ func (n *Node) Requests() []*url.URL {
 	return slices.Clone(n.requests)
 }
 
-// Claims returns the claims so far, like "/self applied 3" and "/self check 4".
+// Claims returns what clients have reported as applied or failed, like "/self applied 3" and "/self check 4".
 func (n *Node) Claims() (claims []string) {
 	for _, target := range n.Requests() {
 		if query := target.Query(); query.Has("applied") {

@@ -100,8 +100,8 @@ func With(object tftypes.Value, changed Object) tftypes.Value {
 }
 
 // With replaces attributes after a refresh. A dynamic attribute keeps the kinds of its collections, so that its sensitive
-// parts stay hidden. A value that does not fit its type is replaced by a token. A value that fits never is, because other
-// resources may read it through `ignore_changes`.
+// parts stay hidden. A value that does not fit its type is replaced by a random token that stands for it (see Withheld). A
+// value that fits is never replaced, because other resources may read it through `ignore_changes`.
 func (h Withholder) With(state tftypes.Value, changed Object) tftypes.Value {
 	return with(state, changed, func(old tftypes.Value, value any) tftypes.Value {
 		return fit(old, value, h.Token)

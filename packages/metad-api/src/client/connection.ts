@@ -18,8 +18,8 @@ export interface ConnectionOptions {
   /** Time limit of a call with all its attempts. */
   readonly timeoutMs?: number | undefined;
   /**
-   * Time limit for the answer of one node; then the next node is tried. A long poll gets its own time on top. A node that
-   * hangs is left sooner.
+   * Time limit for the answer of one node; then the next node is tried. The duration of a long poll is added. The
+   * client may switch sooner if the node does not answer a probe (a health check).
    */
   readonly attemptTimeoutMs?: number | undefined;
   /** Time limit for connecting to one node; then the next node is tried. Default 3 seconds. */
@@ -48,7 +48,7 @@ export interface Attempt {
   readonly result: NodeAnswer | NoAnswer;
   /** Set if the request was held back, because the node does not answer its probe. */
   readonly wasSkipped?: true;
-  /** Set if the node has refused the sender, while the nodes that may know better don't answer. */
+  /** Set if a wiped or stale node has refused the credential, which it may not know, and other nodes don't answer. */
   readonly isDoubtedDenial?: true;
 }
 

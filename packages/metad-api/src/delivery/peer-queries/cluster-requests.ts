@@ -67,7 +67,7 @@ export interface QueriedNode {
    * known.
    */
   awaySince: number | null;
-  /** The versions in which a host may have lost an address without the member keeping the host's reads from it. */
+  /** If a host lost an address within this span of versions, the member may have dropped its reads from there. */
   untracked: Untracked | null;
   /** The version of the member's state. */
   version: number;

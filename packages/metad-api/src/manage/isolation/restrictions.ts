@@ -3,7 +3,7 @@ import { FORBID, isSameGrant, mappedPaths } from '@metad/kv-store/internal/host-
 import { segmentsOf } from '@metad/kv-store/internal/path';
 import { ANY, accessOf, allowedPaths, patternOf } from './host-visibility.ts';
 
-/** The limit for comparing removed forbidding rules with allowing ones. Beyond it, a restriction counts as lost. */
+/** Maximum pairs of a removed rule and an allowed path to compare. With more, the first removed rule is reported. */
 const MAX_PAIRS = 2000;
 
 /**

@@ -58,6 +58,9 @@ export interface RepairOptions {
  * Replaces the damaged state of this node. It sets the state aside, asks the leader for a confirmed one (see
  * `RepairSource`), and replays its own log from there. Raft notices none of this: the node keeps its vote and its
  * entries, and only applies late.
+ *
+ * Until the repair, an empty placeholder replaces the state file. If the damage is `lasting`, the node does not try the
+ * old file again after a restart. An objection is a reason against an automatic repair.
  */
 export class Repair {
   readonly #options: RepairOptions;
@@ -136,7 +139,10 @@ export class Repair {
     if (from === this.#options.node.state.leader) this.noteOwnObstacle(reason);
   }
 
-  /** Also shows at `/ready`, as a node without its credentials refuses its status to all but the port's token. */
+  /**
+   * Logs why the repair waits, and shows it at `/ready`: with its credentials set aside, the node shows its
+   * status only to the token of the manage port.
+   */
   noteOwnObstacle(reason: string): void {
     const { node, store, logger } = this.#options;
     if (store.damage === null || node.state.damage === waiting(store.damage, reason)) return;
@@ -212,7 +218,8 @@ export class Repair {
     const why = objection ?? (isFull ? `${MAX_WAITING_BYTES / 1024 ** 2} MiB of entries wait` : null);
     const damage = objection === null ? (this.damage ?? store.damage) : store.damage;
     const givesUp = why !== null && !peers.needThisVoter;
-    // Two damaged voters may each take the other for whole. So a node tells its peers one ask before it gives up.
+    // Two damaged voters may each think that the other is intact, and both give up. So a node first tells its peers,
+    // and gives up only at the next call.
     if (givesUp && this.#hasWarned && this.#quarantineIf(damage, why)) return;
     this.#hasWarned = givesUp;
     const atLeast = givesUp ? NO_ENTRY : store.state.applied.index;

@@ -39,6 +39,7 @@ import { PHASE, type Step, unchanged, VERSION_PLACEHOLDER } from './steps.ts';
 
 // A host is the record of a virtual or physical machine. Each of its addresses has a grant: a mapping with its access
 // rules. An address with its grant is an `AddressGrant`. A host "releases" an address when it gives it up.
+// "The files" are the input of `metadctl apply`. A "table" is an input in CSV.
 
 export interface HostOptions {
   /** The networks whose hosts and addresses are removed if the files omit them. */
@@ -54,7 +55,7 @@ export interface HostOptions {
 export class HostPlanner {
   /** Complete after `plan`. */
   readonly warnings: string[] = [];
-  /** The new addresses of hosts to which something must lead. Complete after `plan`. */
+  /** New addresses of hosts, to be checked for whether their requests can reach a node. Complete after `plan`. */
   readonly addressesToReach: string[] = [];
   /** The names of the hosts that `--prune` removes. Complete after `plan`. */
   readonly pruned = new Set<string>();
