@@ -72,9 +72,7 @@ export function reviewHosts(view: StateView, operations: readonly ContentCommand
     const yamlProblem = operation.type === 'putHost' ? findLooseYamlProblem(view, operation) : null;
     if (yamlProblem !== null) return refuse(detailed(yamlProblem, { file: 'meta-data' }));
     if (operation.type === 'putHost' && warnings.length < MAX_WARNINGS)
-      warnings.push(
-        ...warningsAbout(view, operation, presentAddresses, operations),
-      );
+      warnings.push(...warningsAbout(view, operation, presentAddresses, operations));
   }
   if (modes.size === 0) return ok({ operations, warnings });
   return ok({ operations: [...keyCommands(NO_POLICY), ...operations], warnings });

@@ -63,7 +63,7 @@ function describeObstacle(obstacle: Obstacle, mayReadRules: boolean): Problem {
         'overwrite',
       );
     case 'exposes': {
-      const message = `${mayReadRules ? obstacle.host : 'a client'} got rules, a mapping, a profile, a network or a tenant after this version, which could show it the restored content`;
+      const message = `${mayReadRules ? obstacle.host : 'a client'} got rules, a mapping, a network or a tenant after this version, which could show it the restored content`;
       return advised(
         { reason: 'preconditionFailed', message },
         'check them, then add "expose": true',
