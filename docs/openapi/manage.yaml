@@ -7820,6 +7820,9 @@ paths:
         - {}
         - token:
             - rules
+        - token:
+            - write
+      x-limited-to-paths: true
       parameters:
         - name: Accept
           in: header
@@ -7951,6 +7954,7 @@ paths:
         - {}
         - token:
             - rules
+      x-limited-to-paths: true
       parameters:
         - name: Accept
           in: header

@@ -146,6 +146,22 @@ test.for([2, 1100])('one apply creates, and one removes, a profile with %i hosts
   expect((await site.manage('/v1/profiles')).profiles).toEqual([]);
 });
 
+test('a host moves from its own user-data to that of a profile, and keeps its values', async () => {
+  const site = await siteWithProfiles();
+  const folder = site.folderWith('user-data', config('own: 1'));
+  expect(await site.must(`host edit web-1 --cloud-init ${folder} --dry-run`)).toContain('has no meta-data');
+  await site.must(
+    `host edit web-1 --cloud-init ${folder}/user-data`,
+    'host edit web-1 --remove-file user-data',
+  );
+  expect(await site.read('10.0.0.1', '/nocloud/user-data')).toBe(config('runcmd: [a]'));
+  expect(await metaDataOf(site, 'web-1')).toBe('role: "front"\n');
+  await site.must('profile set base --remove-file vendor-data');
+  expect((await site.manage('/v1/profiles/base')).files).toEqual(['meta-data']);
+  const exported = await site.must(`export ${folder}/export --exclude /profiles/web`);
+  expect(exported).toContain('the boot files of /profiles/web are exported all the same');
+});
+
 test('a table sets profiles and values, and an empty cell sets nothing', async () => {
   const site = await siteWithProfiles();
   const apply = (text: string) => `apply ${fileOf(site, 'hosts.csv', text)} --yes`;

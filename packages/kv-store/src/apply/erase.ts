@@ -1,6 +1,6 @@
 import type Database from 'better-sqlite3';
 import { isAtOrBelow, rangeBelow, segmentsOf } from '../commands/path.ts';
-import { bootPathOf, fileOwnerOf, PROFILES, profilePathOf } from '../commands/profile.ts';
+import { isFileAtOrBelow, PROFILES, profilePathOf } from '../commands/profile.ts';
 import { type Version, version as versionOf } from '../commands/version.ts';
 import { type ChangedName, decodeNames, ERASED, type PriorValue } from './history/history-changes.ts';
 import type { HistoryTable } from './history/history-table.ts';
@@ -120,19 +120,17 @@ interface NameRange {
 
 /** Returns a test for whether a change in the history is at or below the path. */
 function matcherOf(path: string): (change: ChangedName | PriorValue) => boolean {
-  return ([kind, name]) => {
-    if (kind !== 'file') return kind === 'data' && isAtOrBelow(name, path);
-    const owner = fileOwnerOf(name);
-    return isAtOrBelow(bootPathOf(owner) + name.slice(owner.length), path);
-  };
+  return ([kind, name]) =>
+    kind === 'file' ? isFileAtOrBelow(name, path) : kind === 'data' && isAtOrBelow(name, path);
 }
 
-/** The names of the boot files that count as being at or below a path: see `bootPathOf`. */
+/** The names of the boot files that count as being at or below a path: see `isFileAtOrBelow`. */
 function fileNamesAt(path: string): NameRange[] {
   const [top, owner, folder = 'cloud-init', file, deeper] = segmentsOf(path);
   const between = (from: string, to = '\u{10ffff}') => ({ path: '', from, to });
   if (top === undefined) return [between('')];
   const isProfile = `/${top}` === PROFILES;
+  if (isProfile && folder !== 'cloud-init') return [{ path, from: '', to: '' }];
   if ((top !== 'nodes' && !isProfile) || folder !== 'cloud-init' || deeper !== undefined) return [];
   // Only the files of profiles begin with a slash, and `0` follows it.
   if (owner === undefined) return isProfile ? [between('/', '0')] : [between('', '/'), between('0')];

@@ -1,6 +1,7 @@
 // A profile is to many hosts what boot files and `/nodes/NAME` are to one. It is stored once: a host has only the names
 // of its profiles, and each read derives the rest from that list. The tools use this module too, also in a browser.
 
+import { isAtOrBelow } from './path.ts';
 import { dataPathOf } from './registry.ts';
 
 /** The form of a profile's name. It has no comma, so that a list needs no quotes. */
@@ -33,6 +34,15 @@ export function profileNameOf(owner: string): string | null {
 /** For scopes and for an erase, the boot files of a host or a profile count as data at this path. */
 export function bootPathOf(owner: string): string {
   return `${profileNameOf(owner) === null ? dataPathOf(owner) : owner}/cloud-init`;
+}
+
+/**
+ * Whether a path covers the boot file with this record. The record of a profile's file looks like a path, and the history
+ * shows it. So it counts too.
+ */
+export function isFileAtOrBelow(record: string, path: string): boolean {
+  const owner = fileOwnerOf(record);
+  return record === path || isAtOrBelow(bootPathOf(owner) + record.slice(owner.length), path);
 }
 
 /** The owners whose boot files a host gets. Later ones win. */

@@ -1,5 +1,11 @@
 import { isAtOrBelow, ROOT, segmentsOf } from '@metad/kv-store';
-import { bootPathOf, fileOwnersOf, profilePathOf, type RegistryView } from '@metad/kv-store/internal';
+import {
+  bootPathOf,
+  fileOwnersOf,
+  isFileAtOrBelow,
+  PROFILES,
+  type RegistryView,
+} from '@metad/kv-store/internal';
 import type { Reader } from '../../client/delivery.ts';
 import { MAX_STEP_LEAVES, QUERY_COST, type Steps } from '../../steps.ts';
 import { BY_PROFILE } from '../../view/access.ts';
@@ -99,7 +105,9 @@ function withFiles(
   { registry, name, path }: { readonly registry: RegistryView; readonly name: string; readonly path: string },
 ): readonly Entitlement[] {
   const host = registry.host(name);
-  const mayShow = fileOwnersOf(name, host?.profiles).some((owner) => overlaps(path, bootPathOf(owner)));
+  const mayShow = fileOwnersOf(name, host?.profiles).some((owner) =>
+    overlaps(path, owner === name ? bootPathOf(owner) : owner),
+  );
   const boot = mayShow && host?.addresses.length === 0 ? bootOf(registry, { name, host }, '') : null;
   return boot === null
     ? entitlements
@@ -109,7 +117,7 @@ function withFiles(
 /** Returns a test for whether a client may have boot files at or below a path. No rule applies to boot files. */
 function fileFilter({ view }: Scan, path: string): (client: string) => boolean {
   const [, name] = segmentsOf(path);
-  if (path !== ROOT && overlaps(path, bootPathOf(profilePathOf(name ?? 'any'))))
+  if (isAtOrBelow(path, PROFILES))
     return (client) =>
       view
         .registry()
@@ -127,7 +135,7 @@ type Visibility = Omit<Reader, 'host' | 'address' | 'range'>;
 function* findVisibility(scan: Scan, entitlement: Entitlement, path: string): Steps<Visibility | null> {
   const { access, mapping, boot, hasRules } = entitlement;
   if (scan.meter.shouldYieldAfter(ENTITLEMENT_LOAD_COST)) yield;
-  const files = boot?.files.filter(({ owner, name }) => isAtOrBelow(`${bootPathOf(owner)}/${name}`, path));
+  const files = boot?.files.filter(({ owner, name }) => isFileAtOrBelow(`${owner}/${name}`, path));
   const bootFiles = [...new Set(files?.map(({ name }) => name))];
   // Data can also be read by their own paths. Only the data at `/self` can't, if the client has a mapping that takes
   // that path.

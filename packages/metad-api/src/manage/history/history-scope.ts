@@ -1,5 +1,5 @@
 import { type HistoryChange, isAtOrBelow, ROOT, segmentsOf } from '@metad/kv-store';
-import { bootPathOf, fileOwnerOf, profileNameOf } from '@metad/kv-store/internal';
+import { bootPathOf, fileOwnerOf, isFileAtOrBelow, profileNameOf } from '@metad/kv-store/internal';
 import { allows, type Identity } from '../../credentials/credential.ts';
 import { readRange } from '../../hosts/range.ts';
 import { clientInAnySpelling, EXPECTED_NETWORK, NETWORK_NAME } from '../../http/client-name.ts';
@@ -54,9 +54,12 @@ export function readScope(
   const stored = wantedTree === null || path === ROOT ? ok(ROOT) : locate(wantedTree, path, treeKinds);
   if (stored.type === 'problem') return stored;
   return ok({
-    key: JSON.stringify([wantedTree, stored.value, identity.scopes]),
+    key: JSON.stringify([tree, wantedTree, stored.value, identity.scopes]),
     covers: (change) => {
       const profile = change.kind === 'file' ? profileNameOf(fileOwnerOf(change.path)) : null;
+      // Without a tree, the path of a profile covers its boot files too.
+      if (profile !== null && tree === undefined && isFileAtOrBelow(change.path, path))
+        return mayReadChange(identity, change);
       return (
         (wantedTree === null || (profile === null ? TREE_OF[change.kind] : 'profile') === wantedTree) &&
         isAtOrBelow(profile ?? change.path, stored.value) &&

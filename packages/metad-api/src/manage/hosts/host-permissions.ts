@@ -37,8 +37,12 @@ export function needsOfCommand(view: StateView, command: RegistryCommand): Need[
     case 'releaseAddress':
       return [addressNeed(command.address)];
     // The boot files of a profile run as root on all its hosts, even on those with an identity.
-    case 'putProfile':
-      return [command.files === undefined ? RULES : ADMIN];
+    case 'putProfile': {
+      if (command.files !== undefined) return [ADMIN];
+      const changesNothing =
+        command.tenant === undefined && view.registry().profile(command.name) !== undefined;
+      return [changesNothing ? { scopes: ['rules', 'write'], path: profilePathOf(command.name) } : RULES];
+    }
     case 'deleteProfile':
       return [view.registry().files(profilePathOf(command.name)).length === 0 ? RULES : ADMIN];
     case 'deleteHost':

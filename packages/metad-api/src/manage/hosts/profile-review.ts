@@ -1,12 +1,28 @@
-import { type ContentCommand, isAtOrBelow, type Operations, type StateView } from '@metad/kv-store';
-import { type AccessChange, type PutProfile, profilePathOf } from '@metad/kv-store/internal';
+import {
+  type ContentCommand,
+  isAtOrBelow,
+  type Operations,
+  type StateView,
+  segmentsOf,
+} from '@metad/kv-store';
+import {
+  type AccessChange,
+  type Grant,
+  PROFILES,
+  type PutProfile,
+  profilePathOf,
+} from '@metad/kv-store/internal';
 import type { Steps } from '../../steps.ts';
+import type { Access } from '../../view/access.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
+import { ANY, accessOf, allowedPaths } from '../isolation/host-visibility.ts';
 
 // The warnings about sharing. Those about the content of boot files are in `file-warnings.ts`.
 
 const HOSTS_PER_STEP = 256;
 const MAX_WARNINGS = 5;
+/** A rule that covers all profiles is compared with this many. */
+const MAX_COMPARED = 100;
 
 /** Compares the write of a profile with the state before it. */
 export function* warningsOfProfile(
@@ -55,7 +71,13 @@ export function* warningsOfForeignProfiles(
 ): Steps<string[]> {
   const warnings: string[] = [];
   const changedHosts = new Set<string>();
+  const hasProfiles =
+    access.length > 0 && feed.read((view) => view.registry().names('profile', { limit: 1 }).length > 0);
+  let count = 0;
   for (const change of access) {
+    if (warnings.length < MAX_WARNINGS && hasProfiles)
+      warnings.push(...feed.read((view) => [...warningsOfGrants(view, change)]));
+    if (++count % HOSTS_PER_STEP === 0) yield;
     if (change.type !== 'host') continue;
     const { name: host, before, after } = change;
     changedHosts.add(host);
@@ -67,7 +89,6 @@ export function* warningsOfForeignProfiles(
       if (owner && owner !== after.tenant)
         warnings.push(describe({ name, owner }, { name: host, tenant: after.tenant }));
     }
-    if (changedHosts.size % HOSTS_PER_STEP === 0) yield;
   }
   for (const [name, owner] of newTenants) {
     for (let after: string | undefined = owner ? '' : undefined; after !== undefined; yield) {
@@ -83,6 +104,33 @@ export function* warningsOfForeignProfiles(
     }
   }
   return warnings.slice(0, MAX_WARNINGS);
+}
+
+/** Warns if a new mapping or rule shows the data of a profile to a machine of another tenant, or of none. */
+function* warningsOfGrants(view: StateView, change: AccessChange): Iterable<string> {
+  if (change.type !== 'host' && change.type !== 'client' && change.type !== 'range') return;
+  const grantsOf = (state: typeof change.after): Grant[] =>
+    state === null
+      ? []
+      : 'addresses' in state
+        ? [...state.addresses.map(([, grant]) => grant), ...(state.parked ? [state.parked] : [])]
+        : [state];
+  const [before, after] = [grantsOf(change.before), grantsOf(change.after)];
+  const named = after.flatMap(allowedPaths).flatMap((path) => {
+    const [top = ANY, name = ANY] = segmentsOf(path);
+    return top === ANY || `/${top}` === PROFILES ? name : [];
+  });
+  if (named.length === 0) return;
+  const [was = '', tenant = ''] = change.type === 'host' ? [change.before?.tenant, change.after?.tenant] : [];
+  const [old, next] = [before.map((one) => accessOf(one)), after.map((one) => accessOf(one))];
+  for (const name of named.includes(ANY)
+    ? view.registry().names('profile', { limit: MAX_COMPARED })
+    : new Set(named)) {
+    const owner = view.registry().profile(name)?.tenant;
+    const shows = (access: Access) => access.searchPaths(profilePathOf(name)).length > 0;
+    if (owner && owner !== tenant && next.some(shows) && !(was === tenant && old.some(shows)))
+      return yield describe({ name, owner }, { name: change.name, tenant });
+  }
 }
 
 function describe(

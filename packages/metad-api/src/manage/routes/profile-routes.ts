@@ -76,7 +76,7 @@ const PUT = createRoute({
   operationId: 'putProfile',
   summary:
     'Create or change a profile. Parts that are left out stay as they are. Boot files need the scope "admin"',
-  ...needs(['rules']),
+  ...needs(['rules', 'write'], { byPath: true }),
   request: {
     query: WRITE_QUERY,
     headers: CONDITIONAL_HEADERS,
@@ -89,6 +89,7 @@ const DELETE = createRoute({
   method: 'delete',
   operationId: 'deleteProfile',
   summary: 'Remove a profile that no host has, with its boot files',
+  ...needs(['rules']),
   request: {
     query: queryOf(z.object({ data: SWITCH.describe('Remove /profiles/NAME, too'), ...FORMAT_QUERY })),
     headers: CONDITIONAL_HEADERS,

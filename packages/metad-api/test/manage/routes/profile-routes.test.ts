@@ -91,6 +91,8 @@ test('a change of a profile is one write and one undo, and wakes only those who 
   expect([await file.isAnswered(), await data.isAnswered()]).toEqual([true, false]);
   expect(await guest('/nocloud/user-data')).toBe(config('web: 2'));
   expect((await get('/v1/history/web?tree=profile&limit=1')).changes).toMatchObject([{ version }]);
+  expect((await get('/v1/history/profiles/web/user-data?limit=1')).changes).toMatchObject([{ version }]);
+  expect((await get('/v1/readers/profiles/web/user-data')).readers).toMatchObject([{ host: 'web-1' }]);
   await must('POST /v1/undo', { version });
   expect(await guest('/nocloud/user-data')).toBe(config('web: 1'));
   await must(`PATCH ${HOST}`, { profiles: ['base'] });
@@ -186,6 +188,9 @@ test('boot files of profiles, and the profiles of a host with an identity, need 
   ];
   const { version } = await must(`PUT ${WEB}`, { cloudInit: {} });
   expect((await writer(`PATCH ${HOST}`, { profiles: ['web'] })).status).toBe(403);
+  expect((await writer(`PUT ${WEB}`, { data: { a: '1' } })).status).toBe(200);
+  expect((await writer('PUT /v1/profiles/new', { data: { a: '1' } })).status).toBe(403);
+  expect((await writer(`PUT ${WEB}`, { tenant: 'a' })).status).toBe(403);
   expect((await operator(`PUT ${WEB}`, { cloudInit: {} })).status).toBe(403);
   expect((await operator('POST /v1/undo', { version })).status).toBe(403);
   const changed = await operator(`PATCH ${HOST}`, { profiles: ['web'] });
@@ -217,6 +222,17 @@ test('writes warn of what sharing does', async () => {
   expect(await warnings(faulty, user('one'), user('two'))).toEqual(
     matching(/^"\/profiles\/faulty": user-data: /),
   );
+  for (const grant of [
+    { mapping: { a: '/profiles/web/app' } },
+    { rules: [{ path: '/profiles', mode: 1 }] },
+  ]) {
+    const foreign = matching(/has no tenant, but reads the profile "web"/);
+    expect(await put('/v1/hosts/d', { addresses: ['10.0.0.4'], ...grant })).toEqual(foreign);
+    expect(await put('/v1/ranges/10.9.0.0/24', grant)).toEqual(foreign);
+    expect(await warnings({ patch: HOST, value: grant })).not.toContainEqual(
+      expect.stringContaining('reads the profile'),
+    );
+  }
   await must('PUT /v1/data/profiles/old', { a: '1' });
   expect(await put('/v1/profiles/old', {})).toEqual(matching(/data from before/));
   const network = 'version: 2\nethernets: {eth0: {addresses: [10.0.0.5/24]}}';
@@ -237,6 +253,8 @@ test.for([
   ['/nodes', true],
   ['/profiles/base', true],
   ['/profiles/web/cloud-init/user-data', false],
+  ['/profiles/web/user-data', false],
+  ['/profiles/web/vendor-data', true],
   ['/profiles', false],
   ['/', false],
 ] as const)('after an erase of %s, the old file of a profile is kept: %s', async ([path, isKept]) => {

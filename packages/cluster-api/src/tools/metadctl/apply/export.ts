@@ -1,7 +1,7 @@
 import { lstatSync, mkdirSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { ROOT } from '@metad/kv-store';
-import { BOOT_FILES } from '@metad/kv-store/internal/host-model';
+import { BOOT_FILES, bootPathOf } from '@metad/kv-store/internal/host-model';
 import { readUserText } from '../../../common/files/user-file.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { parseTree } from '../../shared/files/parse-tree.ts';
@@ -59,9 +59,16 @@ export async function exportTo(folder: string, flags: ExportFlags, session: Mana
     session.warn(
       `the files lack what released addresses could see, as in metadctl host show ${hostWithReleasedGrants.name}; in another cluster, a new address may see more`,
     );
+  const isExcluded = matcherOf(flags.exclude ?? []);
   for (const pattern of flags.exclude ?? [])
     if (pattern !== CLOUD_INIT && ![...actual.values.keys()].some(matcherOf([pattern])))
       session.warn(`--exclude ${pattern} matches nothing`);
+  const [owner] =
+    [...actual.bootFiles].find(([one, stored]) => stored.size > 0 && isExcluded(bootPathOf(one))) ?? [];
+  if (owner !== undefined)
+    session.warn(
+      `the boot files of ${printable(owner)} are exported all the same; only --exclude cloud-init leaves boot files out`,
+    );
   const text = [
     `Wrote ${plural(files.size, 'file')} to ${printable(folder)}, from version ${version}.`,
     'They may hold secrets, so only you can read them. Check them before you commit; --exclude leaves paths out.',

@@ -61,7 +61,7 @@ export class RowSettingsReader {
     const meta = new Map<string, string>();
     for (const at of row.columns.meta) {
       const value = parse(parseMetaValue, textAt(row, at));
-      const key = keyOf(row.header.cells[at] ?? '');
+      const key = keyOf(row.header.cells[at] ?? '').replaceAll(' ', '_');
       if (value !== undefined) meta.set(parseName(parseMetaKey, key, where), value);
     }
     return {

@@ -76,7 +76,7 @@ export async function planBoot(
   session: ManageSession,
 ): Promise<BootChange | null> {
   const { client, signal } = session;
-  if (files === null && edits.meta === undefined) return null;
+  if (files === null && (edits.meta ?? edits.removes) === undefined) return null;
   const name = String(host.name);
   const stored = await readStoredFiles(client.hosts, host.record, signal);
   const wanted = { content: new Map(), isSingleFile: true, ...files, ...edits };
@@ -96,7 +96,12 @@ export async function planBoot(
   return {
     ...change,
     differences: [...change.differences, ...differencesBetween(seed, new Map(), inSeed)],
-    warnings: warningsOfFiles('host', stored, files),
+    warnings: warningsOfFiles(
+      'host',
+      stored,
+      files,
+      host.record?.profiles && !edits.meta ? ['user-data', 'meta-data'] : undefined,
+    ),
     operations: [...change.operations, ...(state.found ? [{ delete: target }] : [])],
   };
 }
@@ -107,17 +112,24 @@ interface BootEdits {
   /** The id that the same write sets, if any. */
   readonly instanceId?: string | undefined;
   readonly meta?: MetaValues | undefined;
+  /** Stored files that are not kept. */
+  readonly removes?: readonly BootFile[] | undefined;
 }
 
+/** Also warns if a folder lacks one of the stored files that `matter`. With profiles, `meta-data` has a host's values. */
 export function warningsOfFiles(
   owner: 'host' | 'profile',
   stored: StoredFiles,
   { source, content, isSingleFile, warnings }: BootFiles,
+  matter: readonly BootFile[] = ['user-data'],
 ): readonly string[] {
-  if (isSingleFile || content.has('user-data') || !stored.has('user-data')) return warnings;
+  const lost = isSingleFile ? [] : matter.filter((file) => stored.has(file) && !content.has(file));
   return [
     ...warnings,
-    `${source} has no user-data, so the ${owner} loses its own; to keep the other boot files, name a file instead of its folder`,
+    ...lost.map(
+      (file) =>
+        `${source} has no ${file}, so the ${owner} loses its own; to keep the other boot files, name a file instead of its folder`,
+    ),
   ];
 }
 
@@ -130,7 +142,11 @@ export function planBootFiles(
   { record, stored }: { readonly record: ManagedHost | null; readonly stored: StoredFiles },
   wanted: Pick<BootFiles, 'content' | 'isSingleFile'> & BootEdits,
 ): BootChange {
-  const kept = new Map(wanted.isSingleFile ? [...stored].filter(([file]) => !wanted.content.has(file)) : []);
+  const kept = new Map(
+    wanted.isSingleFile
+      ? [...stored].filter(([file]) => !wanted.content.has(file) && !wanted.removes?.includes(file))
+      : [],
+  );
   const files = new Map([...kept, ...wanted.content]);
   if (wanted.meta !== undefined) {
     if (wanted.content.size === 0 && record?.mapping[SEED_KEY.slice(1)] !== undefined)

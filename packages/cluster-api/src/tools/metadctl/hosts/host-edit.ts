@@ -13,7 +13,14 @@ import { type PlannedWrite, writeCommand, writeRetrying } from '../framework/wri
 import { planBoot, withSeedKey } from './cloud-init.ts';
 import { type SelectedHost, selectExistingHost } from './find-host.ts';
 import { REMOVE_RULE } from './grant-flags.ts';
-import { addHostOptions, expectUsable, type HostFlags, readOwners, settingsOf } from './host-flags.ts';
+import {
+  addHostOptions,
+  expectUsable,
+  type HostFlags,
+  REMOVE_FILE_OPTION,
+  readOwners,
+  settingsOf,
+} from './host-flags.ts';
 import { readProfiles } from './profiles.ts';
 import {
   adviseOnSize,
@@ -43,6 +50,7 @@ export function editCommand(options: ProgramOptions): Command {
     .option('--of_tenant <name>', 'Select the hosts of this tenant', parseFilter);
   return addHostOptions(edit)
     .option(...REMOVE_RULE)
+    .option(...REMOVE_FILE_OPTION)
     .addOption(
       new Option('--remove_identity', 'Give it no more identity tokens').conflicts(['audience', 'claim']),
     )
@@ -108,7 +116,11 @@ async function planEdit(
     edit: selected.isByAddress ? undefined : edit,
     owners: await readOwners(address === null ? [] : [address], flags, session),
     settings: settingsOf({ ...flags, ...(network && { network }) }, addressGrants, before),
-    boot: await planBoot(before, { files, instanceId: flags.instance_id, meta: flags.meta }, session),
+    boot: await planBoot(
+      before,
+      { files, instanceId: flags.instance_id, meta: flags.meta, removes: flags.remove_file },
+      session,
+    ),
   });
   const toReach = addressesToReach(
     address === null ? [] : [address],

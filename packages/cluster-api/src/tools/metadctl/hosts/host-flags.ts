@@ -1,5 +1,6 @@
 import { byKind, MAX_HOST_ADDRESSES, networkNameOf } from '@metad/kv-store/internal';
-import type { ManagedHost } from '@metad/metad-api/client';
+import { BOOT_FILES } from '@metad/kv-store/internal/host-model';
+import type { BootFile, ManagedHost } from '@metad/metad-api/client';
 import { HOST_MEMBERS, mapMembers } from '@metad/metad-api/internal/host-members';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import type { GrantFlags } from '../../shared/grant-edit.ts';
@@ -28,6 +29,7 @@ export interface HostFlags extends WriteFlags, GrantFlags {
   /** Further JWT claims of the host's identity tokens, each as `NAME=VALUE`. */
   readonly claim?: readonly string[];
   readonly remove_identity?: true;
+  readonly remove_file?: readonly BootFile[];
   readonly take_over?: true;
 }
 
@@ -38,6 +40,18 @@ export const CLOUD_INIT_OPTION = [
   'Its user-data or another boot file, or a folder that replaces them all; - is standard input (repeatable)',
   collect(String),
 ] as const;
+
+export const REMOVE_FILE_OPTION = [
+  '--remove_file <name>',
+  'Remove one of its own boot files, such as user-data (repeatable)',
+  collect(parseBootFile),
+] as const;
+
+function parseBootFile(text: string): BootFile {
+  const file = BOOT_FILES.find((one) => one === text);
+  if (file === undefined) throw new InvalidArgumentError(`Expected one of ${BOOT_FILES.join(', ')}.`);
+  return file;
+}
 
 export function sessionOption(flag: string, help: string): Option {
   return new Option(`${flag} <mode>`, help).choices(['off', 'reported', 'required', 'default']);
@@ -141,6 +155,7 @@ export function expectUsable(flags: HostFlags, { name, isLegacyCluster, addressG
     'audience',
     'claim',
     'remove_identity',
+    'remove_file',
     'take_over',
   ].find((one) => Reflect.get(flags, one) !== undefined);
   if (isLegacyCluster && flag !== undefined) throw needsUpgrade(`--${flag}`);

@@ -20,10 +20,10 @@ import {
 import { formatTable, withoutControls } from '../framework/output.ts';
 import { type PlannedWrite, type WriteFlags, writeCommand, writeRetrying } from '../framework/write.ts';
 import { planBootFiles, readStoredFiles, warningsOfFiles } from '../hosts/cloud-init.ts';
-import { CLOUD_INIT_OPTION, type HostFlags } from '../hosts/host-flags.ts';
+import { CLOUD_INIT_OPTION, type HostFlags, REMOVE_FILE_OPTION } from '../hosts/host-flags.ts';
 import { firstProfiles, planProfile, readExistingProfile } from '../hosts/profiles.ts';
 
-interface SetFlags extends WriteFlags, Pick<HostFlags, 'cloud_init' | 'tenant'> {
+interface SetFlags extends WriteFlags, Pick<HostFlags, 'cloud_init' | 'remove_file' | 'tenant'> {
   readonly data?: string;
 }
 
@@ -46,6 +46,7 @@ function setCommand(options: ProgramOptions): Command {
   return writeCommand('set', 'Create a profile, or change some of its parts. The others stay.')
     .argument(...PROFILE)
     .option(...CLOUD_INIT_OPTION)
+    .option(...REMOVE_FILE_OPTION)
     .option('--data <file>', 'Replace /profiles/NAME with this JSON or YAML file; - is standard input')
     .option('--tenant <name>', 'Its owner; giving it to a host of another one warns; empty for none')
     .addHelpText('after', SET_NOTES)
@@ -57,22 +58,27 @@ function setCommand(options: ProgramOptions): Command {
       if (typeof data?.tree === 'string')
         throw new CommandError('--data: expected a file with lines such as "key: value"', EXIT.usage);
       return withClient(command, options, (session) =>
-        writeRetrying(() => planSet(name, { files, data, tenant: flags.tenant }, session), flags, session),
+        writeRetrying(() => planSet(name, { files, data, flags }, session), flags, session),
       );
     });
 }
 
 async function planSet(
   name: string,
-  { files, data, tenant }: { files: BootFiles | null; data: Parsed | null; tenant: string | undefined },
+  {
+    files,
+    data,
+    flags: { tenant, remove_file: removes },
+  }: { files: BootFiles | null; data: Parsed | null; flags: SetFlags },
   session: ManageSession,
 ): Promise<PlannedWrite> {
   const { client, signal } = session;
   const state = await client.profiles.get(name, { signal });
   if (!state.found) await firstProfiles(session);
   const [before, path] = [state.found ? state.value : null, profilePathOf(name)];
-  const stored = await readStoredFiles(client.profiles, files && before, signal);
-  const boot = files && planBootFiles(path, { record: null, stored }, files);
+  const wanted = files || removes ? { content: new Map(), isSingleFile: true, ...files, removes } : null;
+  const stored = await readStoredFiles(client.profiles, wanted && before, signal);
+  const boot = wanted && planBootFiles(path, { record: null, stored }, wanted);
   const plan = {
     ...planProfile({ name, before, version: state.version }, { tenant, boot }),
     warnings: files === null ? [] : warningsOfFiles('profile', stored, files),
