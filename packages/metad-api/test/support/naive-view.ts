@@ -62,8 +62,10 @@ export function naiveView(view: StateView, client: string, isTraced = false): Na
   const accessAt = (path: string): string => {
     if (hasFiles && path.startsWith('/latest')) return 'own';
     if (keys.length === 0 && rules === null) return hasFiles ? 'forbidden' : 'none';
-    const unmapped = path.startsWith('/self') ? [] : ['/'];
-    const targets = keys.length > 0 ? keys.flatMap(([, to]) => to) : unmapped;
+    const unmapped = path.startsWith('/self') ? profiles : ['/'];
+    const stored = keys.filter(([, to]) => to !== profiles).flatMap(([, to]) => to);
+    const ofProfiles = /^\/(self\/profile|profiles)(\/|$)/.test(path) ? profiles : [];
+    const targets = stored.length > 0 ? [...stored, ...ofProfiles] : unmapped;
     if (!targets.some((target) => allowsSomeLeaf(allowed, target, profiles))) return 'forbidden';
     return isKnown ? 'own' : 'range';
   };
