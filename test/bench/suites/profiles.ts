@@ -5,6 +5,7 @@ import { type Question, sourceOf } from '../fleet/requests.ts';
 import { FleetNode, type Server, urlOf } from '../fleet/servers.ts';
 import { end } from '../processes.mjs';
 import { digits, printTable } from '../report.mjs';
+import { timeOf } from './operator.ts';
 
 const HOSTS = 100_000;
 const BOOTING_HOSTS = 4000;
@@ -14,10 +15,10 @@ const USER_DATA = '/nocloud/user-data';
 const PATHS = ['/nocloud/meta-data', USER_DATA, '/nocloud/vendor-data'];
 const BOOT: Question = { type: 'crawl', paths: PATHS };
 
-/** About 2 kB. */
+/** About 2 kB. It is a script, because checking 100,000 copies of a cloud-config would take minutes. */
 function filesOf(release: number) {
-  const packages = Array.from({ length: 120 }, (_, i) => `  - package-${i}\n`).join('');
-  return { 'user-data': `#cloud-config\nfinal_message: release ${release}\npackages:\n${packages}` };
+  const lines = Array.from({ length: 120 }, (_, i) => `echo package-${i}\n`).join('');
+  return { 'user-data': `#!/bin/sh\necho release ${release}\n${lines}` };
 }
 
 function hostWith(more: object): (n: number) => FleetHost {
@@ -41,8 +42,11 @@ export async function measureProfiles({ dir, passes, scale }: SuiteOptions): Pro
   const booting = size * (passes + 1);
   const hosts = { from: 0, count: Math.max(Math.ceil(HOSTS * scale), booting + 1) };
   await send('PUT', urlOf(shared.manage) + PROFILE, { cloudInit: filesOf(0) });
-  await shared.register(hosts, hostWith({ profiles: ['web'] }));
-  await copied.register(hosts, hostWith({ cloudInit: filesOf(0) }));
+  const registrationMs = [
+    await timeOf(() => shared.register(hosts, hostWith({ profiles: ['web'] }))),
+    await timeOf(() => copied.register(hosts, hostWith({ cloudInit: filesOf(0) }))),
+  ];
+  console.log(`Registering took ${registrationMs.map((ms) => digits(ms / 1000, 1)).join(' and ')} s.\n`);
 
   const servers: [Server, Server] = [
     { name: 'a profile', port: shared.port, child: shared.child },
