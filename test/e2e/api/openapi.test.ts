@@ -132,6 +132,17 @@ const EXAMPLES: Readonly<Record<'manage' | 'cluster', Readonly<Record<string, re
       { at: 'web/files/user-data/sha256/2d711642b726b04401627ca9fbac32f5c8530fb1903cc4db02258717921a4881' },
       { at: `web/files/user-data/sha256/${'0'.repeat(64)}`, status: 404 },
     ],
+    'PUT /v1/profiles/{name}': [
+      { at: 'base', body: { tenant: 'shop', cloudInit: { 'user-data': 'x' }, data: { a: '1' } } },
+      { at: 'a,b', body: {}, status: 400 },
+    ],
+    'GET /v1/profiles': [{}],
+    'GET /v1/profiles/{name}': [{ at: 'base' }, { at: 'other', status: 404 }],
+    'GET /v1/profiles/{name}/files/{file}': [{ at: 'base/files/user-data' }],
+    'GET /v1/profiles/{name}/files/{file}/sha256/{hash}': [
+      { at: 'base/files/user-data/sha256/2d711642b726b04401627ca9fbac32f5c8530fb1903cc4db02258717921a4881' },
+    ],
+    'DELETE /v1/profiles/{name}': [{ at: 'base?data=true' }],
     'GET /v1/reports': [{}],
     'GET /v1/reports/{name}': [{ at: 'web' }, { at: 'db', status: 404 }],
     'DELETE /v1/reports/{name}': [{ at: 'web' }],

@@ -71,12 +71,9 @@ export function* warningsOfForeignProfiles(
 ): Steps<string[]> {
   const warnings: string[] = [];
   const changedHosts = new Set<string>();
-  const hasProfiles =
-    access.length > 0 && feed.read((view) => view.registry().names('profile', { limit: 1 }).length > 0);
   let count = 0;
   for (const change of access) {
-    if (warnings.length < MAX_WARNINGS && hasProfiles)
-      warnings.push(...feed.read((view) => [...warningsOfGrants(view, change)]));
+    if (warnings.length < MAX_WARNINGS) warnings.push(...warningsOfGrants(change, feed));
     if (++count % HOSTS_PER_STEP === 0) yield;
     if (change.type !== 'host') continue;
     const { name: host, before, after } = change;
@@ -107,7 +104,7 @@ export function* warningsOfForeignProfiles(
 }
 
 /** Warns if a new mapping or rule shows the data of a profile to a machine of another tenant, or of none. */
-function* warningsOfGrants(view: StateView, change: AccessChange): Iterable<string> {
+function* warningsOfGrants(change: AccessChange, feed: ChangeFeed): Iterable<string> {
   if (change.type !== 'host' && change.type !== 'client' && change.type !== 'range') return;
   const grantsOf = (state: typeof change.after): Grant[] =>
     state === null
@@ -123,10 +120,13 @@ function* warningsOfGrants(view: StateView, change: AccessChange): Iterable<stri
   if (named.length === 0) return;
   const [was = '', tenant = ''] = change.type === 'host' ? [change.before?.tenant, change.after?.tenant] : [];
   const [old, next] = [before.map((one) => accessOf(one)), after.map((one) => accessOf(one))];
-  for (const name of named.includes(ANY)
-    ? view.registry().names('profile', { limit: MAX_COMPARED })
-    : new Set(named)) {
-    const owner = view.registry().profile(name)?.tenant;
+  const profiles = feed.read((view) => {
+    const names = named.includes(ANY)
+      ? view.registry().names('profile', { limit: MAX_COMPARED })
+      : [...new Set(named)];
+    return names.map((name) => ({ name, owner: view.registry().profile(name)?.tenant }));
+  });
+  for (const { name, owner } of profiles) {
     const shows = (access: Access) => access.searchPaths(profilePathOf(name)).length > 0;
     if (owner && owner !== tenant && next.some(shows) && !(was === tenant && old.some(shows)))
       return yield describe({ name, owner }, { name: change.name, tenant });
