@@ -1,5 +1,5 @@
 import { MAX_FEATURE_LEVEL } from '@metad/kv-store';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { hostOf, SHARED_PATH, SHARED_VALUES } from '../../../examples/learner-capacity/fleet.ts';
 import { recordStatements } from '../../../test/statements.ts';
 import { TestNode } from './support/test-node.ts';
@@ -8,6 +8,9 @@ import { TestNode } from './support/test-node.ts';
 // cluster-api's daemon.write-costs.test.ts counts what consensus adds.
 
 async function fleet(settings = {}) {
+  // As time passes, an open port reads again whether there are credentials. That is no cost of a request.
+  const now = vi.spyOn(Date, 'now').mockReturnValue(Date.now());
+  onTestFinished(() => now.mockRestore());
   const node = new TestNode(settings);
   node.replica.applyAll([{ type: 'setFeatureLevel', level: MAX_FEATURE_LEVEL }]);
   await node.write('PUT', `/v1/data${SHARED_PATH}`, SHARED_VALUES);
