@@ -7,8 +7,8 @@ export function commandsIn(path: string, heading = ''): string[] {
   const text = readFileSync(join(ROOT, path), 'utf8');
   const start = heading === '' ? 0 : text.indexOf(`\n${heading}\n`);
   if (start < 0) throw new Error(`${path} has no heading "${heading}"`);
-  const end = heading === '' ? -1 : text.indexOf('\n## ', start + heading.length);
-  const section = text.slice(start, end < 0 ? undefined : end);
+  // The first line of a jinja template looks like a heading.
+  const [section = ''] = heading === '' ? [text] : text.slice(start + 1).split(/\n## (?!template:)/, 1);
   const blocks = section.matchAll(/^( *)```sh\n(.*?)^\1```$/gms);
   return [...blocks].map(([, indent, block = '']) => block.replaceAll(new RegExp(`^${indent}`, 'gm'), ''));
 }
