@@ -155,7 +155,10 @@ describe('a single node with a damaged index', () => {
 
   test('it says why it stops when its whole data directory is deleted', async () => {
     const node = cluster.process(1);
-    rmSync(cluster.node(1).dataDir, { recursive: true });
+    // A running node would save its state again while the directory is emptied.
+    cluster.pause(1);
+    rmSync(cluster.node(1).dataDir, { recursive: true, maxRetries: 3 });
+    cluster.resume(1);
     await node.exited;
     expect(node.log).toContain('log.db was deleted or replaced while the node ran');
     expect(node.log).not.toContain('statfs');
