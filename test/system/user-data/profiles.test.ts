@@ -8,6 +8,7 @@ import { Terminals } from '../terminals.ts';
 
 // This network has no gateway, so the hosts have IP addresses in place of the guide's MAC addresses.
 
+const MONITOR_PORT = 4444;
 const MACHINES = [
   { name: 'web-4', mac: MAC, address: '10.0.0.13', source: 'OpenStack', workers: 4 },
   { name: 'web-5', ...SECOND, source: 'NoCloud', workers: 16 },
@@ -31,12 +32,12 @@ test('two virtual machines boot from the profiles of the guide, each with its ow
 
   for (const { name, mac, address, source, workers } of MACHINES) {
     const boot = bootCommand({ root, disk: `${folder}/disk`, source, mac });
-    await terminals.start(`${boot} -pidfile ${folder}/pid`, ' finished at ');
+    await terminals.start(`${boot} -monitor tcp:127.0.0.1:${MONITOR_PORT},server,nowait`, ' finished at ');
     // Only vendor-data has the key.
     const login = loginCommand(`${folder}/key`, address);
     await terminals.untilSuccess(`${login} test -e /run/cloud-init/result.json`);
     expect(await terminals.run(`${login} 'hostname; cat /etc/shop.env'`)).toBe(`${name}\nWORKERS=${workers}`);
-    await terminals.run(`kill $(cat ${folder}/pid)`);
+    await terminals.killListener(MONITOR_PORT);
     await terminals.untilSuccess('ip link show tap0 | grep NO-CARRIER');
   }
 });
