@@ -12,6 +12,7 @@ export { firstGrantOf, hostsToRegister } from './apply/hosts/registration.ts';
 export {
   type BootFileRow,
   mapsSeed,
+  mayHaveProfiles,
   type RecordPage,
   type RecordRow,
   type RegistryView,

@@ -73,7 +73,8 @@ export function* bootWarningsByFile(files: Files, owner: Owner = NO_HOST): Steps
     yield;
   }
   const name = findHostnameFault(files('meta-data'), host.name);
-  if (name !== null) warnings.set('meta-data', [...(warnings.get('meta-data') ?? []), `meta-data: ${name}`]);
+  // This one has no file as its key: a profile can't set the name, so the fault is always the host's.
+  if (name !== null) warnings.set('', [`meta-data: ${name}`]);
   return warnings;
 }
 

@@ -1,8 +1,13 @@
 import type { ContentCommand } from '../../commands/command.ts';
 import { isAtOrBelow } from '../../commands/path.ts';
 import { PROFILE_KEY } from '../../commands/profile.ts';
-import type { ProfileRecord } from '../../commands/registry.ts';
-import { clientAt, type Grant, type HostConflict, type HostRecord } from '../../commands/registry.ts';
+import {
+  clientAt,
+  type Grant,
+  type HostConflict,
+  type HostRecord,
+  type ProfileRecord,
+} from '../../commands/registry.ts';
 import type { HostEdits } from './host-edits.ts';
 import type { PlannedGrants } from './planned-grants.ts';
 import { mayHaveProfiles, type RegistryView } from './registry-view.ts';
@@ -58,10 +63,10 @@ export function findProfileConflict(edits: HostEdits, grants: PlannedGrants): Ho
     .flatMap(clientsWithKey)
     .flatMap((client) => edits.records.stored.binding(client)?.host ?? []);
   for (const name of new Set([...changed.hosts.keys(), ...owners])) {
-    const host = changed.hosts.has(name) ? changed.hosts.get(name) : edits.records.stored.host(name);
+    const stored = edits.records.stored.host(name);
+    const host = changed.hosts.has(name) ? changed.hosts.get(name) : stored;
     if (!host?.profiles) continue;
     // An undo can bring such a key back. It is then hidden, and must not block the host's other writes.
-    const stored = edits.records.stored.host(name);
     if (stored?.profiles && hasKey(stored, (one) => edits.rows.grant(one))) continue;
     if (hasKey(host, (one) => grants.get(one))) return { cause: 'ownProfileKey', host: name, address: '' };
   }

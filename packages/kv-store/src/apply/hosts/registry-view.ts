@@ -1,11 +1,11 @@
 import type Database from 'better-sqlite3';
 import { canonicalPath, isAtOrBelow } from '../../commands/path.ts';
 import { fileOwnersOf, winningFiles } from '../../commands/profile.ts';
-import type { ProfileRecord } from '../../commands/registry.ts';
 import {
   type Binding,
   type Grant,
   type HostRecord,
+  type ProfileRecord,
   type RecordKind,
   type Report,
   SESSION_MODES,

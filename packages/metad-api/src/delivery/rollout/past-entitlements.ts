@@ -6,6 +6,7 @@ import {
   fileOwnerOf,
   type Grant,
   type HostRecord,
+  mayHaveProfiles,
   networkNameOf,
   profileNameOf,
   profilePathOf,
@@ -85,7 +86,7 @@ export class PastEntitlements {
     for (const [name, changes] of this.#timeline.rows('host')) {
       for (const text of [...changes.map(({ before }) => before), registry.row('host', name)?.value]) {
         if (meter.shouldYieldAfter(QUERY_COST)) yield;
-        if (!text?.includes('"profiles":')) continue;
+        if (!text || !mayHaveProfiles(text)) continue;
         const { addresses, profiles }: HostRecord = JSON.parse(text);
         if (profiles?.some((one) => changed.has(one))) this.hosts.set(name, true);
         for (const client of addresses)

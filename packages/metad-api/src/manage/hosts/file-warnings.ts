@@ -7,7 +7,7 @@ import {
   profilePathOf,
 } from '@metad/kv-store/internal';
 import { warningsOfForeignNics } from '../../boot/network/nics.ts';
-import { bootWarnings, bootWarningsByFile } from '../../boot/warnings.ts';
+import { bootWarningsByFile } from '../../boot/warnings.ts';
 import { allows, type Identity } from '../../credentials/credential.ts';
 import { inTurns, type Steps } from '../../steps.ts';
 import { fileReader } from '../../view/boot-files.ts';
@@ -35,8 +35,8 @@ export function warningsOfFiles(
       return one.files?.length ? { name: profilePathOf(one.name), files: one.files } : [];
     return one.type === 'putHost' && (one.files?.length || one.profiles?.length) ? one : [];
   });
-  // Many hosts have the same profiles. Their files are checked once, and each warning about them is given once.
-  const [checked, given] = [new Set<string>(), new Set<string>()];
+  // Many hosts have the same profiles. Their scripts are checked once, and each warning about their files is given once.
+  const [isUnchecked, isUnsaid] = [firstTimes(), firstTimes()];
   const steps = review(owners, owners.length > 1, function* ({ name, files, macs }) {
     yield;
     const readable = feed
@@ -45,48 +45,46 @@ export function warningsOfFiles(
         ({ owner }) => (owner === name && files !== undefined) || allows(sender, 'read', bootPathOf(owner)),
       );
     if (readable.length === 0) return [];
-    const [read, profile] = [readerOf(readable), profileNameOf(name)];
-    if (profile !== null) {
-      const warnings = yield* bootWarnings(read, 'profile');
-      for (const text of warnings) given.add(fromProfile(text, profile));
-      return warnings;
-    }
-    // These two files may be large, and their warnings depend on nothing else of a host.
-    const pair = readable
-      .filter((file) => SCRIPTS.includes(file.name))
-      .map((file) => [file.name, file.owner])
-      .join();
-    const isChecked = checked.has(pair);
-    checked.add(pair);
-    const readUnchecked = (file: string) => (isChecked && SCRIPTS.includes(file) ? undefined : read(file));
-    const found = yield* warningsOfMerged(readable, readUnchecked, {
-      name,
-      macs: macs ?? storedMacs(name, feed),
-    });
-    const warnings = found.filter((text) => !given.has(text));
-    for (const text of warnings) if (text.includes(FROM_PROFILE)) given.add(text);
-    return warnings;
+    const scripts = readable.filter((file) => SCRIPTS.includes(file.name));
+    const isNewPair = isUnchecked(scripts.map((file) => [file.name, file.owner]).join());
+    const checked = isNewPair ? readable : readable.filter((file) => !scripts.includes(file));
+    const subject = profileNameOf(name) === null ? { name, macs: macs ?? storedMacs(name, feed) } : 'profile';
+    return (yield* findFileWarnings(checked, readerOf(checked), subject))
+      .filter(({ owner = name, text }) => isUnsaid(`${owner} ${text}`))
+      .map((warning) => (warning.owner === name ? warning.text : namingProfile(warning)));
   });
   return inTurns(steps);
 }
 
+/** These two files may be large, and their warnings depend on nothing else of a host. */
 const SCRIPTS = ['user-data', 'vendor-data'];
-const FROM_PROFILE = ' (from the profile ';
 
-function fromProfile(warning: string, profile: string | null): string {
-  return profile === null ? warning : `${warning}${FROM_PROFILE}${JSON.stringify(profile)})`;
+/** Returns a function that tells whether it gets a key for the first time. */
+function firstTimes(): (key: string) => boolean {
+  const seen = new Set<string>();
+  return (key) => seen.size < seen.add(key).size;
 }
 
-/** The warnings about the boot files that a host gets. One about a profile's file names the profile. */
-export function* warningsOfMerged(
+interface FileWarning {
+  /** The host or the profile that has the file; undefined for a warning about no file. */
+  readonly owner: string | undefined;
+  readonly text: string;
+}
+
+/** Checks the boot files that a host gets, or those of a profile. */
+export function* findFileWarnings(
   files: readonly { readonly name: string; readonly owner: string }[],
-  read: (name: string) => Buffer | undefined,
-  host: { readonly name: string; readonly macs: readonly string[] },
-): Steps<string[]> {
-  return [...(yield* bootWarningsByFile(read, host))].flatMap(([file, texts]) => {
-    const profile = profileNameOf(files.findLast(({ name }) => name === file)?.owner ?? '');
-    return texts.map((text) => fromProfile(text, profile));
-  });
+  ...check: Parameters<typeof bootWarningsByFile>
+): Steps<FileWarning[]> {
+  return [...(yield* bootWarningsByFile(...check))].flatMap(([file, texts]) =>
+    texts.map((text) => ({ text, owner: files.findLast(({ name }) => name === file)?.owner })),
+  );
+}
+
+/** The text of a warning for a host. One about a profile's file names the profile. */
+export function namingProfile({ owner = '', text }: FileWarning): string {
+  const profile = profileNameOf(owner);
+  return profile === null ? text : `${text} (from the profile ${JSON.stringify(profile)})`;
 }
 
 /** Warns of stored network files that lack the MAC addresses in a write, if the sender may read those files. */

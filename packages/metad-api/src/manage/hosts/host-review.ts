@@ -5,13 +5,16 @@ import {
   isMacClient,
   LOOSE_YAML_LEVEL,
   type PutHost,
+  type PutProfile,
+  profilePathOf,
   type SessionMode,
 } from '@metad/kv-store/internal';
 import { readMetaData } from '../../boot/files/meta-data.ts';
 import { findSessionProblem } from '../../hosts/networks.ts';
 import { type Checked, detailed, ok, type Problem, refuse } from '../../http/problem.ts';
 import { keyCommands, NO_POLICY } from '../../sessions/policy.ts';
-import { warningsOfProfile } from './profile-review.ts';
+import { replacesData } from '../isolation/isolation-warnings.ts';
+import { areSameFiles, WrittenFiles } from './written-files.ts';
 
 interface ReviewedWrite {
   readonly operations: readonly ContentCommand[];
@@ -76,6 +79,26 @@ export function reviewHosts(view: StateView, operations: readonly ContentCommand
   }
   if (modes.size === 0) return ok({ operations, warnings });
   return ok({ operations: [...keyCommands(NO_POLICY), ...operations], warnings });
+}
+
+/** Warns if a new profile inherits older data, or if the boot files of a profile in use change. */
+function warningsOfProfile(
+  view: StateView,
+  profile: PutProfile,
+  operations: readonly ContentCommand[],
+): string[] {
+  const [registry, path, name] = [view.registry(), profilePathOf(profile.name), JSON.stringify(profile.name)];
+  if (registry.profile(profile.name) === undefined) {
+    const hasData = view.leavesPage('data', path, { after: null, limit: 1 }).length > 0;
+    if (!hasData || replacesData(operations, path)) return [];
+    return [`${path} has data from before the profile ${name}; each host that gets the profile reads them`];
+  }
+  const files = new WrittenFiles([profile]);
+  const isUnused = registry.hostsBy('user', profile.name, { limit: 1 }).length === 0;
+  if (isUnused || areSameFiles(files.before(registry, path), files.after(registry, path))) return [];
+  return [
+    `the boot files of ${name} reach only first boots; VMs that have booted follow its data, through the agent`,
+  ];
 }
 
 /**

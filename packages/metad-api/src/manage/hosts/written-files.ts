@@ -16,7 +16,7 @@ export interface FileContent {
 
 type Files = readonly Omit<FileContent, 'owner'>[];
 
-/** Tells which boot files hosts get before and after a write. What the write does not name is read from the state. */
+/** Tells which boot files a host or a profile has before and after a write. What the write does not name is read from the state. */
 export class WrittenFiles {
   readonly #files = new Map<string, Files>();
   readonly #profiles = new Map<string, readonly string[]>();
@@ -32,13 +32,12 @@ export class WrittenFiles {
     }
   }
 
-  before(registry: RegistryView, host: string): FileContent[] {
-    return winningFiles(fileOwnersOf(host, registry.host(host)?.profiles), (owner) =>
-      this.#stored(registry, owner),
+  before(registry: RegistryView, owner: string): FileContent[] {
+    return winningFiles(fileOwnersOf(owner, registry.host(owner)?.profiles), (one) =>
+      this.#stored(registry, one),
     );
   }
 
-  /** `owner` may also be the path of a profile. */
   after(registry: RegistryView, owner: string): FileContent[] {
     const profiles = this.#profiles.get(owner) ?? registry.host(owner)?.profiles;
     return winningFiles(

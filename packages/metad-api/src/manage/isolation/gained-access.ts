@@ -23,7 +23,7 @@ export function gainsIn(change: AccessChange): Gain[] {
   return grantChangesIn(change).map((reader) => ({ reader, hosts: newlyShown(reader) }));
 }
 
-function grantChangesIn(change: AccessChange): GrantChange[] {
+export function grantChangesIn(change: AccessChange): GrantChange[] {
   if (change.type === 'client' || change.type === 'range') {
     const { name, before, after } = change;
     return after === null

@@ -147,7 +147,7 @@ export class IsolationWarnings {
       }
       const owner = state.owner(view, name);
       if (owner !== null && isForeign(reader, owner)) return [describeRead(reader, name, owner)];
-      if (owner !== null || replacesDataOf(operations, name)) continue;
+      if (owner !== null || replacesData(operations, dataPathOf(name))) continue;
       const earlier = this.#endedHosts(name, state).find((life) => isForeign(reader, life));
       if (earlier && view.leavesPage('data', dataPathOf(name), { after: null, limit: 1 }).length > 0)
         return [describeRead(reader, name, earlier, 'the removed host')];
@@ -164,22 +164,27 @@ function ownerChangeIn(change: AccessChange, operations: Operations): OwnerChang
   if (change.type === 'client') {
     const name = hostShownBy(change.after);
     if (name === null || name === hostShownBy(change.before)) return null;
-    const hasLeftovers = change.hasOlderData && !replacesDataOf(operations, name);
+    const hasLeftovers = change.hasOlderData && !replacesData(operations, dataPathOf(name));
     return { name, before: null, after: implicitHostOf(change.name), hasLeftovers };
   }
   if (change.type !== 'host' || change.after === null) return null;
   const { name, before, after, hasOlderData } = change;
   if (before?.id !== after.id)
-    return { name, before: null, after, hasLeftovers: hasOlderData && !replacesDataOf(operations, name) };
+    return {
+      name,
+      before: null,
+      after,
+      hasLeftovers: hasOlderData && !replacesData(operations, dataPathOf(name)),
+    };
   const hasLeftNetwork = before.networks.some((network) => !after.networks.includes(network));
   return hasLeftNetwork || before.tenant !== after.tenant
     ? { name, before, after, hasLeftovers: false }
     : null;
 }
 
-/** Whether the write replaces or deletes all data of a host. */
-function replacesDataOf(operations: Operations, host: string): boolean {
-  const covers = (path: string) => isAtOrBelow(dataPathOf(host), path);
+/** Whether the write replaces or deletes all data at a path. */
+export function replacesData(operations: Operations, path: string): boolean {
+  const covers = (written: string) => isAtOrBelow(path, written);
   return operations.some(
     (one) =>
       (one.type === 'replace' && one.tree === 'data' && covers(one.path)) ||

@@ -48,7 +48,7 @@ import {
   READ_QUERY,
 } from '../base/common.ts';
 import { findEarlierFile } from '../history/earlier-files.ts';
-import { warningsOfMerged } from '../hosts/file-warnings.ts';
+import { findFileWarnings, namingProfile } from '../hosts/file-warnings.ts';
 import { PROFILE } from '../hosts/host-commands.ts';
 import { CLIENT, HOST, HostReader } from '../hosts/host-documents.ts';
 import { findUnchanged } from '../read/conditional-read.ts';
@@ -236,7 +236,8 @@ function* readHost(
   const bootFiles = registry.bootFiles(name);
   const checked = bootFiles.filter(({ owner }) => readable.includes(owner));
   const file = fileReader(registry, checked);
-  const warnings = checked.length > 0 ? yield* warningsOfMerged(checked, file, { name, macs: [] }) : [];
+  const warnings =
+    checked.length > 0 ? (yield* findFileWarnings(checked, file, { name, macs: [] })).map(namingProfile) : [];
   const macWarnings = warningsOfForeignNics(file, macs);
   const host = yield* new HostReader(view).host(name, { files, bootFiles, warnings, macWarnings });
   if (host.type === 'problem') return host;

@@ -7,7 +7,7 @@ import { isAdministrative } from '../base/permissions.ts';
 import type { Warning } from '../base/warning-list.ts';
 import { type BootChange, warningsOfBootedGuests } from '../hosts/booted-guests.ts';
 import { warningsOfFiles, warningsOfNewMacs } from '../hosts/file-warnings.ts';
-import { type NewTenants, warningsOfForeignProfiles } from '../hosts/profile-review.ts';
+import { ForeignProfiles, type NewTenants } from '../isolation/foreign-profiles.ts';
 import { hasHandover } from '../isolation/new-machines.ts';
 import { warningsOf } from './warnings.ts';
 
@@ -50,7 +50,7 @@ export async function reviewWrite(
   return {
     warnings: [
       ...(mayReadRules || isolation.length === 0 ? isolation : [SHOWS_MORE]),
-      ...(await inTurns(warningsOfForeignProfiles(mayReadRules ? access : [], write.newTenants, feed))),
+      ...(await inTurns(new ForeignProfiles(feed, write.newTenants).describe(mayReadRules ? access : []))),
       ...write.warnings,
       ...(await warningsOfNewMacs(operations, feed, write.identity)),
       ...(await warningsOfBootedGuests(write.bootChanges, mayReadRules, parts)),

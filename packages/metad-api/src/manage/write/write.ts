@@ -42,7 +42,7 @@ import { findBootChanges, mayChangeBoot } from '../hosts/booted-guests.ts';
 import { withoutPresentModes } from '../hosts/host-permissions.ts';
 import { isReviewed, reviewHosts } from '../hosts/host-review.ts';
 import { findLaterPart, withoutEmptyLaterParts } from '../hosts/level.ts';
-import { findNewTenants, type NewTenants } from '../hosts/profile-review.ts';
+import { findNewTenants, type NewTenants } from '../isolation/foreign-profiles.ts';
 import { PREVIEW_QUERY, PREVIEW_RESPONSES, previewDocument } from './preview-answer.ts';
 import { problemOf } from './write-problems.ts';
 import { readAccessChanges, reviewWrite, type WriteReview } from './write-review.ts';

@@ -249,6 +249,26 @@ test('writes warn of what sharing does', async () => {
   expect((await get(HOST)).warnings).toEqual(clash);
 });
 
+test('a rule for all profiles warns of a foreign one among many', async () => {
+  const { must, warnings } = await twoProfiles();
+  const many = Array.from({ length: 300 }, (_, i) => ({ put: `/v1/profiles/p${i}`, value: {} }));
+  await must('POST /v1/batch', { do: [...many, { put: '/v1/profiles/zoo', value: { tenant: 'bank' } }] });
+  const rules = [{ path: '/profiles/*/app', mode: 1 }];
+  expect(await warnings({ patch: HOST, value: { rules } })).toContainEqual(
+    expect.stringMatching(/"web-1" has no tenant, but reads the profile "zoo"/),
+  );
+});
+
+test("a host's long name is no fault of its profile", async () => {
+  const { warnings } = await twoProfiles();
+  const host = (name: string) => ({
+    put: `/v1/hosts/${name.repeat(64)}`,
+    value: { addresses: [], profiles: ['web'] },
+  });
+  const tooLong = expect.stringMatching(/set a shorter local-hostname$/);
+  expect(await warnings(host('a'), host('b'))).toEqual([tooLong, tooLong]);
+});
+
 test.for([
   ['/nodes', true],
   ['/profiles/base', true],

@@ -1,0 +1,138 @@
+import { type Operations, type StateView, segmentsOf } from '@metad/kv-store';
+import { type AccessChange, type Grant, PROFILES, profilePathOf } from '@metad/kv-store/internal';
+import { quote } from '../../render/quote.ts';
+import { QUERY_COST, StepMeter, type Steps } from '../../steps.ts';
+import type { ChangeFeed } from '../../wait/change-feed.ts';
+import { grantChangesIn } from './gained-access.ts';
+import { ANY, accessOf, allowedPaths } from './host-visibility.ts';
+
+const NAMES_PER_STEP = 128;
+const MAX_WARNINGS = 5;
+
+/** The tenant that a write gives to a profile, by the profile's name. */
+export type NewTenants = ReadonlyMap<string, string>;
+
+/** Compares a write with the state before it. */
+export function findNewTenants(view: StateView, operations: Operations): NewTenants {
+  const profiles = operations.filter((one) => one.type === 'putProfile');
+  return new Map(
+    profiles.flatMap(({ name, tenant }) =>
+      tenant === undefined || tenant === view.registry().profile(name)?.tenant ? [] : [[name, tenant]],
+    ),
+  );
+}
+
+/**
+ * Finds the warnings of one write or undo that makes a machine read a foreign profile. A profile that belongs to a tenant
+ * is foreign to the machines of other tenants, and to those without one.
+ */
+export class ForeignProfiles {
+  readonly #feed: ChangeFeed;
+  readonly #newTenants: NewTenants;
+  readonly #meter = new StepMeter();
+  /** The tenants of the profiles that were looked up so far. */
+  readonly #owners: Map<string, string>;
+  readonly #warnings = new Set<string>();
+  #allProfiles: string[] | undefined;
+
+  constructor(feed: ChangeFeed, newTenants: NewTenants) {
+    this.#feed = feed;
+    this.#newTenants = newTenants;
+    this.#owners = new Map(newTenants);
+  }
+
+  *describe(changes: readonly AccessChange[]): Steps<string[]> {
+    for (const change of changes) {
+      if (this.#warnings.size >= MAX_WARNINGS) break;
+      if (change.type === 'host') this.#checkList(change);
+      yield* this.#checkGrants(change);
+      if (this.#meter.shouldYieldAfter(QUERY_COST)) yield;
+    }
+    const changedHosts = new Set(changes.flatMap((one) => (one.type === 'host' ? one.name : [])));
+    for (const [profile, owner] of this.#newTenants)
+      if (owner !== '') yield* this.#checkUsers(profile, changedHosts);
+    return [...this.#warnings].slice(0, MAX_WARNINGS);
+  }
+
+  /** Checks the profiles that a host gets. If the host or a profile gets another tenant, that profile counts as new. */
+  #checkList({ name, before, after }: Extract<AccessChange, { type: 'host' }>): void {
+    if (after === null) return;
+    for (const profile of after.profiles ?? []) {
+      const isKept =
+        before?.tenant === after.tenant &&
+        before.profiles?.includes(profile) &&
+        !this.#newTenants.has(profile);
+      if (!isKept && this.#isForeign(profile, after.tenant)) this.#warn(profile, name, after.tenant);
+    }
+  }
+
+  /** Checks the mappings and rules that newly show the data of a profile. */
+  *#checkGrants(change: AccessChange): Steps<void> {
+    for (const { name, host, tenant, before, after } of grantChangesIn(change)) {
+      const named = profilesNamedBy(after);
+      if (named.length === 0) continue;
+      const [was, is] = [before && accessOf(before), accessOf(after)];
+      for (const profile of named.includes(ANY) ? yield* this.#readAllProfiles() : named) {
+        if (this.#meter.shouldYieldAfter(QUERY_COST)) yield;
+        const path = profilePathOf(profile);
+        if (
+          this.#isForeign(profile, tenant) &&
+          is.searchPaths(path).length > 0 &&
+          !was?.searchPaths(path).length
+        )
+          return this.#warn(profile, host ?? name, tenant);
+      }
+    }
+  }
+
+  /** Checks the stored hosts of a profile that gets another tenant. `#checkList` has those that the write changes. */
+  *#checkUsers(profile: string, changed: ReadonlySet<string>): Steps<void> {
+    for (let after: string | undefined = ''; after !== undefined; yield) {
+      const page: string[] = this.#feed.read((view) =>
+        view.registry().hostsBy('user', profile, { after, limit: NAMES_PER_STEP }),
+      );
+      for (const name of page.filter((one) => !changed.has(one))) {
+        const host = this.#feed.read((view) => view.registry().host(name));
+        if (host && this.#isForeign(profile, host.tenant)) return this.#warn(profile, name, host.tenant);
+      }
+      after = page[NAMES_PER_STEP - 1];
+    }
+  }
+
+  *#readAllProfiles(): Steps<string[]> {
+    if (this.#allProfiles !== undefined) return this.#allProfiles;
+    const all = [...this.#newTenants.keys()];
+    for (let after: string | undefined = ''; after !== undefined; yield) {
+      const page: string[] = this.#feed.read((view) =>
+        view.registry().names('profile', { after, limit: NAMES_PER_STEP }),
+      );
+      all.push(...page);
+      after = page[NAMES_PER_STEP - 1];
+    }
+    this.#allProfiles = all;
+    return all;
+  }
+
+  #isForeign(profile: string, tenant: string): boolean {
+    const owner =
+      this.#owners.get(profile) ?? this.#feed.read((view) => view.registry().profile(profile)?.tenant ?? '');
+    this.#owners.set(profile, owner);
+    return owner !== '' && owner !== tenant;
+  }
+
+  #warn(profile: string, reader: string, tenant: string): void {
+    const its = tenant === '' ? 'has no tenant' : `has the tenant ${quote(tenant)}`;
+    const owner = quote(this.#owners.get(profile) ?? '');
+    this.#warnings.add(
+      `${quote(reader)} ${its}, but reads the profile ${quote(profile)} of the tenant ${owner}`,
+    );
+  }
+}
+
+/** The profiles in whose data a grant allows a path. `ANY` stands for all. */
+function profilesNamedBy(grant: Grant): string[] {
+  return allowedPaths(grant).flatMap((path) => {
+    const [top = ANY, name = ANY] = segmentsOf(path);
+    return top === ANY || `/${top}` === PROFILES ? name : [];
+  });
+}
