@@ -83,7 +83,8 @@ type timing struct {
 	slowReload time.Duration
 	// How long a stop waits for a reload that may be restarting the agent.
 	restartWait time.Duration
-	// The longest time that a running check delays the other files. After that, it continues in the background.
+	// How long a running check delays the other files. After that, it continues in the background. A check that follows
+	// a slow one with outdated content gets more time; see target.prepare.
 	slowCheck time.Duration
 }
 

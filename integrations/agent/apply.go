@@ -89,8 +89,8 @@ func (a *Agent) updateDueTargets(ctx context.Context, isFresh *bool) (again bool
 		case t.reload.isRunning() || t.waitsForCheck():
 			// The target stays due: a running command must not see its files change.
 		case ctx.Err() != nil && (needsRead || t.CheckCmd != "" && !t.hasOutcomeFor(change)):
-			// The agent is stopping, so it starts no request and no check. It still installs files that need neither, up to
-			// this one.
+			// The agent is stopping, so it starts no request and no check. The pass ends at the first target that needs
+			// one, and the later targets stay due too.
 			return false
 		case needsRead:
 			a.readAgain(ctx)

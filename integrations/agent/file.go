@@ -12,7 +12,7 @@ import (
 	"metad/integrations/agent/render"
 )
 
-// file is the content, mode and owner of a destination file. Its methods replace a destination atomically.
+// file is the content, mode and owner of a destination file.
 type file struct {
 	content []byte
 	attributes
@@ -85,16 +85,19 @@ func (f file) write(out *os.File) error {
 	return out.Sync()
 }
 
-// install moves the staged copy to the destination. If that fails, the old content stays.
+// install renames the staged copy to the destination, which is atomic. If the destination is a mount point, as in a
+// container, it falls back to overwrite.
 func (f file) install(staged, dest string, old *file) error {
 	err := os.Rename(staged, dest)
 	if errors.Is(err, syscall.EBUSY) && old != nil {
-		// The destination is a mount point, as in a container. It can only be overwritten.
+		// A rename can't replace a mount point.
 		return f.overwrite(dest, *old)
 	}
 	return err
 }
 
+// overwrite writes the destination in place. That is not atomic: a reader may see, and a crash may leave, a mix of both
+// contents. After an error, it tries to restore the old file.
 func (f file) overwrite(dest string, old file) error {
 	out, err := os.OpenFile(dest, os.O_WRONLY, 0)
 	if err != nil {

@@ -147,8 +147,8 @@ func (a *Agent) hasImminentReloads() bool {
 	return slices.ContainsFunc(a.reloads, (*reload).isQueued) || time.Now().Before(a.nextReloadAt())
 }
 
-// startReloads starts the queued reloads, the oldest first. In the order of the files, a first file that keeps changing would
-// starve the others.
+// startReloads starts the queued reloads, the oldest first. If they started in the order of their files, a first file
+// that keeps changing would starve the others.
 func (a *Agent) startReloads(ctx context.Context) {
 	byAge := func(x, y *reload) int { return x.queuedAt.Compare(y.queuedAt) }
 	for _, r := range slices.SortedStableFunc(slices.Values(a.reloads), byAge) {

@@ -156,6 +156,8 @@ func (a *Agent) poll(ctx context.Context, until time.Time) {
 	}
 	// Copy the claims before the goroutine starts, because a.wait may replace them.
 	claims, behind, isSettled := a.claimsForPolls(), a.behind(), a.isSettled()
+	// nextReloadAt is slowReload after the start of the newest running reload, so the pause ends quickReload after that
+	// start.
 	pause := time.Until(a.nextReloadAt().Add(quickReload - a.timing.slowReload))
 	polls, cancel := context.WithCancel(ctx)
 	ended := make(chan struct{})
@@ -167,8 +169,9 @@ func (a *Agent) poll(ctx context.Context, until time.Time) {
 		forEachParallel(sources, func(s *source) {
 			defer cancel()
 			if polls.Err() == nil {
-				// In these cases, return even on an answer without a change. It may make a new claim possible, or the old
-				// claim may not hold for it.
+				// End the poll at any answer, even one without a change, in three cases. While work is unfinished, the
+				// old claim may not hold for the answer's version. If the path has no claim, or was last read before
+				// another path changed, the answer may make a new claim possible.
 				s.wait(polls, claims[s], until, !isSettled || claims[s].Version == 0 || slices.Contains(behind, s))
 			}
 		})

@@ -23,10 +23,11 @@ type source struct {
 	hasState bool
 	// The first version at which the agent saw this value.
 	changedAt uint64
-	// Whether a node with up-to-date data has answered. From then on, the state can't be older than the files on disk.
+	// Whether a current node (one with up-to-date data) has answered since the start, or since the last readAgain. From
+	// then on, the state can't be older than the files on disk.
 	wasCurrent bool
-	// Events that handleSourceUpdates has not handled yet. hasChanged: the value or the access differs. hasRecovered: a current
-	// node has answered for the first time. hasVersionDropped: the version has dropped, so the cluster is a new one.
+	// Events that handleSourceUpdates has not handled yet. hasChanged: the value or the access differs. hasRecovered:
+	// wasCurrent has become true. hasVersionDropped: the version has dropped, so the cluster is a new one.
 	hasChanged, hasRecovered, hasVersionDropped bool
 	// The error of the last request, or "". A repeated error is not logged again.
 	problem string
@@ -39,8 +40,9 @@ func findSource(sources []*source, path string) *source {
 	return nil
 }
 
-// wait long-polls the path until it has an update, the time `until` comes, or the context ends. With anyAnswer, any answer ends
-// the wait. It also returns when requests begin or cease to fail, because that changes which claims the other paths may send.
+// wait long-polls the path until it has an update, the time `until` comes, or the context ends. Any answer ends the
+// wait if anyAnswer is set, or if another agent process has replaced a file. It also returns when requests begin or
+// cease to fail, because that changes which claims the other paths may send.
 func (s *source) wait(ctx context.Context, claim client.Claim, until time.Time, anyAnswer bool) {
 	for {
 		state, err := s.watch.Next(ctx, claim, time.Until(until))

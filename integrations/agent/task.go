@@ -102,7 +102,7 @@ func (a *Agent) maybeRetryAtOnce() (hasRetry bool) {
 	return hasRetry
 }
 
-// retry repeats the failed tasks after a pause.
+// retry makes the tasks due that need a retry. The caller has already waited for the backoff.
 func (a *Agent) retry() {
 	for _, t := range a.tasks() {
 		t.isDue = t.isDue || t.needsRetry()

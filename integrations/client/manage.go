@@ -30,7 +30,8 @@ type ManageOptions struct {
 	Token string
 	// Author is the name that the history records for writes without a credential.
 	Author string
-	// Timeout limits a call with all its attempts. Default 30 s. By default one attempt may take half of it.
+	// Timeout limits a call with all its attempts. Default 30 s. Here AttemptTimeout defaults to half of Timeout, but
+	// at most 5 min. With a single node, that default is at least 10 s.
 	Timeout time.Duration
 }
 

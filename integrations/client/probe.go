@@ -10,8 +10,9 @@ import (
 // A slow response may come from a hung node, or from a large request. To tell which, the client probes the node while it
 // waits. The Node.js client follows the same rules, in attempts.ts.
 const (
-	// How long a node may fail its probes before a call moves to another node. Within this time, a stale node refuses a write
-	// by itself, so that the outcome is known.
+	// The patience is how long a node may fail its probes before a call moves to another node. It is a quarter of the
+	// call's timeout, but at most this. Within maxPatience, a stale node refuses a write by itself, so that the outcome
+	// is known.
 	maxPatience = 7 * time.Second
 	// The node that replaces a hung one gets this many times the patience. If it stops answering too, the request itself is
 	// the likely cause.

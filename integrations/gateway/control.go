@@ -27,7 +27,8 @@ const (
 	controlTimeout = 30 * time.Second
 )
 
-// ErrNotRunning means that no service listens on the control socket.
+// ErrNotRunning means that no service listens on the control socket, or that the service has answered with a status
+// other than 200. It does that while it stops, and for a new file that needs a restart.
 var ErrNotRunning = errors.New("the gateway is not running; see `systemctl status metad-gateway`")
 
 // listen starts the servers for the commands and for the metrics.

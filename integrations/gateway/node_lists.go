@@ -17,10 +17,12 @@ import (
 
 // This file implements the commands `use` and `prefer`, which change the node URLs of a running gateway.
 
-// SetList replaces the list `nodes` or `prefer` in the installed file, and sends the new file to the running service.
+// SetList replaces the list `nodes` or `prefer` in the installed file, and sends the new file to the service. It
+// restarts the service if that is stopped, or refuses the file.
 func SetList(ctx context.Context, c *config.Config, list string, urls []string, options SetupOptions, out io.Writer) error {
 	candidate, err := relay.New(relay.Config{Nodes: urls, HasFixedNodes: true, CA: []byte(c.CA), Key: []byte(c.Key)})
-	// The caller has checked the file, so only an empty list fails here.
+	// The caller has checked the file, so relay.New fails only for the empty list of `prefer none`, which has no nodes
+	// to check.
 	if err == nil && !options.Force {
 		if err := checkNodes(ctx, c, candidate, out); err != nil {
 			return err

@@ -21,8 +21,8 @@ const (
 	outputGrace = 200 * time.Millisecond
 	// If a signal is sent to both the agent and its command, the agent may notice it this much later.
 	signalGrace = time.Second
-	// The minimum time that a command may keep running after the agent has exited. A service manager needs it to start the
-	// next agent.
+	// A command that the agent leaves running gets at least this much more time, or Command.Limit if that is shorter. A
+	// service manager needs the time to start the next agent.
 	exitGrace = 10 * time.Second
 )
 
@@ -36,8 +36,13 @@ const runner = `read -r _ <&3 || exit
 (exec 3>&- 4>&-; eval "set --; unset METAD_COMMAND; $METAD_COMMAND") || exit
 [ $# = 0 ] || rm -f -- "$@" || true`
 
-// The watchdog shares the runner's process group, and waits until the agent is gone. It then drains the command's output, and
-// kills the group at the time limit. An agent that stops in an orderly way first sends it the remaining seconds.
+// The watchdog shares the runner's process group, and waits until the agent is gone. It then drains the command's
+// output, and kills the group unless the runner ends in time. An agent that stops in an orderly way first sends it the
+// remaining seconds. Otherwise the watchdog waits for $1 seconds, the whole time limit. Its descriptors are:
+//   - 0: a pipe from the agent. It carries the remaining seconds, and closes when the agent exits.
+//   - 1 and 2: /dev/null.
+//   - 3: a socket to the runner. The watchdog writes a line when it is ready, and reads EOF when the runner ends.
+//   - 4: the read end of the command's output.
 const watchdog = `echo >&3
 read -r left || left=$1
 cat /dev/fd/4 3>&- &
@@ -48,8 +53,8 @@ wait $timer && kill -9 0`
 var (
 	// ErrTimeLimit means that the command's process group was killed at the time limit.
 	ErrTimeLimit = errors.New("killed")
-	// ErrLeftRunning means that the command continues without the agent, until its time limit, or for exitGrace if that ends
-	// later.
+	// ErrLeftRunning means that the command continues without the agent. It is killed at its time limit, or somewhat
+	// later if little time is left; see exitGrace.
 	ErrLeftRunning = errors.New("still running")
 	// ErrStopped means that the stop of the agent has also ended the command.
 	ErrStopped = errors.New("stopped together with the agent")

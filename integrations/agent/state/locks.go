@@ -26,7 +26,7 @@ const (
 	Reloading
 )
 
-// ErrLocked means that another agent process, or a command of an earlier one, has one of the destinations.
+// ErrLocked means that another agent process, or a command of an earlier one, has locked one of the destinations.
 var ErrLocked = errors.New("another run works on the file")
 
 // Locks keeps simultaneous agent processes of one user from working on the same destination, even if they have different state

@@ -65,7 +65,8 @@ Usage:
   metad-gateway --version
 `
 
-// The main thread must stay in the machine's network namespace: /proc/self shows the namespace of the main thread.
+// The main thread must stay in the machine's network namespace: /proc/self shows the namespace of the main thread. This
+// lock keeps other goroutines off that thread, such as the one that enters the listeners' namespace.
 func init() {
 	runtime.LockOSThread()
 }

@@ -33,7 +33,8 @@ type Config struct {
 	Key           string    `yaml:"key"`
 }
 
-// Network says which bridge, or which VLAN of a bridge, is a network. Without a bridge, it has only attached taps.
+// Network says which bridge, or which VLAN of a bridge, is a network. Without a bridge, it has only the taps that
+// `metad-gateway attach` adds to it.
 type Network struct {
 	Name   string `yaml:"network" json:"network"`
 	Bridge string `yaml:"bridge,omitempty" json:"bridge,omitempty"`

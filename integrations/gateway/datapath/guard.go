@@ -30,8 +30,8 @@ const (
 // The tables list the exempt ports, and guard all others. So a port that appears while no process runs is guarded,
 // on every kernel. Matching a bridge by name would need an optional kernel module, and could not tell VLANs apart.
 //
-// Two processes may each have a Guard. If the kernel lets a process own a table, the first process maintains the tables, and
-// the second takes over when the first exits.
+// Two processes may each have a Guard. If the kernel has the flag nft.Persist, the first process owns and maintains the
+// tables, and the second takes over when the first exits. Otherwise the tables have no owner, and both maintain them.
 type Guard struct {
 	conn  *nft.Conn
 	flags uint32
@@ -83,8 +83,8 @@ func (g *Guard) sync(table nft.Table, exempt topology.Exempt) (restored bool, er
 		return false, err
 	}
 	restored = g.written[table]
-	// Nobody else can change a table that we own. If the kernel has no owned tables (flags is 0), the table counts as intact
-	// if this Guard has written it, and no rule is missing.
+	// Nobody else can change a table that we own. On a kernel without nft.Persist (flags is 0), the table has no owner.
+	// It then counts as intact if this Guard has written it, and no rule is missing.
 	if intact := ownership == nft.Ours || ownership == nft.Unowned && g.flags == 0 && restored && g.isComplete(table); !intact {
 		return restored, g.replace(table, ownership != nft.Missing, exempt)
 	}

@@ -85,7 +85,7 @@ type savedHolders struct {
 	err     error
 }
 
-// New loads the decisions that Save has stored. It writes no file.
+// New loads the file in which Save has stored which tap holds each NIC name. It writes no file.
 func New(networks []config.Network, folders Folders) *Discovery {
 	d := &Discovery{FolderTimeout: 3 * time.Second, networks: networks, folders: folders}
 	d.saved.Run(d.FolderTimeout, func(savedHolders) savedHolders { return savedHolders{holders: loadHolders(folders.Run)} })

@@ -25,7 +25,8 @@ func loadHolders(runFolder string) (h holders) {
 
 // markDuplicates marks a NIC as unserved if another tap holds its name, and returns the new holders. The NICs must be sorted
 // by index. A holder keeps its name until it is deleted or gets another name, even while it is not served, as during a move
-// between bridges. Otherwise a clone of its VM could take the name.
+// between bridges. Otherwise a clone of its VM could take the name. isIncomplete says that a folder hangs, so a
+// holder's MAC address may be unknown for now.
 func (h holders) markDuplicates(nics []NIC, isIncomplete bool) holders {
 	byIndex, next := make(map[int]NIC, len(nics)), holders{}
 	for _, nic := range nics {

@@ -14,10 +14,10 @@ import (
 var bootPath = regexp.MustCompile(`^/+(nocloud|openstack|latest|\d{4}-\d\d-\d\d|1\.0/+(?:meta|user)-data)(?:/|$)`)
 
 // forwardWithDeadline forwards a request. For cloud-init's boot files, it sets a deadline that suits the data source:
-//   - NoCloud waits for a response without a limit, but cloud-init before 24.4 tries only 11 times. So the gateway keeps the
-//     request open and retries, instead of answering 503 at once.
-//   - OpenStack gives up after 10 seconds without a response, but later releases retry after a 503. So it gets a 503 within
-//     that time, as do all other sources.
+//   - NoCloud waits for a response without a limit, but cloud-init before 24.4 tries only 11 times. So the gateway
+//     keeps the request open and retries for up to noCloudTimeout, instead of answering 503 at once.
+//   - The OpenStack source gives up after 10 seconds without a response, but newer releases of cloud-init retry after a
+//     503. So it gets a response within bootTimeout, as do all other sources.
 func (p *Port) forwardWithDeadline(ctx context.Context, incoming *http.Request, r *request) (*response, error) {
 	source := bootPath.FindStringSubmatch(incoming.URL.Path)
 	switch {
@@ -31,8 +31,8 @@ func (p *Port) forwardWithDeadline(ctx context.Context, incoming *http.Request, 
 	return p.forward(ctx, r)
 }
 
-// forwardUntilServed repeats the request while the result is an error or 503. It stops near the deadline, or when the guest
-// hangs up.
+// forwardUntilServed repeats the request while the result is an error or 503. It stops near the deadline, at the
+// guest's rate limit, or when the guest hangs up.
 func (p *Port) forwardUntilServed(ctx context.Context, r *request, hungUp <-chan struct{}) (*response, error) {
 	l := &p.relay.limits
 	for {

@@ -32,7 +32,8 @@ type limits struct {
 	downGrace, clusterGrace time.Duration
 	// The time between two trial connections to a node.
 	trialInterval time.Duration
-	// How long requests wait after the start for the first probes of all nodes.
+	// How long requests wait after the start for the first probes of all nodes. It also limits how long Run waits for
+	// the file of the members, at its start and at its end.
 	startTimeout time.Duration
 	// A connection is pinged after this much silence, and closed after as much again.
 	pingTimeout time.Duration
@@ -58,14 +59,15 @@ const (
 	maxHeadBytes = 12 << 10
 	// Each header costs far more memory than its length, for as long as a long poll lasts.
 	maxHeaders = 100
-	// Twice the size of the largest report that a guest may send.
+	// The largest body that a node takes from a guest is a boot report of 8 KiB. This is twice that size.
 	maxBodyBytes = 16 << 10
 	// The kernel would otherwise keep megabytes for each connection that a guest does not read.
 	sendBufferBytes = 128 << 10
 	// A TLS handshake costs a node as much as this many requests. With a node of 0.6.0, a guest causes one with each
 	// long poll that it abandons.
 	handshakeCost = 20
-	// The gateway delays each refusal by this time, so that a guest can't keep the processor busy with refused requests.
+	// Above a guest's rate limit, the gateway pauses this long before it refuses a request, or tries again to admit a
+	// connection. So the guest can't keep the processor busy.
 	refusalPause = 50 * time.Millisecond
 )
 

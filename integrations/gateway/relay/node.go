@@ -173,7 +173,8 @@ func normalizeError(ctx context.Context, err error) error {
 	return err
 }
 
-// evict cancels the guests' pending requests and streams at this node, so that they fail over to another.
+// evict cancels the guests' pending requests and streams at this node, so that they fail over to another. A POST
+// continues, because it must not be repeated.
 func (n *node) evict() {
 	n.evictMutex.Lock()
 	defer n.evictMutex.Unlock()

@@ -209,7 +209,8 @@ func (r *Relay) probeLoop(ctx context.Context, n *node) {
 	}
 }
 
-// extraPause delays the next probe by the time that a busy node has asked for. A guest's request or a new report ends the delay.
+// extraPause delays the next probe by the time that a busy node has asked for. A new report ends the delay. So does a
+// guest's request, unless it is a long poll or a stream.
 func (n *node) extraPause(ctx context.Context, duration time.Duration) {
 	select {
 	case <-ctx.Done():
@@ -253,8 +254,8 @@ func (r *Relay) awaitProbe(ctx context.Context, n *node) probeResult {
 func (r *Relay) setState(n *node, result probeResult) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
-	// Leave a stale node only after its second stale probe. After an election, all nodes become current at almost the same
-	// time.
+	// Evict requests from a stale node only after its second stale probe in a row. After an election, all nodes become
+	// current at almost the same time, so a single stale probe may only have come a moment too early.
 	staysStale := result.health == stale && n.lastProbe.health == stale
 	health, ident := n.lastProbe.health, n.identity
 	if n.lastProbe = result; result.status != nil {

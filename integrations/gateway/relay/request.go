@@ -26,7 +26,8 @@ const (
 	hostHeader      = gatewayPrefix + "Host"
 	drainingHeader  = gatewayPrefix + "Draining"
 
-	// HTTP/1.0 has no Host header, and the metadata API ignores its value.
+	// The Host of every request to a node. A guest that speaks HTTP/1.0 may send none, and the metadata API ignores the
+	// value.
 	authority = "169.254.169.254"
 
 	maxNameBytes = 128

@@ -58,8 +58,8 @@ func read() (*Topology, error) {
 	return New(links), nil
 }
 
-// readVLANs reads the VLANs of all ports as ranges. The library's BridgeVlanList would return 4094 entries for each untagged
-// NIC of Proxmox.
+// readVLANs reads the VLANs of all ports as ranges. A Proxmox NIC without the option `tag` carries all VLANs, so the
+// library's BridgeVlanList would return 4094 entries for it.
 func readVLANs(links []Link) error {
 	const filterCompressedVLANs = 1 << 2
 	request := nl.NewNetlinkRequest(unix.RTM_GETLINK, unix.NLM_F_DUMP)

@@ -147,8 +147,8 @@ func (p Segment) String() string {
 type Exempt struct {
 	// Ports carry none of the gateway's networks.
 	Ports []int
-	// Trunks carry the gateway's networks only with a VLAN tag, as an untagged NIC of Proxmox does. Only their untagged frames
-	// are exempt.
+	// Trunks carry the gateway's networks only with a VLAN tag. Only their untagged frames are exempt. For example, a
+	// Proxmox NIC without the option `tag` is in the default VLAN, but its guest may send tagged frames to any other.
 	Trunks []int
 }
 
