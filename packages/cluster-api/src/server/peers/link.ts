@@ -185,7 +185,7 @@ export class PeerLink {
     return outcome;
   }
 
-  /** Sends a peer query: a question about the request log. A release that does not know such frames gets none. */
+  /** Sends a peer query (wire/peer-query-call.ts). A release that does not know such frames gets none. */
   queryPeer(question: string, timeoutMs: number): Promise<PeerQueryOutcome> {
     if (this.peer.levels.known < PEER_QUERY_LEVEL)
       return Promise.resolve(unresponsive('its release records no requests'));
@@ -194,7 +194,10 @@ export class PeerLink {
     return outcome;
   }
 
-  /** Pings the peer, or closes an unresponsive link. Intervals are counted, so a stall of this process is only one. */
+  /**
+   * Pings the peer, or closes an unresponsive link. It counts its calls instead of reading a clock, so a long stall of
+   * this process counts as only one interval.
+   */
   tick(): void {
     const { maxUnresponsiveIntervals } = this.#options.limits;
     this.wasStable = true;

@@ -39,7 +39,10 @@ export interface PeerHandlers {
    * Returns this node's status as JSON. Only an invited learner has this handler. Never rejects. Default: no answer.
    */
   status?(): Promise<string>;
-  /** Answers a peer query: a question about this node's request log. Never rejects. Default: no answer. */
+  /**
+   * Answers a peer query: a question about this node's request log, gateways or manage address. Never rejects. Default:
+   * no answer.
+   */
   answerPeerQuery?(question: string): Promise<PeerQueryOutcome>;
   /** Takes a frame of a snapshot transfer. Answers go through `channel`. */
   snapshot(frame: SnapshotFrame, channel: SnapshotChannel): void;

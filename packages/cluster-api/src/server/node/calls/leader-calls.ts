@@ -54,8 +54,11 @@ export class LeaderCalls {
 
   /**
    * Carries out a call from another node. It refuses a command that this release can't read, because every node would
-   * stop at it. It also refuses a command that sets the feature level, because only the leader knows what all members
-   * support, and one that begins a comparison, because the leader lets the requests share one.
+   * stop at it, and a command that already has a tag (see `Ticket`). It also refuses the commands that only the leader
+   * may propose:
+   * - `setFeatureLevel`, because only the leader knows what all members support.
+   * - `compareRows`, because the leader lets many requests share one comparison.
+   * - `renewVersion`: see `Renewal`.
    */
   executeForwarded(call: Call): Promise<CallOutcome> {
     if (call.type !== 'propose') return this.execute(call);

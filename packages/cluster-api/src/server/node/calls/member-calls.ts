@@ -90,8 +90,8 @@ export class MemberCalls {
   }
 
   /**
-   * Records the new addresses of members, after checking that the members answer there. It is one entry, because two
-   * members may have swapped addresses.
+   * Records the new addresses at which the members answer, and skips the others. Refuses the call if all addresses fail
+   * that check. The change is one entry, because two members may have swapped addresses.
    */
   async #moveMembers(addresses: ReadonlyMap<NodeId, string>): Promise<CallOutcome> {
     const { node, admissions, membershipPatienceTicks } = this.#options;

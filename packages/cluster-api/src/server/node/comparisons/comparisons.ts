@@ -16,11 +16,17 @@ import { ComparisonStarter } from './starter.ts';
 import { isQuorum } from './verdict.ts';
 
 const TICK_MS = 250;
-/** Requests for which nobody waits, and reports, are repeated after this many ticks. */
+/**
+ * After this many ticks, a node repeats its report, and its request for a scheduled comparison. While a caller waits,
+ * the request is repeated with each tick.
+ */
 const REPEAT_TICKS = 16;
 /** How long a caller waits for its comparison to begin. */
 const BEGIN_WAIT_MS = 10_000;
-/** For how long after the leader's `prepare` a comparison counts as new. */
+/**
+ * A node that has not caught up takes part in a comparison only within this time after the leader's `prepare` frame.
+ * Otherwise it assumes that it is replaying an old entry.
+ */
 const PREPARED_MS = 30_000;
 
 export interface ComparisonsOptions {
@@ -40,7 +46,7 @@ export interface ComparisonsOptions {
   readonly time: () => number;
   /** Called when this node's rows differ from the right ones. */
   readonly onOutvoted: (reason: string, round: Round) => void;
-  /** Called when this node's state is corrupt and another voter's is whole, although no quorum agrees. */
+  /** Called when this node's state is corrupt and another voter's is not, but no hash has a quorum. */
   readonly onCorrupt: (reason: string, round: Round) => void;
   readonly metrics: Pick<ConsensusMetrics, 'comparisons' | 'comparisonSeconds'>;
   readonly logger: Logger;
@@ -138,14 +144,18 @@ export class Comparisons {
     await this.#options.hasher.stop();
   }
 
-  /** Compares now, and waits for all members that can report. Null: no comparison has begun in time. */
+  /**
+   * Compares now, and waits for all members that can report. `trusted` is the voter whose rows an operator has declared
+   * to be right. Resolves to null if no comparison has begun in time.
+   */
   compare(trusted: NodeId | null = null): Promise<Round | null> {
     return this.#waitFor({ trusted, needsAll: true });
   }
 
   /**
-   * Compares now, and waits only for the verdict about this node. Null: there can be none now. That is quickly known
-   * if too few voters can append the entry, as when one of them waits for the snapshot that is to be confirmed.
+   * Compares now, and waits only for the verdict about this node. Resolves to null if no comparison is possible now. It
+   * does so at once if there is no leader, or if too few voters can append the comparison's entry. For example, a
+   * quorum may need the very voter that waits for the snapshot which this comparison should confirm.
    */
   confirm(): Promise<Round | null> {
     const { node, peers } = this.#options;
@@ -156,7 +166,7 @@ export class Comparisons {
       : Promise.resolve(null);
   }
 
-  /** A request or a copy has failed. A damaged row may be the cause, so compare soon. */
+  /** Called when a request or a copy of the state has failed. A damaged row may be the cause, so compare soon. */
   noteDoubt(): void {
     this.#schedule.noteDoubt(this.#options.runtime.now());
   }
@@ -192,7 +202,8 @@ export class Comparisons {
     if (repeats && this.#ownReport !== null) peers.broadcast({ type: 'report', ...this.#ownReport });
     this.#reportIfMissed();
     this.#review();
-    // The snapshot must go unconfirmed, because the writes need its receiver.
+    // Nothing can be committed until a voter has its snapshot, not even the entry of a comparison. So end the calls of
+    // `confirm`, and the snapshot is sent unconfirmed.
     if (peers.checkStall())
       for (const waiter of this.#waiters) if (!waiter.needsAll) this.#answer(waiter, null);
     if (repeats || this.#waiters.size > 0) this.#ask();
@@ -232,7 +243,7 @@ export class Comparisons {
       this.#begin(index, trusted === null ? null : nodeId(trusted));
   }
 
-  /** The rows that this node was hashing, or has compared, are gone. */
+  /** Stops the hashing and drops the verdict, because this node's rows were replaced or set aside. */
   #forgetRows(): void {
     const { runtime, hasher } = this.#options;
     this.#round = null;
@@ -305,7 +316,8 @@ export class Comparisons {
     const now = this.#options.runtime.now();
     for (const waiter of this.#waiters) {
       if (round !== null && serves(round, waiter)) {
-        // The next comparison can tell more about the members that were too slow for this one.
+        // A newer comparison is ending this one, which has found no difference so far. A caller that needs all members
+        // then waits for the newer one, because slow members may not have reported yet.
         const isCutShort = isSuperseded && waiter.trusted === null && round.verdict.result === 'equal';
         const isEnough = waiter.needsAll
           ? isOver('members') && !isCutShort
@@ -322,7 +334,7 @@ export class Comparisons {
   #noteDispute(round: Round): void {
     const { store, onCorrupt } = this.#options;
     store.setDisputed(true);
-    // A check that fails on all voters may itself be wrong, and must not stop them all.
+    // If the integrity check fails on all voters, the check itself may be wrong, and must not stop them all.
     if (this.#corruption !== null && round.hasWholeVoter)
       onCorrupt(`its state is corrupt (${this.#corruption})`, round);
   }

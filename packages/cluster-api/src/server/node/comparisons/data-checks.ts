@@ -79,7 +79,8 @@ export class DataChecks {
   start(): void {
     this.comparisons.start();
     this.repair.start();
-    // An operator has put a salvaged copy in the place of a corrupt state.
+    // An operator has replaced a corrupt state by a salvaged copy. Guests may still have wrong values from the corrupt
+    // state, so they need a new version.
     if (this.#options.store.state.wasSnapshot) this.#renewal.noteDamaged(this.#options.node.id);
   }
 
@@ -134,12 +135,16 @@ export class DataChecks {
     return this.repair.wants(index);
   }
 
-  /** See `SnapshotChecks.take`. The note comes first, so that no crash makes a witness of an unconfirmed copy. */
+  /**
+   * See `SnapshotChecks.take`. An unconfirmed snapshot is recorded as such (`unconfirmedCopyOf`) before it is
+   * installed. Otherwise, after a crash in between, its rows would count as an independent witness: see `decide`.
+   */
   async take(manifest: SnapshotManifest, from: NodeId, install: () => void): Promise<void> {
     const { store, logger } = this.#options;
     const before = store.unconfirmedCopyOf;
     const isConfirmed = manifest.confirmedBy.length > 0;
-    // A crash may leave the copy of another node here. A copy of itself is a witness against nobody.
+    // If the present rows are an unconfirmed copy of a third node, a crash could leave either copy. Until the outcome
+    // is known, name this node as the source: then its rows count against no other node.
     const meanwhile = before === null || before === from ? from : this.#options.node.id;
     if (!isConfirmed && !store.setUnconfirmedCopyOf(meanwhile))
       throw new StoreError('full', 'the disk is full');

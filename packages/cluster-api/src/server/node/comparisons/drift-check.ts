@@ -13,9 +13,9 @@ export interface DriftCheckOptions {
 }
 
 /**
- * Finds nodes that have applied the same entries, but count other versions. That happens when a write meets a damaged
- * row, and changes something on one node only. Conditional writes would then have different results, so the nodes
- * compare their rows at once.
+ * Finds drift: nodes that have applied the same entries, but are at different versions. That happens when a write meets
+ * a damaged row, and changes something on one node only. Conditional writes would then have different results, so the
+ * nodes compare their rows at once.
  */
 export class DriftCheck {
   readonly #options: DriftCheckOptions;
@@ -24,7 +24,10 @@ export class DriftCheck {
   #batches = 0;
   /** The reports that wait until this node has reached their index. */
   readonly #ahead = new Map<NodeId, DigestMark>();
-  /** The peers whose drift a comparison has looked at. A dispute would else cause one after the other. */
+  /**
+   * The peers whose drift has already started a comparison. A drift lasts while no quorum agrees on the right rows, and
+   * each report of the peer would otherwise start another comparison.
+   */
   readonly #drifted = new Set<NodeId>();
 
   constructor(options: DriftCheckOptions) {

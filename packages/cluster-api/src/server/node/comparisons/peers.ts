@@ -4,7 +4,7 @@ import type { ComparisonFrame } from '../../peers/wire/comparison-frame.ts';
 import type { Node } from '../consensus/node.ts';
 import { isQuorum } from './verdict.ts';
 
-/** A node that needs a repair says so each second. It counts as repaired when it has not for this long. */
+/** A damaged node asks for a repair each second. It counts as repaired after this time without a request. */
 const REPAIRING_MS = 3000;
 /** For how long writes may wait because a snapshot waits for its comparison. */
 const MAX_STALL_MS = 2000;
@@ -20,7 +20,10 @@ export class ComparisonPeers {
   readonly #options: ComparisonPeersOptions;
   /** When each peer last asked for a repair, and for which entry. */
   readonly #repairing = new Map<NodeId, { readonly at: number; readonly atLeast: number }>();
-  /** The commit index, since it has been holding up entries while a voter waits for a snapshot. */
+  /**
+   * Set while a voter waits for a snapshot and some entries are not committed: the commit index, and since when it has
+   * not advanced.
+   */
   #stall: { readonly committed: number; readonly since: number } | null = null;
 
   constructor(options: ComparisonPeersOptions) {
@@ -44,7 +47,7 @@ export class ComparisonPeers {
     return isNew;
   }
 
-  /** Only a node with a state asks for a comparison. */
+  /** Called when the peer asks for a comparison. A damaged node never does, so the peer is repaired. */
   noteRepaired(peer: NodeId): void {
     this.#repairing.delete(peer);
   }
@@ -73,8 +76,9 @@ export class ComparisonPeers {
   }
 
   /**
-   * Whether this leader can't commit while a voter waits for a snapshot. `canAppend` does not foresee that if the disk
-   * of another voter hangs or is full. Call it with each tick.
+   * Whether this leader has been unable to commit for `MAX_STALL_MS` while a voter waits for a snapshot. That can
+   * happen although `canAppend` holds for a quorum: the disk of a connected voter may hang or be full. Call it with
+   * each tick.
    */
   checkStall(): boolean {
     const { node, now } = this.#options;

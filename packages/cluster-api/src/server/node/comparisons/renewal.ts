@@ -4,9 +4,15 @@ import type { NodeId } from '@metad/raft-core';
 import type { Runtime, Timer } from '../../process/runtime.ts';
 import type { Node } from '../consensus/node.ts';
 
-/** A leader that lasts for this many ticks has heard of the damage too, and has acted. */
+/**
+ * A damaged node tells all members. So if the leader stays the same for this many ticks, the other nodes assume that it
+ * has renewed the version.
+ */
 const LEADER_TICKS = 50;
-/** A renewal wakes every guest, and invited learners may claim damage at will. So together they get one in this time. */
+/**
+ * All invited learners together cause at most one renewal in this time. A renewal wakes every guest, and these learners
+ * are not trusted: they could report damage at will.
+ */
 const INVITED_PAUSE_MS = 10 * 60_000;
 
 export interface RenewalOptions {
@@ -16,8 +22,11 @@ export interface RenewalOptions {
 }
 
 /**
- * Makes a new version once a damaged node has stopped serving. Its guests have moved to other nodes by then, with wrong
- * values under a version that is current. Every node remembers the task for a while, as the leader may change.
+ * Renews the version after a damaged node has stopped serving: makes a new version in which everything counts as
+ * changed. The guests of that node may have read wrong values under the current version. Without a new version, the
+ * other nodes would tell them that nothing has changed.
+ *
+ * Only the leader proposes the renewal. But every node remembers the task for a while, because the leader may change.
  */
 export class Renewal {
   readonly #options: RenewalOptions;

@@ -15,7 +15,10 @@ const FIRST_PAUSE_MS = 2000;
 const MAX_PAUSE_MS = 20_000;
 /** For how long a comparison that has confirmed this node's rows is good for a repair. */
 const CONFIRMED_MS = 20_000;
-/** The same, if an operator has said which rows are right. No further comparison may find a majority. */
+/**
+ * Like `CONFIRMED_MS`, for a comparison in which an operator has said which rows are right. It is longer, because
+ * another comparison might find no majority.
+ */
 const TRUSTED_MS = 5 * 60_000;
 
 export interface RepairSourceOptions {
@@ -90,7 +93,7 @@ export class RepairSource {
     }
     const { applied: last, membership } = store.state;
     const snapshot = { last, membership: membership.membership, membershipLogId: membership.logId };
-    // The answer to round 0 confirms no read.
+    // The message's `round` is Raft's heartbeat round, not a comparison. With 0, the peer's answer confirms no read.
     const message = {
       type: 'installSnapshot',
       from: node.id,

@@ -111,9 +111,12 @@ export class Repair {
     if (!this.#quarantineIf(reason, objection)) this.#setAside(reason, { lasting: true }, null);
   }
 
-  /** This node's own check has failed, and no quorum agrees. It stops serving, unless an objection forbids its repair. */
+  /**
+   * This node's state has failed the integrity check, and no hash has a quorum. Sets the state aside, unless there is
+   * an objection or the voters run different releases.
+   */
   corrupt(reason: string, { releases }: Round): void {
-    // Not lasting: if the whole voter is lost, an operator can still salvage this state.
+    // Not lasting: if the voter with the intact state is lost, an operator can still salvage this state.
     if (releases.length === 1 && this.#findObjection() === null)
       this.#setAside(reason, { lasting: false }, null);
   }
@@ -140,8 +143,8 @@ export class Repair {
   }
 
   /**
-   * Logs why the repair waits, and shows it at `/ready`: with its credentials set aside, the node shows its
-   * status only to the token of the manage port.
+   * Logs why the repair waits, and shows it at `/ready`. The node's status would not be enough: the credentials are
+   * part of the state that is set aside, so their tokens can't read the status now. Only a port's own token can.
    */
   noteOwnObstacle(reason: string): void {
     const { node, store, logger } = this.#options;
@@ -156,7 +159,10 @@ export class Repair {
     return store.damage !== null && index >= store.state.applied.index;
   }
 
-  /** Makes a received snapshot the state, if it is confirmed and the log continues it. Resolves to whether it did. */
+  /**
+   * Makes a received snapshot the state, if it is confirmed and ends at a committed entry of this node's log. Resolves
+   * to whether it did.
+   */
   adopt({ meta: { last }, confirmedBy }: SnapshotManifest): Promise<boolean> {
     const { node, store, time } = this.#options;
     return node.resume(() => {

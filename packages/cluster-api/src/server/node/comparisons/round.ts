@@ -3,7 +3,7 @@ import { isVoter, type LogIndex, type Membership, type NodeId } from '@metad/raf
 import { ABSENT, CORRUPT, type RowReport } from '../../peers/wire/comparison-frame.ts';
 import { decide, type Verdict } from './verdict.ts';
 
-/** How long a node waits for the others after its own report, in addition to three times the time that it needed. */
+/** After its own report, a node waits for the others for this time, plus three times as long as its hashing took. */
 const REPORT_WAIT_MS = 20_000;
 
 export interface RoundStart {
@@ -11,7 +11,7 @@ export interface RoundStart {
   readonly index: LogIndex;
   readonly trusted: NodeId | null;
   readonly membership: Membership;
-  /** By the cluster's time. */
+  /** When the comparison began, by the cluster's time. */
   readonly time: number;
   /** By the monotonic clock, like all other times here. */
   readonly startedAt: number;
@@ -52,7 +52,10 @@ export class Round {
     if (from === this.start.self) this.#deadline = now + REPORT_WAIT_MS + 3 * (now - this.start.startedAt);
   }
 
-  /** Whether this node has reported, and waits for no other voter, or no other member. */
+  /**
+   * Whether this node has reported, and has the reports of all voters or members (`of`) that may still report. After
+   * the deadline it waits for none of them.
+   */
   isComplete(of: 'voters' | 'members', mayReport: (peer: NodeId) => boolean, now: number): boolean {
     if (this.own === undefined) return false;
     const { membership } = this.start;
@@ -61,7 +64,7 @@ export class Round {
     return now >= this.#deadline || ![...membership.nodes.keys()].some(isAwaited);
   }
 
-  /** Whether a voter has hashed its rows. */
+  /** Whether some voter has reported a hash, which means that its state has passed the integrity check. */
   get hasWholeVoter(): boolean {
     const { membership } = this.start;
     return [...this.reports].some(

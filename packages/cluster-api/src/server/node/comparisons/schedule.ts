@@ -24,14 +24,14 @@ export class ComparisonSchedule {
     this.#dueAt = Math.min(this.#dueAt, now + Math.min(SETTLE_MS, this.#intervalMs));
   }
 
-  /** Something hints at damage. A guest may be able to cause such hints, so most of them are ignored. */
+  /** Something hints at damage. A guest may be able to cause such hints, so only one in each `RETRY_MS` counts. */
   noteDoubt(now: number): void {
     if (now - this.#doubtedAt < RETRY_MS) return;
     this.#doubtedAt = now;
     this.noteUnchecked(now);
   }
 
-  /** The cluster can compare. The first comparison is overdue some time after the first call. */
+  /** The feature level allows comparisons. The first one is overdue `GRACE_MS` after the first call of this method. */
   noteAvailable(now: number): void {
     this.#overdueAt ??= now + GRACE_MS;
   }

@@ -3,12 +3,18 @@ import { isVoter, type LogIndex, type NodeId } from '@metad/raft-core';
 import type { ComparisonRequest } from '../../peers/wire/comparison-frame.ts';
 import type { Node } from '../consensus/node.ts';
 
-/** The pause between two comparisons for which nobody waits. Many starts at once thus share one. */
+/**
+ * The minimum time from one comparison to the next, unless a caller waits. Nodes that start together thus share one
+ * comparison.
+ */
 const PAUSE_MS = 20_000;
 
 export interface ComparisonStarterOptions {
   readonly node: Pick<Node, 'state' | 'status' | 'propose'>;
-  /** Lets all nodes start their threads. Resolves when that of this node is ready, so no write waits for a start. */
+  /**
+   * Tells all nodes to start their hashing threads, and resolves when this node's thread is ready. Otherwise the writes
+   * after the comparison's entry would wait for that thread to start.
+   */
   readonly prepare: () => Promise<void>;
   /** Whether the last comparison still needs time. A new one would end it. */
   readonly isBusy: () => boolean;

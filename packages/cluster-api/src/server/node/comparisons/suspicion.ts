@@ -7,9 +7,12 @@ import type { Comparisons } from './comparisons.ts';
 import { mayComeFrom } from './errors.ts';
 
 const RETRY_MS = 1000;
-/** How long the node goes on while no comparison says anything about it. The error may be the reason for that. */
+/**
+ * If no comparison gives a verdict about this node for this long, the process ends. The error itself may be what
+ * prevents the comparisons.
+ */
 const PATIENCE_MS = 60_000;
-/** The pause between the comparisons of a dispute, which an operator must decide. */
+/** The pause between comparisons while the nodes differ and no quorum agrees. An operator must decide that. */
 const DISPUTE_MS = 5 * 60_000;
 
 export interface SuspicionOptions {
@@ -23,12 +26,14 @@ export interface SuspicionOptions {
 /**
  * Finds out whether damaged rows have caused an unexpected error. The code trusts the rows, so a flipped bit can make
  * nearly any part throw. If the process ended at once, it would meet the same row after each start, and never live
- * until a comparison. So it ends only when a comparison has confirmed the rows, or has not come about.
+ * until a comparison. So it ends only when a comparison has confirmed the rows, or after `PATIENCE_MS` without a
+ * verdict.
  */
 export class Suspicion {
   readonly #options: SuspicionOptions;
   /** The state file that is being checked. */
   #suspect: string | null = null;
+  /** The state file that has already had one corruption error without consequences: see `#endOrForgive`. */
   #forgiven: string | null = null;
   #lastLogged = '';
   #pause: Timer | null = null;
@@ -44,11 +49,12 @@ export class Suspicion {
     const { damage, quarantine } = node.state;
     if (!store.canRepair || !mayComeFrom(file, error) || (node.isStopped && quarantine === null))
       return false;
-    // A timer meets the same row again and again.
+    // Log a repeated error only once: a timer may read the same damaged row each time that it runs.
     if (reasonOf(error) !== this.#lastLogged)
       logger.error({ err: error }, 'an unexpected error, whose cause may be a damaged state');
     this.#lastLogged = reasonOf(error);
-    // The HTTP thread reads a state that is set aside until it has learned of the repair.
+    // No comparison is needed if the state is already set aside, quarantined or replaced. The HTTP thread reads the old
+    // file until it has learned of the repair, so its errors may still name that file.
     const isSettled = damage !== null || quarantine !== null || file !== store.stateFile;
     if (isSettled || this.#suspect === file) return true;
     this.#suspect = file;
@@ -56,7 +62,10 @@ export class Suspicion {
     return true;
   }
 
-  /** The writer may have replaced a corrupt page meanwhile, with the whole one from its cache. That is believed once. */
+  /**
+   * Ends the process, because no comparison has found damage. The exception is the first corruption that SQLite reports
+   * for a file: the writing connection may since have overwritten the corrupt page from its cache.
+   */
   #endOrForgive(error: unknown, file: string): void {
     const isCorruption = error instanceof StoreError && error.code === 'damaged';
     if (this.#forgiven === file || !isCorruption) this.#options.node.halt(error);
@@ -68,7 +77,10 @@ export class Suspicion {
     this.#pause?.cancel();
   }
 
-  /** Resolves to true if nothing speaks against the rows, and to false once they are gone or the node has stopped. */
+  /**
+   * Resolves to true if a comparison confirms the rows, or if none gives a verdict in time. Resolves to false if the
+   * rows are outvoted or replaced, or if the node has stopped.
+   */
   async #isCleared(file: string): Promise<boolean> {
     const { runtime, node, store, comparisons } = this.#options;
     let deadline = runtime.now() + PATIENCE_MS;

@@ -18,9 +18,12 @@ export interface Verdict {
 }
 
 /**
- * Decides which rows are right. Only voters are witnesses. An unconfirmed copy repeats whatever damage its source had,
- * so it is a witness only against that source. A corrupt state agrees with nobody, and is outvoted like any other
- * difference: so a check that fails on all nodes at once stops none.
+ * Decides which rows are right: those whose hash a quorum of the voters has reported, or those of the `trusted` voter.
+ * A voter whose hash counts is a witness; learners never are.
+ *
+ * Rows from an unconfirmed snapshot (`copyOf`) repeat any damage of their source. So such a voter is a witness only
+ * against that source. A corrupt state agrees with nobody, and only a right hash can outvote it. So an integrity check
+ * that fails on all nodes at once stops none of them.
  *
  * Further reports never take back `agrees` or `outvoted`, so a node may act on either at once.
  */
@@ -35,7 +38,7 @@ export function decide(evidence: Evidence): Verdict {
     if (hashOf(node) === ABSENT) return 'absent';
     if (right === undefined) return hasDifference ? 'disputed' : 'unconfirmed';
     if (hashOf(node) === right) return 'agrees';
-    // A lone voter is no more likely to be right than a learner whose state is whole.
+    // A lone voter outvotes a learner only if the learner's state is corrupt. Otherwise either of them may be right.
     const isOutvoted = voters.includes(node)
       ? hasWitnesses(evidence, right, node)
       : voters.length > 1 || hashOf(node) === CORRUPT;
@@ -64,7 +67,10 @@ function findRightHash(evidence: Evidence, voters: readonly NodeId[]): string | 
   });
 }
 
-/** Whether a majority of each set of voters has the hash, and may testify against that node. */
+/**
+ * Whether a majority of each set of voters has the hash. An unconfirmed copy counts only if its source is the node
+ * `against`.
+ */
 function hasWitnesses({ membership, reports }: Evidence, hash: string, against: NodeId | null): boolean {
   return isQuorum(membership, (voter) => {
     const report = reports.get(voter);

@@ -86,7 +86,8 @@ export class Node {
     this.#barriers = new ReadBarriers((id) => this.#raft.readIndex(id));
     this.#driver = new Driver({
       ...options,
-      // A snapshot from before the state was set aside may have the damage. The leadership ends without an answer.
+      // A node whose state is set aside sends no snapshot, because its snapshots may have the damage too. The core
+      // needs no report of that: this node gives up the leadership anyway.
       sendSnapshot: (message) => {
         if (!this.#storage.isSuspended) options.sendSnapshot(message);
       },
@@ -217,8 +218,9 @@ export class Node {
   }
 
   /**
-   * Stops applying and serving, because the state is set aside. The node goes on voting and appending, so the quorum
-   * does not lose it. It leads only to hand over its log. `resume`, or a snapshot that Raft installs, ends this.
+   * Stops applying and serving, because the state is damaged and set aside. The node goes on voting and appending, so
+   * the quorum does not lose it. It leads only to pass on entries that another voter lacks. `resume`, or a snapshot
+   * that Raft installs, ends this.
    */
   suspend(damage: string): void {
     this.#storage.isSuspended = true;
@@ -429,7 +431,8 @@ export class Node {
       this.#raft.declineLeadership(false);
       this.#state.setDamage(null);
     }
-    // The other parts would act as a leader on the rows of the placeholder.
+    // A suspended node may lead to pass on its entries. Report it as a follower without a leader. Otherwise the other
+    // parts would do a leader's work with the empty placeholder that has replaced the state.
     const handsOver = this.#storage.isSuspended && position.role === 'leader';
     this.#state.update(
       handsOver ? { ...position, role: 'follower', leader: null } : position,

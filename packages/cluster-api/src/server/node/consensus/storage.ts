@@ -13,7 +13,7 @@ import type { NodeOptions, NodeStore } from './node-options.ts';
  * such a call blocks the whole consensus thread.
  */
 export class Storage {
-  /** Whether the state is set aside. Nothing is applied until another state replaces it. */
+  /** Whether the state is set aside because it is damaged. Nothing is applied until another state replaces it. */
   isSuspended = false;
   readonly #runtime: Runtime;
   readonly #store: NodeStore;
@@ -104,7 +104,8 @@ export class Storage {
 
   /**
    * Applies a large entry in a thread. Nothing else may be applied meanwhile. Also rejects if the state is replaced
-   * meanwhile. Never settles if the state is found damaged, or was before: the next state brings the entry.
+   * meanwhile. Never settles if the state is already set aside, or turns out to be damaged while the entry is applied.
+   * The repair then continues from the state that it receives.
    */
   async applyLarge(entry: Entry): Promise<readonly WriteResult[]> {
     if (this.isSuspended) return new Promise(() => undefined);

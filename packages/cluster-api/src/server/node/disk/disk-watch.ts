@@ -12,7 +12,10 @@ export interface DiskWatchOptions {
   readonly send: (writableBytes: number) => void;
   /** Transfers the leadership to `to`, if this node is the leader. Resolves when that has ended. */
   readonly handOver: (to: NodeId) => Promise<unknown>;
-  /** Whether the log can bring this peer up to date. A full disk has no room for a snapshot. */
+  /**
+   * Whether the log can bring this peer up to date. Only such a peer is chosen as the next leader, because this node's
+   * full disk has no free space for taking a snapshot.
+   */
   readonly followsLog: (peer: NodeId) => boolean;
   /** Called when the disk fails. */
   readonly onFault: (error: unknown) => void;

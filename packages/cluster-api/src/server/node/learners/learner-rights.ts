@@ -138,7 +138,10 @@ export class LearnerRights implements LinkHandlers {
     else this.#options.snapshot(frame, channel);
   }
 
-  /** A learner is no witness in a comparison. It can't hurry one, and can't say which node is right. */
+  /**
+   * Passes on the frames that a learner may send. Its request for a comparison is never urgent, and can't name a
+   * `trusted` voter. Its report is safe to take, because only the hashes of voters decide which rows are right.
+   */
   comparison(frame: ComparisonFrame): void {
     if (frame.type === 'request')
       this.#options.comparison({ ...frame, isUrgent: false, trusted: null }, this.#learner);

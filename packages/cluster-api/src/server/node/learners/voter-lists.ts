@@ -34,7 +34,7 @@ export class VoterLists {
     return this.#cached.all;
   }
 
-  /** A repair has replaced the rows, but not the version. */
+  /** Drops the cache. It is keyed by the version, and a repair replaces the rows without changing the version. */
   forget(): void {
     this.#cached = null;
   }

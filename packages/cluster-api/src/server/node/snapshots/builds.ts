@@ -72,8 +72,9 @@ export class SnapshotBuilds {
   }
 
   /**
-   * Like `open`, for a snapshot that another node will install. Unless the newest one is confirmed, it lets the voters
-   * confirm this node's rows, and takes a new one. If they can't, an unconfirmed one has to do.
+   * Like `open`, for a snapshot that another node will install. A snapshot is confirmed if a comparison has shown that
+   * a quorum has the same rows. Unless the newest snapshot is confirmed and has the entry, this calls `confirm` and
+   * takes a new one. If no quorum confirms the rows, it opens an unconfirmed snapshot.
    */
   async openConfirmed(atLeast: LogIndex, confirm: Confirm): Promise<OpenSnapshot> {
     if (this.#hasEntry(atLeast)) {

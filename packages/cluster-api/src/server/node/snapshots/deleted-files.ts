@@ -19,7 +19,8 @@ export interface DeletedFilesOptions {
 
 /**
  * Notices when a database is deleted or replaced under the running node. SQLite goes on with the file that it has open,
- * but nothing in it would survive the process. So the node saves its state from there. Without its log, it stops.
+ * but nothing in it would survive the process. If the state is affected, the node copies the open database to a new
+ * file. If the log is affected, the node stops.
  */
 export class DeletedFiles {
   readonly #options: DeletedFilesOptions;
@@ -41,7 +42,10 @@ export class DeletedFiles {
     this.#ticker?.cancel();
   }
 
-  /** Returns the cause of a fault. Other parts may meet a deleted data directory before the next check does. */
+  /**
+   * Returns the error to report for a fault. Another part may fail with ENOENT before the next check has noticed that
+   * the data directory was deleted. If the log is gone, this returns the error that says so instead.
+   */
   causeOf(fault: unknown): unknown {
     const { code, cause } = Object(fault);
     const file = [code, cause?.code].includes('ENOENT') ? this.#options.store.log.findDeletedFile() : null;

@@ -106,7 +106,8 @@ export class Snapshots {
   start(): void {
     this.#compaction.start();
     this.#ticker = this.#options.runtime.every(this.#options.tickMs, () => {
-      // The repair replays the log, and the placeholder is not worth a rewrite.
+      // While the state is damaged, the log must stay, because the repair replays it. And the state file is only an
+      // empty placeholder, which needs no rewrite.
       if (this.#options.node.state.damage !== null) return;
       this.#compaction.tick();
       this.rewrites.tick();

@@ -18,7 +18,7 @@ export const ABSENT = 'absent';
 /** Asks the leader for a comparison after the entry `after`. It is repeated until there is one. */
 export interface ComparisonRequest {
   readonly after: LogIndex;
-  /** Whether somebody waits for it. The others keep a pause, so that many share one comparison. */
+  /** Whether a caller waits for it. If not, the leader keeps a pause, so that many requests share one comparison. */
   readonly isUrgent: boolean;
   /** The voter whose rows an operator has declared to be right. */
   readonly trusted: NodeId | null;
@@ -30,7 +30,10 @@ export type ComparisonFrame =
   /** The leader is about to propose a comparison, so the receiver starts its thread. */
   | { readonly type: 'prepare' }
   | ({ readonly type: 'report' } & RowReport)
-  /** The sender has set its state aside, and needs one that has the entry `atLeast`. Only the leader acts on it. */
+  /**
+   * The sender's state is damaged, and it needs one that has the entry `atLeast`. Every receiver notes the damage, but
+   * only the leader sends a state.
+   */
   | { readonly type: 'repair'; readonly atLeast: LogIndex; readonly release: string }
   /** Why the leader sends no state for a repair yet. */
   | { readonly type: 'repairWaits'; readonly reason: string };

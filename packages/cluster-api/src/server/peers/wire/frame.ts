@@ -55,7 +55,7 @@ export type PeerFrame =
   /** A voter asks an invited learner (an untrusted read replica) for its status. The answer is JSON. */
   | { readonly type: 'statusCall'; readonly id: number }
   | { readonly type: 'statusAnswer'; readonly id: number; readonly text: string }
-  /** A peer query: a node asks a member about its request log. Question and answer are JSON. */
+  /** A peer query: a node asks a member about its request log, gateways or manage address. Both texts are JSON. */
   | { readonly type: 'peerQueryCall'; readonly id: number; readonly question: string }
   | { readonly type: 'peerQueryAnswer'; readonly id: number; readonly outcome: PeerQueryOutcome }
   /** A frame of a snapshot transfer, in either direction. */

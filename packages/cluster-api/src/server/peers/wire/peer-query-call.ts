@@ -1,10 +1,10 @@
 import type { WireReader } from '@metad/kv-store/internal';
 import type { PeerQueryOutcome } from '@metad/metad-api/internal';
 
-// The encoding of a peer query's outcome. In a peer query, a node asks a member about its request log: the record of
-// the requests to its metadata port. That log is in the HTTP thread, so question and answer are text that the consensus
-// threads pass on without parsing. Only releases that know `PEER_QUERY_LEVEL` get these frames; any other member counts
-// as unresponsive.
+// The encoding of a peer query's outcome. In a peer query, a node asks a member about its request log (the record of
+// the requests to its metadata port), its gateways or its manage address. The HTTP thread answers, so question and
+// answer are text that the consensus threads pass on without parsing. Only releases that know `PEER_QUERY_LEVEL` get
+// these frames; any other member counts as unresponsive.
 
 /** Returns the outcome of a peer query that got no answer. */
 export function unresponsive(reason: string): PeerQueryOutcome {
