@@ -28,7 +28,10 @@ interface ExposureOptions {
   readonly ports?: readonly GuardedPort[];
 }
 
-/** Returns the exposures of the cluster and the manage port. A node on loopback without any token has none. */
+/**
+ * Returns the exposures of the cluster and the manage port. A node on loopback without any token or credential has
+ * none.
+ */
 export function findExposures(
   config: PortSettings,
   { hasCredentials = false, hasPeers = false, ports = GUARDED_PORTS }: ExposureOptions = {},

@@ -11,7 +11,10 @@ export interface Flags extends SettingsSource {
   readonly check: boolean;
 }
 
-/** Reads the command line. Hyphens in flags mean the same as underscores. A flag for a list can be repeated. */
+/**
+ * Reads the command line. Hyphens in flags mean the same as underscores. A setting may be given only once, unless it is
+ * in `REPEATABLE_FLAGS`.
+ */
 export function readFlags(args: readonly string[]): Flags {
   const values = new Map<string, string[]>();
   const command = buildCommand((name, value) => {

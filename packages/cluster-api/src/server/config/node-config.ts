@@ -148,7 +148,7 @@ export interface NodeLimits {
   /** Memory for all caches. Default: see `defaultCacheBytes`. */
   readonly cacheBytes?: number;
   readonly maxWaiters: number;
-  /** As many of them as may have a connection of their own. */
+  /** How many of the `maxWaiters` may have a connection of their own, instead of sharing a gateway's. */
   readonly maxWaitingConnections?: number;
   readonly maxWaitersPerAddress: number;
 }

@@ -72,7 +72,10 @@ export class Daemon {
     }
   }
 
-  /** With `damage`, the node starts with its state set aside. */
+  /**
+   * `damage` says why the state is unusable. Unless it is null, the node sets its state file aside, and runs on an
+   * empty one until it is repaired.
+   */
   static async #open(given: DaemonOptions, damage: string | null): Promise<Daemon> {
     const options = {
       signal: new AbortController().signal,
@@ -181,7 +184,8 @@ export class Daemon {
         dataChecks.sample(sample);
         clusterApi.sampleBudgets(sample, this.#ports.connections);
         sampleExpiries(sample, this.#credentials.tls);
-        // These come from rows. If one is damaged, the metrics that say so must still be served.
+        // These metrics are read from the state. If a damaged row makes that throw, the other metrics must still be
+        // served, because they report the damage.
         await clusterApi.sampleExpiriesAndBackup(sample).catch((error: unknown) => node.fail(error));
         return metricsText(metrics, clusterApi.requests, sample);
       },
@@ -273,7 +277,7 @@ function createParts(
   });
   const advertise = config.advertiseCluster ?? localAddress({ ...config.listenCluster, port: bound.cluster });
   try {
-    // Not lasting: if a bug is the cause, the next release can go on with this state.
+    // With `lasting: false`, the next start tries this state again. The cause may be a bug that an upgrade fixes.
     if (damage !== null) store.setStateAside(damage, { lasting: false });
     const handlers = {
       signToken: http.signToken.bind(http),
@@ -287,7 +291,10 @@ function createParts(
   }
 }
 
-/** Wraps an error of the start if the node can start without its state, and damage in that can be the cause. */
+/**
+ * Turns an error of the start into an UnusableStateError, if a damaged state may have caused it and the node can repair
+ * itself. `Daemon.start` then tries again without that state. Returns any other error unchanged.
+ */
 function blamingState(error: unknown, store: Store, { autoRepair }: NodeConfig): unknown {
   const canSetAside = autoRepair !== false && store.canRepair && store.damage === null;
   return canSetAside && !(error instanceof IdentityError) && mayComeFrom(store.stateFile, error)

@@ -339,7 +339,7 @@ export class NodeParts {
     const check = new DigestCheck({
       self: this.node.id,
       membership: () => this.node.status().committedMembership.membership,
-      // A placeholder has applied nothing.
+      // A damaged node runs on an empty state until its repair, so it reports that it has applied no entry.
       current: () => ({
         index: this.store.damage === null ? this.store.state.applied.index : logIndex(0),
         digest: this.store.state.digest,

@@ -26,7 +26,8 @@ export interface BoundPorts extends HttpPorts {
 /**
  * The three ports of a node: the metadata port for guests, the manage port for operators, and the cluster port for
  * other nodes. They open before anything is written to disk: a start that fails because a port is in use must leave no
- * new cluster behind. Until `serveCluster` and `http.serve` are called, requests get 503 "starting".
+ * new cluster behind. Until `serveCluster` and `http.serve` are called, the metadata port refuses connections, and the
+ * other two answer 503 "starting".
  */
 export class NodePorts {
   readonly http: HttpThread;

@@ -24,9 +24,9 @@ interface QuarantineOptions {
 }
 
 /**
- * Puts this node into quarantine, when its data differ from a quorum's, or its disk or the disks of other nodes were
- * rolled back. The node stops voting, acknowledging and serving, and so does every later process on this data
- * directory. The process stays up to report the reason.
+ * Puts this node into quarantine: when its data are wrong and it can't repair them, or when its disk or the disks of
+ * other nodes were rolled back. The node stops voting, acknowledging and serving, and so does every later process on
+ * this data directory. The process stays up to report the reason.
  */
 export class Quarantine {
   readonly #parts: StoppedParts;

@@ -12,7 +12,7 @@ export interface Runtime {
   /** Runs `action` once, after the I/O that is ready now. */
   soon(action: () => void): Timer;
   after(ms: number, action: () => void): Timer;
-  /** Runs that a stalled thread misses are not made up for. */
+  /** Runs `action` repeatedly. If the thread stalls, the missed calls are skipped. */
   every(ms: number, action: () => void): Timer;
 }
 

@@ -10,7 +10,7 @@ const PER_TURN = 8;
 export class HandshakeQueue {
   readonly #begin: (socket: Socket) => void;
   readonly #maxWaitMs: number;
-  /** With the time at which each has arrived. The port's limit of connections bounds them. */
+  /** The waiting sockets, each with its time of arrival. The port's connection limit bounds their number. */
   readonly #waiting = new Map<Socket, number>();
   #isScheduled = false;
 

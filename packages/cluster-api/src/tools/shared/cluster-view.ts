@@ -145,7 +145,10 @@ function memberOf(
   };
 }
 
-/** A damaged node has no stored credentials, and may refuse to give its status. Its refusal says so, and its peers know of its repair. */
+/**
+ * Returns why a member is damaged, or null. A damaged node can't read its stored credentials, and so may refuse to give
+ * its status. Then the other members show the damage: they list it in `repairing`, or report its refusal in `silent`.
+ */
 function damageOf(
   id: number,
   status: ClusterStatus | null,

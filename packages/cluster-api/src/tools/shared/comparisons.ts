@@ -50,7 +50,10 @@ export function dissentersOf(comparison: Comparison, { voters, members, invited 
   return isLoneVoter ? having('disputed', compared([...members, ...invited], comparison)) : [];
 }
 
-/** Like `comparison.result`, but an invited learner makes no dispute among several voters: it may report anything. */
+/**
+ * Returns `comparison.result`, but turns `disputed` into `incomplete` if only invited learners differ: they are not
+ * trusted, and could report any hash. A dispute between a lone voter and its learners stays `disputed`.
+ */
 export function resultOf(comparison: Comparison, view: ClusterView): Comparison['result'] {
   if (comparison.result !== 'disputed' || dissentersOf(comparison, view).length > 0) return comparison.result;
   const hashes = compared(view.members, comparison).flatMap(({ verdict, hash }) =>
@@ -99,13 +102,16 @@ export function findDataFault(view: ClusterView): Fault | null {
   const comparison = lastComparisonOf(view);
   const checks = comparison === null ? [DAMAGED] : [DAMAGED, stillOutvoted(comparison)];
   const [dispute, damage] = [comparison && findDispute(comparison, view), checkMembers(checks, view)];
-  // A repair waits for the end of a dispute, so only that has a remedy.
+  // If both exist, give only the remedy for the dispute: the repair waits until the dispute is resolved.
   const found =
     dispute && damage ? { ...dispute, fault: `${dispute.fault}; ${damage.fault}` } : (dispute ?? damage);
   return found && { ...found, remedy: remedyWithoutWitnesses(comparison, view) ?? found.remedy };
 }
 
-/** If so many voters are known to be damaged that no quorum can confirm any data, nothing is repaired by itself. */
+/**
+ * A repair needs a quorum of intact voters (the witnesses) that confirm the data. If too many voters are known to be
+ * damaged for that, no node repairs itself, and this returns what the operator must do. Otherwise it returns null.
+ */
 export function remedyWithoutWitnesses(comparison: Comparison | null, view: ClusterView): string | null {
   const voters = view.members
     .filter(({ isVoter }) => isVoter)
@@ -139,9 +145,13 @@ function findDispute(comparison: Comparison, view: ClusterView): Fault | null {
   };
 }
 
-/** A node decides only about itself. So it goes on serving if it lacks the reports by which the others outvote it. */
+/**
+ * Finds the members that the comparison has outvoted, and that are not repaired yet. Each node judges only itself, by
+ * the hashes that it has received. So an outvoted node that has missed some of them goes on serving its wrong data.
+ */
 function stillOutvoted({ index, nodes }: Comparison): MemberCheck {
-  // A node that reports no comparison has restarted, and would have kept its state aside if it had to.
+  // A node that reports no comparison has restarted since, and counts as mended. If it had found itself outvoted, it
+  // would still be damaged after the restart, and `DAMAGED` would report it.
   const isMended = ({ comparison: own, last_repair: repair }: ClusterStatus) =>
     !own || (own.index === index && Date.parse(repair?.time ?? '') >= Date.parse(own.time));
   return {

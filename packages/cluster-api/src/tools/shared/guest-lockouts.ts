@@ -127,7 +127,8 @@ function describeFailures(guests: NetworkGuests): Fault {
   const share = shareByUnit(guests, (tally) => [tally.failed, tally.served + tally.refused + tally.silent]);
   const part = commonest !== undefined && commonest.count < failed ? `, ${commonest.count} of them` : '';
   const step = commonest === undefined ? '' : `${part} at the step ${commonest.step}`;
-  // An agent can report the loss of its access only as a failed render. A few such guests get no other warning.
+  // An agent that has lost access to its data can report that only as a failure of the step `render`. If such guests
+  // are too few for a lockout warning, this is the only hint at the cause.
   const mayBeLockout =
     guests.steps?.some((one) => one.step === 'render') &&
     guests.causes.some((one) => one.cause === 'noAccess');

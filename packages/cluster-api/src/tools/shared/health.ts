@@ -161,7 +161,10 @@ function findToleranceFault(view: ClusterView): Fault | null {
   return { fault, remedy: 'check again in some seconds: a voter has just stopped answering the leader' };
 }
 
-/** Whether a missing status needs an explanation. A damaged member may refuse it, although its link and token are fine. */
+/**
+ * Whether the checks for a missing status or link apply to this member. A damaged member may refuse to give its status
+ * although its link and token are fine. So it is checked only if it has no link, and is not in quarantine.
+ */
 function isUnexplained({ damage, isConnected, role }: Member): boolean {
   return damage === null || (!isConnected && role !== 'quarantined');
 }

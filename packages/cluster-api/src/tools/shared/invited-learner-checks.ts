@@ -34,7 +34,7 @@ const WAIT_OR_CHECK = 'wait for those that have just started. Check the disks an
 
 const EXPIRING: LearnerCheck = {
   name: 'with a certificate that expires soon or has expired',
-  // The authority of the voters has a warning of its own.
+  // Skip a certificate authority that the asked node reports too: expiries.ts already warns of it.
   has: ({ status }, { asked }) =>
     (status?.expiries ?? []).some(
       ({ kind, name }) => kind !== 'authority' || !asked.expiries?.some((own) => own.name === name),

@@ -79,7 +79,10 @@ const hasNoAnswerCause =
 /** Follows "start node 2" in a remedy. */
 export const START_EMPTY = 'with --standby and a new, empty data directory (keep the old one)';
 
-/** One command replaces a voter that runs from the packages. Other members need the `steps`. */
+/**
+ * Says how to replace a member. `metadctl cluster replace` does it for a voter that was installed from the system
+ * packages. A learner, or a voter installed otherwise, needs the manual `steps`.
+ */
 function replaceRemedy({ id, learner }: AffectedMembers, steps: string): string {
   return learner === '' ? `run metadctl cluster replace ${id} [ADDRESS]. Without packages, ${steps}` : steps;
 }
@@ -138,8 +141,9 @@ export const UNREACHABLE: readonly MemberCheck[] = [
     }),
   },
   {
-    // Either the member has a cluster token, or credentials hide why it has no link. With a link, `noToken` only hides
-    // the status (`STATUS_HIDDEN`).
+    // `noToken`: the asked node has no cluster token, and the member has answered 401. Either the member has a cluster
+    // token, which explains the missing link. Or it demands a credential, and the link is missing for an unknown
+    // reason. With a link, `noToken` only hides the status (`STATUS_HIDDEN`).
     has: ({ noAnswer, isConnected }) => noAnswer?.cause === 'noToken' && !isConnected,
     describe: ({ nodes }, { asked }) => ({
       fault: `node ${asked.id} has no link with ${nodes}, and has no cluster token to ask why`,

@@ -96,7 +96,7 @@ export class Connections {
     this.addAs(socket, this.#accountOf(socket.remoteAddress ?? '', network));
   }
 
-  /** Like `add`, for a connection that does not count by its address. With a problem, it is refused. */
+  /** Like `add`, but charges the given account, not that of the address. Given a problem, refuses the connection. */
   addAs(socket: Socket, account: BudgetAccount | Problem): void {
     // The first call of setTimeout adds two fields to a socket. When sockets get them at different moments, V8 has to handle
     // objects of many shapes, and Node.js needs 3 µs more for each request.
@@ -107,8 +107,9 @@ export class Connections {
   }
 
   /**
-   * Counts the handshake of an unknown client. Over the limit it goes on as a refused connection, and closes no idle ones:
-   * on a busy node those would be the earlier handshakes of the same burst.
+   * Counts a gateway's connection during its TLS handshake. Its key is not known yet, so it counts as an unknown
+   * client. Over the limit, the connection is marked as refused, but its handshake continues. Unlike `add`, this closes
+   * no idle connections to make room: on a busy node, those would be the earlier handshakes of the same burst.
    */
   addHandshake(socket: Socket): void {
     const { name } = budgetAccountAt(socket.remoteAddress ?? '');
@@ -157,7 +158,10 @@ export class Connections {
     if (counted !== undefined) this.#counted.set(socket, { ...counted, openedAt: LINKED });
   }
 
-  /** Closes connections without any request so far. Node.js does not close them as idle. */
+  /**
+   * Closes all refused connections, and those that have sent no request so far, which Node.js does not close as idle.
+   * `LINKED` connections stay open.
+   */
   closeUnused(): void {
     for (const [socket, { openedAt }] of this.#counted.entries())
       if (openResponseOf(socket) === undefined && openedAt !== LINKED) socket.destroy();

@@ -16,11 +16,13 @@ const REFUSED_MS = 1000;
 const NO_LIMIT = 2 ** 31 - 1;
 
 /**
- * The library's limits count for all guests of a connection together, and end it. So one guest could end the requests of
- * the others. Instead the gateway limits each guest's requests, and the node's budgets its long polls and large bodies.
+ * The options for an admitted gateway. Node.js applies its HTTP/2 limits to a whole connection, and closes it when one
+ * is exceeded. All guests of a gateway share that connection, so one guest could end the requests of the others.
+ * Therefore these limits are lifted. Instead, the gateway limits each guest's requests, and the node limits each
+ * guest's long polls and large bodies.
  */
 const ADMITTED: ServerOptions = {
-  // The gateway sizes its windows by this number. It opens another connection for more.
+  // The gateway's flow control windows are sized for this number. For more streams, it opens another connection.
   settings: { maxConcurrentStreams: 4096 },
   maxSessionMemory: NO_LIMIT,
   maxSessionInvalidFrames: NO_LIMIT,
@@ -29,7 +31,7 @@ const ADMITTED: ServerOptions = {
   streamResetRate: NO_LIMIT,
 };
 
-/** Anybody can open such a connection. */
+/** The options for a refused connection. Its limits are tight, because anybody can open one. */
 const REFUSED: ServerOptions = { settings: { maxConcurrentStreams: 100 }, maxSessionMemory: 1 };
 
 const ignore = (): void => undefined;

@@ -43,8 +43,9 @@ function run<In, Out>(listener: (request: In, response: Out) => void, request: I
 }
 
 /**
- * Handles an uncaught exception. If it belongs to a request, closes the connection and returns true. Returns false when the
- * process must end: for exceptions outside of requests, and for broken invariants and storage errors anywhere.
+ * Handles an uncaught exception. If it belongs to a request, closes the request's connection (with HTTP/2, only its
+ * stream) and returns true. Returns false for exceptions outside of requests, and for broken invariants and storage
+ * errors anywhere. The caller then decides whether the process must end.
  */
 export function failRequest(error: unknown): boolean {
   if (error instanceof StoreError || error instanceof AssertionError) return false;

@@ -78,7 +78,7 @@ export class ServerPort {
     socket.once('close', () => this.#adopted.delete(socket));
   }
 
-  /** Makes `close` end the HTTP/2 of an adopted connection in order. */
+  /** Makes `close` end the HTTP/2 session of an adopted connection gracefully, so that open streams can finish. */
   adoptSession(session: Http2Session): void {
     if (this.#isClosing) session.close();
     this.#sessions.add(session);

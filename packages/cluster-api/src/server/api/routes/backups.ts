@@ -21,7 +21,7 @@ export type BackupOutcome =
   | { readonly type: 'noRoom'; readonly message: string }
   /** The client has closed its connection, or the node stops. */
   | { readonly type: 'aborted'; readonly message: string }
-  /** The other nodes have other rows. */
+  /** This node's state is damaged: it is corrupt, or its rows differ from those of a quorum. */
   | { readonly type: 'damaged'; readonly message: string }
   | { readonly type: 'failed'; readonly message: string };
 
@@ -30,8 +30,9 @@ type BackupSource = Pick<Store, 'writeBackup'> & {
 };
 
 /**
- * Takes backups of a running node, one at a time. The voters first confirm its rows, if they can. A separate thread copies the state into the data directory. The copy is
- * deleted before it is read, while its file is still open, so that a crash does not leave it there.
+ * Takes backups of a running node, one at a time. If a quorum is available, the voters first compare their rows with
+ * this node's, so that damage is not backed up. Then a separate thread copies the state into the data directory. The
+ * copy is deleted before it is read, while its file is still open, so that a crash does not leave it there.
  */
 export class Backups {
   readonly #store: BackupSource;

@@ -28,7 +28,7 @@ export interface ClusterApiParts
  * The KV and cluster API of a running node, in the consensus thread. It serves the cluster port, and carries out the
  * operator tasks that arrive on the manage port.
  *
- * Loading the routes takes a third of a start, so they are imported on demand.
+ * Loading the routes would take a third of the node's startup time, so they are imported on demand.
  */
 export class ClusterApi {
   readonly #parts: ClusterApiParts & Pick<ClusterParts, 'currentConfig'>;

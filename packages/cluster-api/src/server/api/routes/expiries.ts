@@ -39,7 +39,10 @@ interface Lifetime extends Pick<Expiry, 'kind' | 'name'> {
   readonly until: number;
   /** Whether something is known to depend on it. Otherwise it leaves the list some time after its expiry. */
   readonly isNeeded: boolean;
-  /** Such a certificate is never due, because a new one would end no later. Its authority is due instead. */
+  /**
+   * Whether it is a certificate whose authority expires no later. Renewing it would gain no time, so it is never due.
+   * Its authority is due instead.
+   */
   readonly endsWithAuthority?: boolean;
 }
 
@@ -76,7 +79,7 @@ function reminderMs({ from, until }: Lifetime): number {
   return Math.min(Math.max(until - from, HOUR_MS), NOTICE_MS);
 }
 
-/** The entries that are due, for the status of a node. */
+/** The entries that are due, for the status of a node: at most `MAX_LISTED` of each kind. */
 export function dueExpiries(expiries: readonly TrackedExpiry[], now: number): Expiry[] {
   return KINDS.flatMap((kind) =>
     expiries
@@ -180,7 +183,8 @@ function credentials(stored: SettingsReader): Lifetime[] {
       last.set(holder, { kind: 'credential', name, from, until, isNeeded: false });
   }
   for (const key of gatewayKeysIn(stored)) {
-    // A new kind would be unknown to older programs. No credential has a space in its name.
+    // A gateway's key is listed as a credential named `gateway NAME`, because older releases would not know a new
+    // `kind`. The name can't collide: no credential has a space in its name.
     const [name, until] = [`gateway ${key.name}`, key.expiresAt ?? Infinity];
     if (until > (last.get(name)?.until ?? 0))
       last.set(name, { kind: 'credential', name, from: key.createdAt, until, isNeeded: true });

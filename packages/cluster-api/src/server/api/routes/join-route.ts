@@ -33,9 +33,11 @@ export interface JoinDeps {
 const REQUEST_ID = 'x-metad-requestid';
 
 /**
- * `POST /join`: adds the node that sends the request, like `POST /add-learner`. The node signs the request with the cluster
- * token instead of sending the token, because the address that it uses may be wrong. Only signed headers count.
- * Not tied: the typed client has no method for this route: only `JoinLoop` calls it.
+ * `POST /join`: adds the node that sends the request, like `POST /add-learner`. The node signs the request with the
+ * cluster token instead of sending the token, because the address that it uses may be wrong. Only signed headers count.
+ *
+ * Not tied: no type of the typed client checks these schemas (see client-types.ts), because only `JoinLoop` calls this
+ * route.
  */
 export function joinRoute(app: PortApp, { clusterToken, router, hasCredentials }: JoinDeps): void {
   // Refuses browsers, which send an Origin header with each POST. A joining node may use any host name for this node.

@@ -70,7 +70,9 @@ export const READ_QUERY = z.object({ consistency: CONSISTENCY.default('lineariza
 
 /**
  * The KV API: all values of the tree as a flat list of keys.
- * Not tied: the typed client has no methods for these routes.
+ *
+ * Not tied: no type of the typed client checks these schemas (see client-types.ts), because it has no methods for these
+ * routes.
  */
 export function kvRoutes(app: PortApp, deps: KvDeps): void {
   writeRoute(app, deps);

@@ -27,7 +27,10 @@ const DOWN: ReadonlySet<unknown> = new Set([
   'ENOTFOUND',
 ]);
 
-/** A damaged member has no credentials, so it gives its status only for the cluster token. These are its refusals. */
+/**
+ * The errors with which a damaged member refuses to give its status, by their message. Its credentials are in the
+ * damaged state, so it accepts only the cluster token.
+ */
 const REFUSALS = new Map<unknown, Silence>([
   [DAMAGED, { cause: 'failed', detail: 'its state is damaged', damage: 'repairing' }],
   [DAMAGED_IN_QUARANTINE, { cause: 'failed', detail: 'it is in quarantine', damage: 'quarantined' }],

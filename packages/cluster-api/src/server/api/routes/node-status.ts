@@ -143,7 +143,8 @@ function healthOf(membership: Membership, parts: StatusParts) {
   const clusterTime = parts.now();
   const time = clusterTime ?? Date.now();
   const exposures = findExposures(config, {
-    // A placeholder has no credentials, but the ports are closed meanwhile.
+    // A damaged node runs on an empty state, which has no credentials. But it refuses anonymous clients until its
+    // repair, so a missing token is no exposure.
     hasCredentials: node.state.damage !== null || storedCredentials({ state: parts.state }).hasCredentials(),
     hasPeers: trustedNodes(membership).size > 1,
   });

@@ -74,7 +74,7 @@ export async function runNodeTask(
     case 'lastBackup': {
       const { cluster, last_backup, backup_places, comparison, invited } = deps.status();
       const now = deps.now?.() ?? null;
-      // An invited learner may report anything.
+      // Invited learners are not trusted and could report any hash, so their verdicts don't count.
       const disputed = Object.entries(comparison?.nodes ?? {}).some(
         ([id, { verdict }]) => verdict === 'disputed' && invited?.[id] === undefined,
       );

@@ -78,7 +78,8 @@ const WITHOUT = z.preprocess(
   (text) => (typeof text === 'string' ? text.split(',').map(Number) : text),
   z.array(NODE_ID, 'expected node ids: 3,4').optional(),
 );
-// Not tied: the client sends `without` in the query.
+// Not tied: no type of the client checks this body (see client-types.ts), because the client sends `without` in the
+// query.
 const FOUNDING = z
   .strictObject({ without: z.array(NODE_ID).optional() }, 'expected {} or {"without": [3, 4]}')
   .nullable();

@@ -241,7 +241,7 @@ export class ChannelReplica implements Replica {
     return this.#ask(this.#tokens, (id) => ({ type: 'forwardToken', id, to, request }));
   }
 
-  /** Sends a peer query: asks another member about its request log. */
+  /** Sends a peer query: asks another member about its request log, its gateways or its manage address. */
   survey(node: number, question: string): Promise<PeerQueryOutcome> {
     return this.peerQueries.ask(node, question);
   }

@@ -120,7 +120,7 @@ function lastBackupRoutes(app: PortApp, run: RunTask): void {
     path: `${PREFIX}/backup-places`,
     operationId: 'retireBackupPlace',
     summary: 'Stop expecting backups in a place. It makes no version, and needs feature level 6',
-    // Not `backup`: it silences an alert.
+    // The scope `backup` is not enough, because retiring a place silences its alert.
     ...needs(['admin']),
     request: { query: queryOf(z.object({ name: PLACE_NAME })) },
     responses: { 200: response('Retired', { 'application/json': z.object({ Ok: z.null() }) }) },

@@ -4,7 +4,10 @@ import { MetricRegistry, metricsText } from '../../node/metrics/metric-registry.
 /** How often a node asks the members which gateways they hear. */
 export const GATEWAY_POLL_MS = 5000;
 
-/** The metrics of all gateways of the cluster. They name none, so their number is fixed. Null: the node does not serve. */
+/**
+ * Returns the metrics of all gateways of the cluster. No label names a gateway, so the number of series is fixed.
+ * `gateways` is null while the node does not serve.
+ */
 export function gatewaysText(gateways: readonly GatewayStatus[] | null): Promise<string> {
   const sample = new MetricRegistry();
   const states = sample.gauge(

@@ -64,7 +64,7 @@ export interface ServedNode {
   /** Takes an error that damage in this state file may have caused. Returns false if the process must end. */
   readonly survives: (error: unknown, file?: string) => boolean;
   readonly onFailedRequest: () => void;
-  /** A snapshot has replaced the state file, but the HTTP thread still reads the old one. */
+  /** A snapshot or a rewrite has replaced the state file, but the HTTP thread still reads the old one. */
   readonly onBehind: () => void;
   /** The HTTP thread has opened the new state file. */
   readonly onReopened: () => void;
@@ -170,7 +170,7 @@ export class HttpThread {
     return outcome;
   }
 
-  /** Lets the thread answer a peer query: another member's question about this node's request log. */
+  /** Lets the thread answer another member's peer query; see `PeerQueryChannel`. */
   answerPeerQuery(question: string): Promise<PeerQueryOutcome> {
     if (this.#served === null || this.#stopping) return Promise.resolve(unresponsive('it is not serving'));
     return this.#peerQueries.ask(this.#served.node.id, question);
@@ -371,7 +371,11 @@ function replicaStatus(served: ServedNode): ReplicaStatus {
   };
 }
 
-/** Only a committed membership counts, so a later one always has a higher index. */
+/**
+ * Returns the members that gateways may use, with the log index of their membership. Gateways tell the newer of two
+ * lists by that index. So this takes the committed membership: an uncommitted one could be replaced by one with a lower
+ * index.
+ */
 function trustedMembers({ node, ...served }: ServedNode): Pick<ReplicaStatus, 'trusted'> {
   const cluster = served.cluster();
   const { membership, logId } = node.status().committedMembership;

@@ -358,7 +358,8 @@ function createApps(
 ): MetadApps {
   const metrics = new HttpMetrics();
   const mistakes = new ClientMistakes(logger);
-  // A count outlasts its scrape, so a stop may close the state under it.
+  // Guests are counted in the background, after the scrape. A stopping node may close the state during a count, so
+  // ignore the errors then.
   const onCountError = (error: unknown): void => {
     if (!replica.status().isStopping) onError(error);
   };

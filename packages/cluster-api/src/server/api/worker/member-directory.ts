@@ -3,10 +3,10 @@ import type { Replica, ReplicaStatus } from '@metad/metad-api';
 /** The peer query for a member's manage address. Release 0.6.0 answers it with an empty text. */
 export const ADDRESS_QUERY = '{"kind":"manageAddress"}';
 
-/** A member is asked again after this long; one that has given no address, after the shorter time. */
+/** How long until a member is asked for its address again: `known` if it gave one, else `unknown`. */
 const ASK_AGAIN_MS = { known: 5000, unknown: 500 };
 
-/** As many as a gateway learns. */
+/** Only this many members are asked for their address, because a gateway takes no more (its `maxNodes`). */
 const MAX_ADDRESSES = 64;
 
 interface DirectoryParts {
@@ -23,27 +23,34 @@ interface Entry {
 }
 
 /**
- * Tells gateways which node this is, and where the trusted members have their manage ports. The addresses are not
- * replicated: each member knows its own, and is asked while gateways probe. The other side is
+ * Tells gateways which node this is, and where the trusted members (all but invited learners) have their manage ports.
+ * A gateway learns this from the answers to its probes, which are its regular health checks of each node. The addresses
+ * are not replicated: each member knows its own, and this node asks for them while gateways probe it. The other side is
  * integrations/gateway/relay/members.go.
  */
 export class MemberDirectory {
   readonly #parts: DirectoryParts;
   #entries = new Map<number, Entry>();
   #followed: ReplicaStatus['trusted'];
-  /** After a reload, gateways test that they still trust this node's certificate. */
+  /** Counts reloads of the settings. When it changes, gateways test that they still trust this node's certificate. */
   reloads = 0;
 
   constructor(parts: DirectoryParts) {
     this.#parts = parts;
   }
 
-  /** Asks a new member at once, if gateways have probed: the member that it replaces may be gone in a moment. */
+  /**
+   * Call this when the node's status changes. If a gateway has ever probed, it asks a new member for its address at
+   * once. Gateways need that address soon, because the member that the new one replaces may be about to stop.
+   */
   followStatus(): void {
     if (this.#followed !== undefined) this.describe();
   }
 
-  /** Returns the members of the answer to a probe. `gateways` is the number that this node knows. */
+  /**
+   * Returns the JSON fields for the answer to a probe, and starts the address queries that are due. `gateways` is the
+   * number of gateways that this node knows.
+   */
   describe(gateways = 0): object {
     const { replica, ownAddress, isInvited } = this.#parts;
     const { trusted, id, isVoter } = replica.status();
@@ -75,7 +82,10 @@ export class MemberDirectory {
   }
 }
 
-/** A gateway probes each second, plus this time, and at least every 5 s. Up to 1,000 gateways, a node so gets 200 probes a second. */
+/**
+ * Returns the milliseconds that each gateway must add to its probe interval of 1 s, or undefined for none. This limits
+ * a node to 200 probes per second for up to 1,000 gateways. With more gateways, the interval stays at 5 s.
+ */
 function restFor(gateways: number): number | undefined {
   return gateways > 200 ? Math.min(5 * gateways - 1000, 4000) : undefined;
 }

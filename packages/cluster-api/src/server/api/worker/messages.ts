@@ -67,7 +67,7 @@ export type ToConsensus =
   | { readonly type: 'abortTask'; readonly id: number }
   /** A client needs changes: send the batches that `Outbox` holds back. */
   | { readonly type: 'watching' }
-  /** The HTTP thread now reads the file of the last snapshot. */
+  /** The HTTP thread has opened the new state file, after a snapshot or a rewrite has replaced the old one. */
   | { readonly type: 'reopened' }
   /** Both ports are open. They refuse clients until the thread serves. */
   | { readonly type: 'listening'; readonly ports: HttpPorts }

@@ -10,8 +10,8 @@ export function accessLog(logger: Logger): (entry: AccessEntry) => void {
 }
 
 /**
- * Answers peer queries: the questions of other members about this node's request log, its record of guests' recent
- * requests. That record is in memory, and is not the access log.
+ * Answers peer queries: the questions of other members about this node's gateways, manage address and request log. The
+ * request log is a record of guests' recent requests in memory, and is not the access log.
  */
 export function answerPeerQueries(
   channel: PeerQueryChannel,

@@ -14,8 +14,9 @@ export interface BareHost {
 }
 
 /**
- * Warns of the hosts that are in a network with `holdUnregistered`. A VM waits there only until it has a host, so boot
- * files that follow in a second write come too late. `remedy` says how to write both at once.
+ * Warns of new hosts without boot files in a network with `holdUnregistered`. In such a network, a booting VM waits
+ * until its address has a host, and then continues at once. So boot files that follow in a second write come too late.
+ * `remedy` says how to write the host and its files together.
  */
 export async function warningsOfEmptyBoot(
   hosts: readonly BareHost[],

@@ -111,7 +111,7 @@ function hostOperations(name: string, change: HostChange): (BatchOperation | Bat
   const fields = {
     ...settings,
     ...((isNew || addresses.join() !== old.addresses.join()) && { addresses }),
-    // Only if they change, because a node up to release 0.5.0 refuses this member.
+    // Only if they change, because a node up to release 0.5.0 refuses the field `macs`.
     ...(macs.join() !== old.macs.join() && { macs }),
     // The cluster gives a new host `defaultGrantWithoutRules` (its own data, and no rules), so that grant need not be sent.
     ...(hostGrant &&
