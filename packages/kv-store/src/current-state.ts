@@ -67,7 +67,7 @@ export class CurrentState {
     return this.#aside?.placeholderFile ?? this.#fileOf(this.#log.stateGeneration);
   }
 
-  /** Also holds for all later states. */
+  /** From now on a worker thread runs the checkpoints of this state, and of each state that replaces it. */
   startCheckpoints(): void {
     this.#hasCheckpointThread = true;
     this.#state.startCheckpoints();
@@ -104,7 +104,10 @@ export class CurrentState {
     return this.#batch([]);
   }
 
-  /** Switches to a copy that is made through the open connection, as the file `part` at first. */
+  /**
+   * Saves a state whose file was deleted. Only the open connection can still read it, so that connection copies the
+   * rows to the temporary file `part`, which then becomes the next state.
+   */
   rescue(part: string, lastRepair: Repair): AppliedBatch | 'full' {
     const next = unlessFull(() => {
       removeDatabase(part);
@@ -175,13 +178,17 @@ export class CurrentState {
     return this.#batch([]);
   }
 
-  /** Any snapshot that replaces a placeholder or a disputed state is a repair. */
+  /**
+   * The changes of the repair record when a snapshot becomes the state. The snapshot counts as a repair if it replaces
+   * a placeholder or a disputed state (see `RepairRecord.isDisputed`).
+   */
   #recordChanges(state: StateMachine, last: LogId, now: number): Partial<RepairRecord> {
     assert(compareLogId(state.applied, last) === 0, 'a snapshot has the position of its manifest');
     const remembered = rememberedWith(this.#log, state);
     const { isDisputed } = this.#log.repairRecord;
     if (this.#aside === null && !isDisputed) return { remembered };
-    // It came from the damaged rows. If it were too high, the next erase would leave its values in the files.
+    // `clearedVersion` came from the damaged rows, and may be too high. The next erase would then count as done, and
+    // leave its values in the files.
     if (this.#log.clearedVersion > state.erasedVersion) this.#log.saveClearedVersion(version(0));
     const lastRepair = { time: now, reason: this.#aside?.reason ?? DISPUTED };
     const damagedGeneration = this.#log.stateGeneration;

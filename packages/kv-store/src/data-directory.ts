@@ -123,7 +123,8 @@ function openOrSetAside(directory: Directory, repairs: boolean): Pick<OpenFiles,
     const applied = readApplied(stateFile);
     if (applied !== null) checkLogHas(dataDir, log, applied);
     checkSnapshot(directory);
-    // Without this file, a crash during the repair would look like an older log.db: see `checkNoLaterState`.
+    // Creates an empty state file if it is missing. Otherwise a crash during the repair could leave only a later state,
+    // which looks like an older log.db: see `checkNoLaterState`.
     namingFile(stateFile, () => createPrivately(stateFile));
     syncDirectory(dataDir);
     const { file, state } = createPlaceholder(dataDir, positionFromLog(log));

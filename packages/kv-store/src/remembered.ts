@@ -18,7 +18,8 @@ export function remember(log: LogStore, state: StateMachine): boolean {
   const isSame =
     state.membership.logId.index === membership.logId.index && state.featureLevel === featureLevel;
   if (isSame || state.applied.index < index) return true;
-  // No earlier release may start here once log.db has checksums. The level in the state keeps it out.
+  // An earlier release would not update the checksums of log.db. It refuses to start on a state with this level, so
+  // that level must be on disk before the first checksums are.
   if (featureLevel < LOG_CHECKSUMS_LEVEL && state.featureLevel >= LOG_CHECKSUMS_LEVEL) state.makeDurable();
   return log.saveRepairRecord({ remembered: rememberedWith(log, state) });
 }
@@ -47,7 +48,7 @@ export function canRepair(log: LogStore): boolean {
  */
 export function contradiction(log: LogStore, state: StateMachine): string | null {
   const { index, featureLevel } = log.repairRecord.remembered;
-  // Below this level, an earlier release may have run here since, and it remembers nothing.
+  // Below this level, an earlier release may have run on this directory, without updating the remembered values.
   if (featureLevel < COMPARISON_LEVEL || state.applied.index < index) return null;
   if (state.featureLevel < featureLevel)
     return `it has feature level ${state.featureLevel}, but the cluster has reached ${featureLevel}`;

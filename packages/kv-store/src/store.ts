@@ -288,7 +288,9 @@ export class Store {
   }
 
   /**
-   * Saves a state whose file was deleted, and notes that as a repair. Blocks the thread. Returns like `adoptCopy`.
+   * Saves a state whose file was deleted, and notes that as a repair. Blocks the thread. Returns the batch for the
+   * readers, or `full`. Does nothing and returns `behind` while a copy is being made or the state is set aside, or if
+   * no file was deleted.
    * @internal
    */
   rescueState(repair: Repair): AppliedBatch | 'behind' | 'full' {

@@ -3,9 +3,9 @@ import { voters } from './membership.ts';
 import type { RaftPlace } from './status.ts';
 
 /**
- * Tells a driver when to start an election before the first election timeout. A starting cluster has no
- * leader, and its clients should not wait for a timeout. A node that starts alone does no harm: its peers
- * hear a leader and refuse its pre-vote (thesis §9.6). The voters take turns by id, to avoid split votes.
+ * Tells a driver when to start an election before the first election timeout. A starting cluster has no leader, and its
+ * clients should not wait for a timeout. A node that restarts in a running cluster does no harm: its peers hear a
+ * leader and refuse its pre-vote (thesis §9.6). The voters take turns by id, to avoid split votes.
  */
 export class FirstElection {
   readonly #node: NodeId;

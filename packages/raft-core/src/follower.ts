@@ -62,6 +62,7 @@ function maybeAppend(state: RaftState, { previous, entries, committed }: AppendE
   return { type: 'accepted', matched: maxIndex(verified, log.committed) };
 }
 
+/** Returns the entries after this node's commit index. Throws a LostCommitError if the others contradict its log. */
 function behindCommitted(log: RaftLog, previous: LogId, entries: readonly Entry[]): readonly Entry[] {
   const count = Math.min(log.committed - previous.index, entries.length);
   checkCommitted(log, entries[count - 1] ?? previous);

@@ -5,7 +5,10 @@ import type { RaftState } from './state.ts';
 
 /** The largest plausible rise of the term. Each election adds one; a thousand elections a second would need twelve days for this. */
 const MAX_TERM_JUMP = 2 ** 30;
-/** The largest plausible index of a snapshot. No log gets so long, and as many further indexes are still safe integers. */
+/**
+ * The largest plausible index of a snapshot. No log gets so long, and the log can grow by as much again before its
+ * indexes stop being safe integers.
+ */
 const MAX_SNAPSHOT_INDEX = 2 ** 52;
 
 /**

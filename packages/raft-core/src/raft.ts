@@ -120,9 +120,9 @@ export class Raft {
   }
 
   /**
-   * While set, a leader hands over and steps down. The node still votes and appends. It starts an election only if there
-   * is no leader and it has refused a voter for lack of entries. It then leads only to hand those over. For a node that
-   * can't apply entries for a while.
+   * For a node that can't apply entries for a while. While set, a leader transfers its leadership and steps down. The
+   * node still votes and appends. It starts an election only if it knows no leader, and has refused the pre-vote of a
+   * voter whose log is behind its own. It then leads only to send that voter the missing entries.
    */
   declineLeadership(declines: boolean): void {
     const state = this.#state;
@@ -249,8 +249,9 @@ export class Raft {
   }
 
   /**
-   * Reports that the driver has applied the entry that was unfinished at `advance`, or has got a state with all
-   * committed entries up to a later one. The entries after `applied` are handed out again.
+   * Reports that the driver has applied the entry that was unfinished at `advance`. `applied` may also be a later
+   * committed entry, if the driver has replaced its state by one that includes it. The entries after `applied` are
+   * handed out again.
    */
   finishApplying(applied: LogIndex): void {
     assert(this.#outstanding === null, 'finishApplying was called between ready and advance');

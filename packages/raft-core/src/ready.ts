@@ -49,7 +49,10 @@ export interface Ready {
   readonly committed: readonly Entry[];
   /** Reads that may be served once `index` is applied. */
   readonly reads: readonly { readonly id: ReadId; readonly index: LogIndex }[];
-  /** Reads that got no read index, because there is no leader or it changed. They may be requested again. */
+  /**
+   * Reads that got no read index: there is no leader, it changed or did not answer, or `maxPendingReads` was reached.
+   * They may be requested again.
+   */
   readonly droppedReads: readonly ReadId[];
 }
 

@@ -26,7 +26,10 @@ export interface RaftState {
   persisted: HardState;
   /** Whether the driver has forbidden this node to lead; see `Raft.declineLeadership`. */
   declinesLeadership: boolean;
-  /** A voter that found no leader, and lacks entries of this declining node. This node may lead to hand them over. */
+  /**
+   * Set only while this node declines to lead: a voter whose pre-vote it refused because that voter's log is behind,
+   * while it knew no leader. This node may then campaign, to send that voter the entries and the leadership.
+   */
   heir: NodeId | null;
 }
 

@@ -39,16 +39,17 @@ export function startLeaving(state: RaftState, leader: LeaderState, heir: NodeId
 }
 
 /**
- * Returns the requested voter, or the one with the longest matching log. In the second case, voters that
- * stopped answering are skipped: they have matched before and are probed again.
+ * Returns the requested voter. Without one, returns the voter with the longest matching log among those in the state
+ * `replicate`, or else one that has not matched yet. The others have matched before, but are probed again or wait for a
+ * snapshot, so they may be down.
  */
 function chooseTarget(state: RaftState, { peers }: LeaderState, to: NodeId | null): NodeId | undefined {
   const voters = (effectiveMembership(state).configs.at(-1) ?? []).filter((node) => peers.has(node));
   if (to !== null) return voters.find((node) => node === to);
   const matched = (node: NodeId) => peers.get(node)?.matched ?? 0;
-  const fed = voters.filter((node) => peers.get(node)?.flow.type === 'replicate');
+  const replicating = voters.filter((node) => peers.get(node)?.flow.type === 'replicate');
   const notHeardYet = voters.filter((node) => matched(node) === 0);
-  const choice = fed.length > 0 ? fed : notHeardYet;
+  const choice = replicating.length > 0 ? replicating : notHeardYet;
   return choice.reduce<NodeId | undefined>(
     (best, node) => (best === undefined || matched(node) > matched(best) ? node : best),
     undefined,

@@ -196,8 +196,9 @@ export class CommandApplier {
   }
 
   /**
-   * An entry makes at most one version, and a restore starts a new log. So whatever its rows, no node has counted more
-   * versions since the last restore than it has applied entries.
+   * Jumps to a version that no node has used, not even a damaged node that has counted too many. An entry makes at most
+   * one version, and a restore starts a new log at a version that is a multiple of `VERSION_STEP`. So that multiple
+   * plus the index of this entry is higher than any version that the earlier entries can have made.
    */
   #renewVersion(before: Position): Effect {
     const unused = before.version - (before.version % VERSION_STEP) + before.applied.index + 1;
@@ -215,7 +216,10 @@ export class CommandApplier {
     };
   }
 
-  /** Creates the hosts that the mappings from before `HOSTS_LEVEL` lead to. Returns whether there are any. */
+  /**
+   * Creates the hosts of the existing mappings when the cluster reaches `HOSTS_LEVEL`: a key `node` that leads to
+   * `/nodes/NAME` makes the host NAME. Returns whether there are any.
+   */
   #createMappedHosts(before: Position): boolean {
     const hosts = this.#editHosts(before.version, before.time, before);
     const all = this.#clients.all();
@@ -265,7 +269,10 @@ export class CommandApplier {
     return { type: 'preconditionFailed', version: before.version, precondition: failing };
   }
 
-  /** Applies a command that stands alone, except an undo, or notes on gateways. Returns null for other writes. */
+  /**
+   * Applies a write that only sets notes on gateways, or whose command must be its only operation (`standsAlone`).
+   * Returns null for an undo, and for all other writes.
+   */
   #applyAlone(write: WriteCommand, time: number, before: Position): Effect | null {
     const [only, second] = write.operations;
     const unversioned = () => ({

@@ -132,7 +132,8 @@ function fileNamesAt(path: string): NameRange[] {
   const isProfile = `/${top}` === PROFILES;
   if (isProfile && folder !== 'cloud-init') return [{ path, from: '', to: '' }];
   if ((top !== 'nodes' && !isProfile) || folder !== 'cloud-init' || deeper !== undefined) return [];
-  // Only the files of profiles begin with a slash, and `0` follows it.
+  // The files of profiles are named `/profiles/NAME/FILE`, and those of hosts `HOST/FILE`. So only the former are in
+  // the range from `/` to the next character, `0`.
   if (owner === undefined) return isProfile ? [between('/', '0')] : [between('', '/'), between('0')];
   const name = (isProfile ? profilePathOf(owner) : owner) + (file === undefined ? '' : `/${file}`);
   return [{ path: name, from: `${name}/`, to: `${name}0` }];

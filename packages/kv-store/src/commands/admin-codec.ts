@@ -6,7 +6,8 @@ import { type Issuer, SIGNING_ALGORITHMS, type SigningAlgorithm } from './issuer
 import type { Plain } from './message-pack.ts';
 
 /**
- * Encodes an AdminCommand. These concern the issuer of identity tokens (JWTs that name a host) and its signing keys:
+ * Encodes an AdminCommand: an erase, a command on the records of backups, or one of these commands on the issuer of
+ * identity tokens (JWTs that name a host) and its signing keys:
  *
  * - `setIssuer` sets the issuer's URL, algorithms and periods. An empty list stands for null, which turns identity off.
  * - `addKey` publishes a voter's key. `follows` is the id of the key after which it starts to sign; empty = at once.

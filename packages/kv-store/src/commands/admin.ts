@@ -21,7 +21,10 @@ export interface RecordBackupCommand {
 /** The commands on the records of backups. None makes a version. */
 export type BackupCommand =
   | RecordBackupCommand
-  /** Like `recordBackup`, and also sets the record of a place. No effect if `MAX_BACKUP_PLACES` others are watched. */
+  /**
+   * Like `recordBackup`, and also sets the record of a place: a folder, or a prefix in a bucket. No effect if
+   * `MAX_BACKUP_PLACES` other places expect more backups (`BackupPlaceRecord.isWatched`).
+   */
   | {
       readonly type: 'recordBackupPlace';
       readonly place: string;

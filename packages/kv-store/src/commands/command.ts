@@ -17,8 +17,9 @@ export type ConditionKind =
   TreeName | 'rules' | 'host' | 'range' | 'network' | 'hostData' | 'profile' | 'profileData';
 
 /**
- * One change of the data, the mappings or the rules. Its paths are canonical and its content is checked before it is
- * proposed. So applying it needs no decision that could differ between nodes. Only commands on hosts can be refused.
+ * One change of the state. Its paths are canonical and its content is checked before it is proposed. So applying it
+ * needs no decision that could differ between nodes. Only a HostConflict can still refuse it. That can happen to a
+ * command on hosts or profiles, and to one on the mapping or rules of a host's address.
  */
 export type ContentCommand =
   /** Sets each leaf and keeps the rest (PUT; a KV `Put` is a merge of one leaf). */
@@ -127,8 +128,8 @@ export interface CompareRowsCommand {
 }
 
 /**
- * Makes a version in which everything counts as changed, and which no node has used, not even one that has drifted. So
- * clients of all nodes read again what they may have got from a damaged one.
+ * Makes a version in which everything counts as changed. No node has used its number, not even a damaged node whose
+ * version has run ahead. So the clients of all nodes read again, and replace any values from a damaged node.
  */
 export interface RenewVersionCommand {
   readonly type: 'renewVersion';

@@ -59,7 +59,7 @@ export const PEER_QUERY_LEVEL = 4;
 /** The state records the last backup. */
 export const BACKUPS_LEVEL = 5;
 
-/** A network may hold unregistered guests. */
+/** A network may have the setting `holdUnregistered`: a guest without a host gets 503 at its boot, and so waits. */
 export const HOLD_LEVEL = 6;
 
 /** The state records the last backup in each place. */
@@ -80,7 +80,7 @@ export const MACS_LEVEL = 6;
 /** The rows of log.db have checksums, which an earlier release would not keep up to date. */
 export const LOG_CHECKSUMS_LEVEL = 7;
 
-/** The digests that nodes exchange carry the version. */
+/** Nodes send the state's version with each digest that they exchange. */
 export const DIGEST_VERSIONS_LEVEL = 7;
 
 /** A repair is followed by a new version (the command `renewVersion`). */

@@ -49,7 +49,7 @@ export type IssuerCommand =
   /**
    * Publishes a key. It signs after the key with the id `follows`, or at once if `follows` is empty. The node's other
    * keys of this algorithm stop signing now, unless they end before the new key starts. No effect unless the node is a
-   * voter and the issuer has the algorithm.
+   * voter with fewer than `MAX_NODE_KEYS` keys, the id is new, and the issuer has the algorithm.
    */
   | ({ readonly type: 'addKey'; readonly follows: string } & Pick<
       SigningKey,

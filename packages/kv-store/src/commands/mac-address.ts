@@ -1,6 +1,6 @@
 // A MAC address is one more kind of address. Its client is `52:54:00:00:00:13`, or `52:54:00:00:00:13@lan` outside the
-// default network, and has a mapping, rules and a host like any other client. Only a gateway can ask under such a name.
-// This module must also run in a browser.
+// default network, and has a mapping, rules and a host like any other client. Only a gateway can send requests on
+// behalf of such a client. This module must also run in a browser.
 
 /** With colons, with hyphens, in Cisco's groups of four, or without separators. */
 const SPELLINGS =

@@ -29,7 +29,7 @@ function isSurelyCanonical(path: string): boolean {
 /** The names in a canonical path; none for the root. */
 export function segmentsOf(path: string): string[] {
   if (path === ROOT) return [];
-  // `split` leaves compiled code, and takes twice as long for a few names.
+  // `split` is a call from compiled code into V8's runtime, and takes twice as long for a few names.
   const segments: string[] = [];
   let start = 1;
   for (let end = path.indexOf('/', 1); end >= 0; end = path.indexOf('/', start)) {

@@ -1,5 +1,5 @@
-// A profile is to many hosts what boot files and `/nodes/NAME` are to one. It is stored once: a host has only the names
-// of its profiles, and each read derives the rest from that list. The tools use this module too, also in a browser.
+// A profile is a set of boot files and data that many hosts share. It is stored once: a host has only the names of its
+// profiles, and each read derives the rest from that list. The tools use this module too, also in a browser.
 
 import { isAtOrBelow } from './path.ts';
 import { dataPathOf } from './registry.ts';
@@ -37,8 +37,9 @@ export function bootPathOf(owner: string): string {
 }
 
 /**
- * Whether a path covers the boot file with this record. The record of a profile's file looks like a path, and the history
- * shows it. So it counts too.
+ * Whether the boot file with the record `OWNER/FILE` is at or below a path. The file counts as `FILE` below
+ * `bootPathOf(OWNER)`. A profile's file also matches its exact record, such as `/profiles/web/user-data`, because the
+ * history shows that name and it looks like a path.
  */
 export function isFileAtOrBelow(record: string, path: string): boolean {
   const owner = fileOwnerOf(record);

@@ -45,7 +45,8 @@ export function registryFields(command: RegistryCommand): Plain[] {
         session,
         identity,
       } = command;
-      // The list ends with the last of these that is given, so that older nodes can read all other commands.
+      // Later feature levels have added these parts. Undefined ones at the end are left out, so that older nodes can
+      // read a command that does not use them.
       const laterParts = [command.macs, command.texts?.flat(), command.profiles];
       const parts = [
         addresses,
@@ -204,7 +205,8 @@ function readLaterParts(
   const readLater = <T>(read: (part: unknown) => T): T | undefined => {
     if (!hasMore()) return undefined;
     const part = readPart(next(), read);
-    // A node that does not know this part would refuse the command, so all nodes do.
+    // The encoder leaves out an undefined part at the end. An older node would refuse it as an extra field, and all
+    // nodes must accept the same commands.
     if (part === undefined && !hasMore())
       throw new CommandFormatError('the last part of a host is not given');
     return part;

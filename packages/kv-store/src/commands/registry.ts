@@ -97,7 +97,10 @@ export interface HostRecord {
   readonly next?: readonly NetworkGrant[] | undefined;
   /** Set if the host can get identity tokens. Then only a write that `isByAdmin` may change the host. */
   readonly identity?: HostIdentity | undefined;
-  /** Further members of the host, which the state does not interpret. Sorted by name. Absent if there is none. */
+  /**
+   * Further fields of the host in the manage API, which the state does not interpret. Sorted by name. Absent if there
+   * is none.
+   */
   readonly texts?: Readonly<Record<string, string>> | undefined;
   /** The names of its profiles, of which later ones win. Absent if it has none. */
   readonly profiles?: readonly string[] | undefined;
@@ -287,8 +290,9 @@ export function networkPath(network: string): string {
 }
 
 /**
- * The `networks` of a host as the manage API shows them: those of its IP addresses, and those that a write has named. A
- * program that knows no MAC addresses would take their networks for drift, and could never correct it.
+ * The `networks` of a host as the manage API shows them: those of its IP addresses, and those that a write has named.
+ * Networks that it is in only by a MAC address are left out. A program that knows no MAC addresses would see them as a
+ * difference from its configuration, and could never remove them.
  */
 export function ownNetworksOf({ addresses, networks, macNetworks }: HostRecord): readonly string[] {
   if (macNetworks === undefined) return networks;
@@ -329,7 +333,8 @@ export function targetsOf(value: string): readonly string[] {
 }
 
 /**
- * The prefix of the notes on gateways, such as that one was heard. Nodes write them by themselves, so they must not wake
- * guests or fill the history. A write that is one `setSettings` of only such names makes no version.
+ * The prefix of the settings that are notes on gateways, for example that a node has heard from a gateway. Nodes write
+ * them by themselves, so they must not wake guests or fill the history. A write that is one `setSettings` of only such
+ * names makes no version.
  */
 export const GATEWAY_NOTE_SETTING = 'gateway/note/';

@@ -17,7 +17,8 @@ function lowerPriority(): void {
 
 parentPort?.once('message', (stateFile: string) => {
   const onPinned = () => {
-    // Entries wait for this message, so it goes out at the normal priority.
+    // The read transaction has begun. The node applies no entry until it gets this message, so the priority is lowered
+    // only afterwards.
     post({ type: 'pinned' });
     lowerPriority();
   };

@@ -24,8 +24,9 @@ export class RowHasher {
   }
 
   /**
-   * Hashes the state, and aborts an earlier run. Apply no entry until `pinned` resolves; it never rejects. `result`
-   * rejects if the run is aborted, or on an error that is no damage of the file.
+   * Hashes the state, and aborts an earlier run. `pinned` resolves once the thread's read transaction has begun, or the
+   * run has failed; it never rejects. Apply no entry until then. `result` rejects if the run is aborted, or on an error
+   * that is no damage of the file.
    */
   begin(stateFile: string): { readonly pinned: Promise<void>; readonly result: Promise<RowHash> } {
     this.#running?.abort();

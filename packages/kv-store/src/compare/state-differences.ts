@@ -11,7 +11,7 @@ import { decoding, namingFile, StoreError } from '../files/store-error.ts';
 import { type ComparedTable, comparedTables } from './compared-tables.ts';
 import { type Cause, type DifferingRow, type Side, WritesBetween } from './writes-between.ts';
 
-/** A row that differs between two states. Has no value. */
+/** Names a row that differs between two states, without showing its values. */
 export interface StateDifference {
   /** A table, the kind of a row of the table `registry`, or `position`. */
   readonly kind: string;
@@ -109,7 +109,8 @@ function* differingRows(
 ): Generator<DifferingRow> {
   const { older, newer } = writes;
   const level = Math.min(older.position.featureLevel, newer.position.featureLevel);
-  // Release 0.1.0 has no versions of rules. And a later write may let a version expire.
+  // Two columns can differ without damage. Release 0.1.0 does not set `rules.version`, and a version between the two
+  // states may have set `undo.expired` of an older one.
   const isLeftOut = (column: string) =>
     (name === 'rules' && column === 'version' && level < UNDO_LEVEL) ||
     (column === 'expired' && writes.makeVersions);

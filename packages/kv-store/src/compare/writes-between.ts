@@ -39,7 +39,10 @@ export class WritesBetween {
   readonly newer: Side;
   /** Whether the states have different versions. */
   readonly makeVersions: boolean;
-  /** Whether any entry between them can have changed a row. A comparison, which precedes each backup, has not. */
+  /**
+   * Whether any entry between the states can have changed a row. A different index alone does not mean that: a
+   * `compareRows` entry precedes each backup, and changes no row.
+   */
   readonly #mayChangeRows: boolean;
   /** Each `KIND NAME` that the history has. */
   readonly #changed = new Set<string>();

@@ -42,8 +42,8 @@ export function syncFileAsync(file: string): Promise<void> {
 }
 
 /**
- * Makes the names of new, renamed and removed files in a directory durable. Some shares have no such operation, because
- * their server does it by itself. That is no error, but every other failure is.
+ * Makes the names of new, renamed and removed files in a directory durable. Some network file systems can't sync a
+ * directory, because their server does it by itself. That is no error, but every other failure is.
  */
 export function syncDirectory(directory: string): void {
   try {
@@ -59,7 +59,10 @@ export function removeDatabase(file: string): void {
   removeSideFiles(file);
 }
 
-/** Returns a function that names the file of an open database, or its write-ahead log, once that has lost its name. */
+/**
+ * Returns a function that checks whether the file of an open database, or its write-ahead log, was deleted or replaced
+ * since this call. It returns the path of that file, or null.
+ */
 export function watchDatabase(file: string): () => string | null {
   const inodeOf = (name: string) =>
     namingFile(name, () => statSync(name, { bigint: true, throwIfNoEntry: false })?.ino);

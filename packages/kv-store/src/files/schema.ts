@@ -1,9 +1,9 @@
 import Database from 'better-sqlite3';
 
 /*
- * SQLite believes the SQL that a file has about itself. So one flipped bit there can hide a table, or change a
+ * A database stores its schema as SQL text, which SQLite trusts. So one flipped bit there can hide a table, or change a
  * constraint. Releases have only added tables and columns, and changed comments and layouts (table-layout.ts). So a
- * schema is whole if it has each of our definitions. What a later release may add is ignored.
+ * schema is whole if it has each of our definitions. Tables and columns that a later release may add are ignored.
  */
 
 /** The tables of a kind of file. */
@@ -18,7 +18,7 @@ export interface Schema {
   readonly additions: { readonly [table: string]: string };
   /** The additions that the attached database `schema` must have, judging by its rows. */
   readonly neededAdditions?: (db: Database.Database, schema: string) => readonly string[];
-  /** Returns the SQL of a table that comes and goes, if this is the name of one. */
+  /** Returns the SQL of a table that exists only for a while, such as `kept_data_42`; undefined for any other name. */
   readonly passingTable?: (name: string) => string | undefined;
 }
 

@@ -64,7 +64,10 @@ export class LogChecksums {
     return damaged;
   }
 
-  /** Runs `write`, which changes these tables, inside a transaction. `nextLevel` is that of a new repair record. */
+  /**
+   * Runs `write`, which changes these tables, and updates their checksums. Must run inside a transaction. If `write`
+   * saves a repair record, `nextLevel` is its feature level: reaching `LOG_CHECKSUMS_LEVEL` makes the first checksums.
+   */
   around(tables: readonly SmallTable[], write: () => void, nextLevel = 0): void {
     const hasChecksums = this.#level() >= LOG_CHECKSUMS_LEVEL;
     // A new checksum would hide earlier damage.

@@ -322,7 +322,8 @@ export class LogStore implements LogReader {
     };
     if (unlessFull(vacuum, null) === null) return false;
     this.syncNow();
-    // The next write syncs these zeros, off the thread.
+    // The vacuum has truncated the write-ahead log, so this fills it with zeros again. The next write syncs them, off
+    // the thread.
     this.#error.run(() => reserveFile(wal, reservedBytes));
     return true;
   }
@@ -382,7 +383,8 @@ export class LogStore implements LogReader {
   }
 
   /**
-   * Throws a StoreError unless `memberships` would find all. `open` does not check the index of a large log.
+   * Throws a StoreError unless the SQLite index that `memberships` uses has all membership entries after `after`.
+   * `open` does not check that index in a large log.
    * @internal
    */
   checkMemberships(after: LogIndex): void {

@@ -32,8 +32,8 @@ export interface SnapshotPlan extends SnapshotOrigin {
    */
   readonly replaces?: boolean;
   /**
-   * Whether to read only the tables, so that a damaged index or definition does no harm. Nothing then shows a damaged
-   * key in a table.
+   * Whether to read only the tables, so that a damaged index or definition does no harm. A damaged key in a table is
+   * then copied unnoticed, as only the comparison with its index would show it.
    */
   readonly salvages?: boolean;
 }
@@ -135,7 +135,10 @@ function rowsOf(db: Database.Database, table: string): string {
   return `INTO main.${table} SELECT ${columns} FROM source.${table}`;
 }
 
-/** A write that has missed its row in a damaged index has added a second one. That one is newer, and comes later. */
+/**
+ * Copies a table without using its index. A key may occur twice: if a write did not find its row in the damaged index,
+ * it added a second one. That newer row comes later in the scan, and replaces the older one.
+ */
 function salvageTable(db: Database.Database, table: string): void {
   db.exec(`INSERT OR REPLACE ${rowsOf(db, table)} NOT INDEXED`);
 }

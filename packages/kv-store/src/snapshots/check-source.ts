@@ -30,7 +30,11 @@ export function checkSource(
   if (damage !== null) throw damagedError(file, damage, SOURCE_FORMAT.advice);
 }
 
-/** SQLite checks a table only together with its indexes. But each finding about pages names a tree's root, or a page. */
+/**
+ * Looks for damaged pages of the tables, and ignores their indexes. SQLite checks a table only together with its
+ * indexes. But each finding about pages has a page number (`Tree N` or `page N`), which tells whether it is the
+ * table's.
+ */
 function findTableDamage(db: Database.Database): string | null {
   const pagesOf = db.prepare<[string], number>("SELECT pageno FROM dbstat('source') WHERE name = ?").pluck();
   for (const table of ['sqlite_schema', ...ownDefinitions(db, STATE_FORMAT, 'source').keys()]) {

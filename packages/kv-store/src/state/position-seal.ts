@@ -10,7 +10,10 @@ import { namingFile, REBUILD_ADVICE, StoreError } from '../files/store-error.ts'
  * The seal is a view. So it needs no page of its own, and snapshots, which copy the tables, never have it.
  */
 
-/** Belongs in the transaction that first changes the position. So opening a state needs no disk space. */
+/**
+ * Run this in the transaction that first changes the position. If it ran when the state is opened, opening would need
+ * disk space.
+ */
 export const DROP_SEAL = 'DROP VIEW IF EXISTS seal';
 
 /** Seals a state that is about to be closed. It stays without a seal if the disk is full or the file is damaged. */

@@ -215,9 +215,9 @@ export class StateMachine {
   }
 
   /**
-   * Size of the data, mappings and rules, for the quota. Does not include free pages, nor the history and the values
-   * kept for undo, which have limits of their own and grow with deletions. Nodes with equal rows may differ a little,
-   * as the pages depend on the order of the writes.
+   * Size of the data, mappings, rules, hosts and other present rows, for the quota. Does not include free pages, nor
+   * the history and the values kept for undo, which have limits of their own and grow with deletions. Nodes with equal
+   * rows may differ a little, as the pages depend on the order of the writes.
    */
   get bytes(): number {
     const { index } = this.applied;

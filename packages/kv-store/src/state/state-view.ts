@@ -169,7 +169,9 @@ export class StateView {
       }));
   }
 
-  /** The branches that a version changed. Empty if it can't be undone. */
+  /**
+   * The branches that a version changed, from the values kept for its undo (see KeptValues). Empty if there are none.
+   */
   branchesOf(changedBy: Version): KeptBranch[] {
     return this.#openAdditions().kept.find(changedBy);
   }

@@ -56,7 +56,10 @@ export function issueNode(authority: Credentials, options: NodeCertificateOption
   });
 }
 
-/** Makes a certificate that only serves its addresses. It names no node, so it proves nothing to the members. */
+/**
+ * Makes a TLS server certificate for these addresses, for an invited learner. It has no node URI, so members don't
+ * accept it as the certificate of a node.
+ */
 export function issueServer(authority: Credentials, options: ServerCertificateOptions): Promise<Credentials> {
   return issue(authority, options, {
     commonName: 'metad learner',

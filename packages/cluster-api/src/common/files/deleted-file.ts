@@ -1,2 +1,5 @@
-/** Follows the name of a file. Health knows the cause of a repair by it. */
+/**
+ * The text after a file's name in messages about a deleted database file. The tools' health checks recognize this cause
+ * of a repair because its reason ends with this text.
+ */
 export const DELETED = 'was deleted or replaced while the node ran';

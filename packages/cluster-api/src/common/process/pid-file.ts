@@ -15,8 +15,8 @@ export class PidFileError extends Error {
 }
 
 /**
- * The file with this process's id. It allows for another node that was given the same file by mistake. Without a path,
- * all methods do nothing.
+ * The file with this process's id. Another node may have been given the same path by mistake, so only `acquire`
+ * overwrites the id of another running process. Without a path, all methods do nothing.
  */
 export class PidFile {
   readonly #path: string | null;

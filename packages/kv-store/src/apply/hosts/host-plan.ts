@@ -35,7 +35,7 @@ import { leftNetworks, nextGrants, sortedGrant, withParts } from './next-grants.
 import { PlannedGrants } from './planned-grants.ts';
 import { findProfileConflict } from './profile-plan.ts';
 
-/** Here `addresses` has both kinds of addresses. */
+/** Unlike in PutHost, `addresses` has both the IP addresses and the MAC addresses. */
 type HostChange = Omit<PutHost, 'type' | 'name' | 'creates' | 'takesOver' | 'macs'> & {
   readonly takesOver?: boolean;
   /** Those of `networks` that the host is in even without its MAC addresses. Default: the present ones. */

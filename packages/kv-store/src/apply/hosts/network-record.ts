@@ -2,9 +2,9 @@ import { NETWORK_MERGE_LEVEL } from '../../commands/feature-level.ts';
 import { UNSET_NETWORK } from '../../commands/registry.ts';
 
 /**
- * Returns the record that a `setNetwork` leaves, or null for none. The record keeps each setting that the value omits, so
- * a program can't erase a setting that it does not know. The state machine decides this, so that no concurrent change is
- * lost, and a repeated request is the same command.
+ * Returns the record that a `setNetwork` leaves, or null for none. From `NETWORK_MERGE_LEVEL` on, the record keeps each
+ * setting that the value omits, so a program can't erase a setting that it does not know. The state machine decides
+ * this, so that no concurrent change is lost, and a repeated request is the same command.
  *
  * A setting outside `UNSET_NETWORK` is stored only while it is neither false nor null.
  */
@@ -16,7 +16,10 @@ export function networkRecord(value: string, before: string | null, featureLevel
   return JSON.stringify(Object.fromEntries(stored));
 }
 
-/** Keeps only `holdUnregistered`. Below `HOLD_LEVEL` no value has it, so older nodes store the same text. */
+/**
+ * Returns `value`, with the `holdUnregistered` of `before` if `value` omits it. No other setting is carried over. Below
+ * `HOLD_LEVEL` no value has that setting, so older nodes store the same text.
+ */
 function keepingHold(value: string, before: string | null): string {
   if (![value, before].some((text) => text?.includes('"holdUnregistered"'))) return value;
   const { holdUnregistered = JSON.parse(before ?? '{}').holdUnregistered, ...others } = JSON.parse(value);

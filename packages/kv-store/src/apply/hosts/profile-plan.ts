@@ -12,8 +12,9 @@ import type { HostEdits } from './host-edits.ts';
 import type { PlannedGrants } from './planned-grants.ts';
 import { mayHaveProfiles, type RegistryView } from './registry-view.ts';
 
-// Each profile of a host must exist, and no write may give a host both profiles and a mapping key of its own where it
-// reads their data. This is checked at the end of a write, so the order of its operations does not matter.
+// Each profile of a host must exist. And a host reads the data of its profiles at the mapping key `profile`, so no
+// write may give a host both profiles and a stored key of that name. Both rules are checked at the end of a write, so
+// the order of its operations does not matter.
 
 /** The profiles and hosts that a write or an undo changes, as it leaves them. Null: it removes that one. */
 export interface ChangedRecords {

@@ -61,7 +61,7 @@ export interface PageSpan {
   readonly last: string | null;
 }
 
-/** The name of a row that leads from an id, an instance id or a network to a host. */
+/** The name of a row that leads from an id, an instance id, a network or a profile to a host. */
 export function indexName(key: string, host: string): string {
   return `${encodeURIComponent(key)}/${host}`;
 }

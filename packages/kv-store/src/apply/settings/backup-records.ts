@@ -16,8 +16,9 @@ export interface BackupPlaceRecord {
   /** The state does not interpret it. */
   readonly value: string;
   /**
-   * Whether more backups are expected here: one was announced as scheduled, or a second one has arrived. A single
-   * backup by hand must neither raise an alert later, nor keep a job from getting a record.
+   * Whether more backups are expected here: one was announced as scheduled, or a second one has arrived. A place with a
+   * single backup by hand is not watched. It raises no alert later, and its record can be dropped for a new place once
+   * there are `MAX_BACKUP_PLACES`.
    */
   readonly isWatched: boolean;
 }
@@ -37,7 +38,8 @@ export function backupSettingsAfter(stored: SettingsReader, command: BackupComma
   const others = places.filter((place) => place !== before);
   if (command.type === 'retireBackupPlace') {
     if (before === undefined) return [];
-    // Otherwise the retired place would still become overdue, as the last backup.
+    // If the last backup was in this place, the newest one of the other places becomes the last. Otherwise the retired
+    // place's backup would still be reported as overdue.
     const isLast = stored.setting(BACKUP_SETTING) === lastSetting(before)[1];
     return [removal(before), ...(isLast ? [lastSetting(others.at(-1))] : [])];
   }

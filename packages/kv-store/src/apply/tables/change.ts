@@ -53,8 +53,8 @@ export interface ChangedRows {
   /** Whether settings changed, which concern no reader of the trees. */
   readonly hasNewSettings?: boolean;
   /**
-   * The clients and networks that changed records (hosts, ranges, networks) affect. Null or absent if no record
-   * changed. The clients in `regranted` have another list of profiles, and so may read other data.
+   * The clients and networks that are affected by changes of records (hosts, profiles, ranges, networks). Null or
+   * absent if no record changed. The clients in `regranted` have another list of profiles, and so may read other data.
    */
   readonly records?: {
     readonly clients: readonly string[];

@@ -35,7 +35,7 @@ export interface RestoredRows {
   readonly paths: readonly string[] | null;
   /** Paths that were hidden. The rows below them may not exist any more. */
   readonly hidden: readonly string[];
-  /** Paths that had the same value right before. */
+  /** Paths that the tree already had, with the same value as the restored row. */
   readonly unchanged: ReadonlySet<string>;
 }
 

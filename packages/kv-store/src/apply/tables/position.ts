@@ -108,7 +108,10 @@ export const READ_POSITION = `SELECT applied_term, applied_leader, applied_index
   membership_term, membership_leader, membership_index, membership, feature_level,
   time, version_floor, history_start FROM state`;
 
-/** Reads the position of a state of any format. Columns that older formats lack get their initial value. */
+/**
+ * Reads the position of a state of any format. Older formats lack the last four columns, so it always returns their
+ * initial values (feature level 1, and zeros), even if the state has them.
+ */
 export const READ_ANY_POSITION = `SELECT applied_term, applied_leader, applied_index, version, digest,
   membership_term, membership_leader, membership_index, membership, 1, 0, 0, 0 FROM state`;
 
