@@ -119,6 +119,17 @@ func TestLibvirtNamesATapByItsDomain(t *testing.T) {
 	m.expect(vnet0, " unserved: neither", "db unserved: can't read libvirt's status file")
 }
 
+func TestAFailedStatCutsNoGuestOff(t *testing.T) {
+	m, vnet0 := newMachine(t), taps(tap(10, "vnet0", lan))
+	m.domain("web", os.Getpid(), bridged(mac, "vnet0"))
+	m.expect(vnet0, "web "+mac+"@lan")
+	file := filepath.Join(m.folders.Libvirt, "web.xml")
+	if err := cmp.Or(os.Remove(file), os.Symlink(file, file)); err != nil {
+		t.Fatal(err)
+	}
+	m.expect(vnet0, "web "+mac+"@lan")
+}
+
 func TestNICsThatCannotBeServedHaveAReason(t *testing.T) {
 	m := newMachine(t)
 	m.domain("web", os.Getpid(), bridged(mac, "a"), bridged(mac, "b"), bridged(mac, "c"), bridged(mac, "d"), bridged(mac, "e"),

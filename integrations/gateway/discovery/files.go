@@ -33,12 +33,10 @@ func (known files[T]) refresh(folder, suffix string, parse func([]byte) (T, erro
 			continue
 		}
 		path := filepath.Join(folder, entry.Name())
-		info, err := os.Stat(path)
-		if err != nil {
-			continue
-		}
 		file := known[entry.Name()]
-		if !isUnchanged(file.info, info) {
+		if info, err := os.Stat(path); err != nil {
+			file.info, file.err = nil, err
+		} else if !isUnchanged(file.info, info) {
 			var text []byte
 			if text, file.err = background.ReadFile(path); file.err == nil {
 				file.info = info
