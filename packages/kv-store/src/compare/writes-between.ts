@@ -4,7 +4,7 @@ import { INVITATION_USES_SETTING, REJOIN_SETTING } from '../apply/settings/rejoi
 import type { Position } from '../apply/tables/position.ts';
 import { BACKUP_PLACE_SETTING, BACKUP_SETTING, ERASED_SETTING } from '../commands/admin.ts';
 import { HOSTS_LEVEL } from '../commands/feature-level.ts';
-import { isRecordKind } from '../commands/registry.ts';
+import { GATEWAY_NOTE_SETTING, isRecordKind } from '../commands/registry.ts';
 
 /**
  * Why a row differs between two states. `write`: a write between them has changed it. `none`: no write has, so one of
@@ -31,7 +31,13 @@ export interface DifferingRow {
 }
 
 /** The prefixes of the settings that change without a version. */
-const UNVERSIONED_SETTINGS = [BACKUP_SETTING, BACKUP_PLACE_SETTING, REJOIN_SETTING, INVITATION_USES_SETTING];
+const UNVERSIONED_SETTINGS = [
+  BACKUP_SETTING,
+  BACKUP_PLACE_SETTING,
+  REJOIN_SETTING,
+  INVITATION_USES_SETTING,
+  GATEWAY_NOTE_SETTING,
+];
 
 /** What the newer of two states tells about the entries since the older one. */
 export class WritesBetween {

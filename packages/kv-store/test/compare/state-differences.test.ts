@@ -63,6 +63,14 @@ test('a record without a version is damage only if no write lies between the sta
   expect(listed(one, stateAfter([RECORD]))).toEqual(['settings,backup/last,,unknown']);
 });
 
+test('a note on a gateway is no damage, although it makes no version', () => {
+  const level: Command = { type: 'setFeatureLevel', level: 7 };
+  const note: Command = { type: 'setSettings', settings: [['gateway/note/heard/hv1', 'true']] };
+  expect(listed(stateAfter([level]), stateAfter([level, note]))).toEqual([
+    'settings,gateway/note/heard/hv1,second,unknown',
+  ]);
+});
+
 test('damage is told from writes, also in the history and if a row is lost', () => {
   const damage = "DELETE FROM data WHERE path = '/a'; UPDATE history SET author = '' WHERE version = 1";
   expect(
