@@ -9,7 +9,7 @@ import {
   readFileSync,
   renameSync,
   rmSync,
-  writeSync,
+  writeFileSync,
 } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import type { Credentials } from '../../../common/certificates/sign.ts';
@@ -106,7 +106,7 @@ function create(file: string, text: string, mode: number): void {
   const handle = openSync(file, 'wx', mode);
   try {
     fchmodSync(handle, mode);
-    writeSync(handle, text);
+    writeFileSync(handle, text);
     fsyncSync(handle);
   } catch (error) {
     rmSync(file);
