@@ -72,9 +72,9 @@ export function* bootWarningsByFile(files: Files, owner: Owner = NO_HOST): Steps
     );
     yield;
   }
-  const name = findHostnameFault(files('meta-data'), host.name);
-  // This one has no file as its key: a profile can't set the name, so the fault is always the host's.
-  if (name !== null) warnings.set('', [`meta-data: ${name}`]);
+  const hostnameFault = findHostnameFault(files('meta-data'), host.name);
+  // The key is '' instead of a file name, because this fault is always the host's: a profile can't set the name.
+  if (hostnameFault !== null) warnings.set('', [`meta-data: ${hostnameFault}`]);
   return warnings;
 }
 

@@ -100,7 +100,7 @@ export class Attempts {
       if (next === null) break;
       const attempt = await this.#sendWatched(next.node, outgoing);
       others = others.filter((node) => node !== next.node);
-      // A failure says nothing against the answer at hand, unless that one is useless.
+      // Only a success can replace an outdated answer. An error can replace only that of a node that knows nothing.
       const isSuccess = attempt.result.type === 'answer' && attempt.result.status === 200;
       if (!isSuccess && best.knowledge > KNOWLEDGE.none) continue;
       const knowledge = await this.#rate(attempt);
@@ -174,7 +174,7 @@ export class Attempts {
     return await new Promise<never>(() => undefined);
   }
 
-  /** A refusal does not end the call, because the first node may still answer. */
+  /** Whether the guard accepts a second node. Its refusal does not end the call: the first node may still answer. */
   async #passesGuard({ url }: RingNode): Promise<boolean> {
     const [verdict] = await Promise.allSettled([this.#options.guard?.(url)]);
     return verdict.status === 'fulfilled';
@@ -201,7 +201,7 @@ export class Attempts {
   ): Promise<{ readonly replacement: RingNode; readonly health: Health }> {
     const { probes } = this.#connection;
     const stepMs = patienceMs / 4;
-    // The last step is for the search below.
+    // The wait ends one step before `patienceMs`, which leaves time for the final probes of all nodes below.
     const nextEndMs = () => performance.now() + patienceMs - stepMs;
     for (let endMs = nextEndMs(); ; ) {
       await pause(stepMs, signals);

@@ -80,7 +80,7 @@ export async function call<T>(connection: Connection, plan: CallPlan<T>): Promis
     const pauseMs = connection.pauseMs(failures);
     // An attempt that the call's own deadline cut short says less than the failure before it.
     const wasCutShort = attempt.result.type === 'failed' && leftMs < plan.outgoing.timeLimitMs;
-    // A doubted denial names the nodes that don't answer, too.
+    // Keep reporting a doubted denial (see `Attempt`), because its message already names the nodes that don't answer.
     const isCovered: boolean | undefined =
       reported?.attempt.isDoubtedDenial && attempt.result.type === 'failed';
     if (reported === null || attempt.isDoubtedDenial || !(wasCutShort || attempt.wasSkipped || isCovered))

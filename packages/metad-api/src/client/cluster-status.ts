@@ -113,7 +113,7 @@ export type InvitedLearner = {
   readonly invitation: string;
   /** Whether that invitation would admit a new learner now. */
   readonly admits: boolean;
-  /** How long this node has had no link with it. Null: it has one, or it is no voter. */
+  /** How long this node has had no link with the learner. Null if there is a link, or if this node is no voter. */
   readonly absent_ms: number | null;
   /** The leader removes it after an absence of this length. Null: never. */
   readonly remove_after_ms: number | null;
@@ -154,7 +154,10 @@ export interface Silence {
 
 type ById<T> = Readonly<Record<string, T>>;
 
-/** Rates a status, a list that begins with one, or a part of one. */
+/**
+ * Rates how much the answering node knows about its cluster. The document has that node's status, some fields of it, or
+ * a list that begins with it.
+ */
 export function knowledgeOf(document: unknown): Knowledge {
   const [own] = [Object(document).Ok].flat();
   const { cluster, state, removed, current_leader, stale }: Partial<ClusterStatus> = Object(own);

@@ -26,7 +26,9 @@ export interface ConnectionOptions {
   readonly connectTimeoutMs?: number | undefined;
   /** Maximum size of an answer. Default 64 MiB. */
   readonly maxResponseBytes?: number | undefined;
-  /** Pause after every node has failed once. It doubles with each round, up to `maxBackoffMs`. Default 200 ms. */
+  /**
+   * Pause after every node has failed once. It doubles with each further failure, up to `maxBackoffMs`. Default 200 ms.
+   */
   readonly firstBackoffMs?: number | undefined;
   /** Default 5 seconds. */
   readonly maxBackoffMs?: number | undefined;

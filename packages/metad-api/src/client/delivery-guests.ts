@@ -39,7 +39,7 @@ export interface StateTally {
  * Counts the guests of one network. A guest is a host, whatever its addresses, or an address without a host that has a
  * mapping or rules (or has just lost them). Each counts once, whichever nodes it asks.
  *
- * A node of release 0.5.0 counts each address of a host, and sends none of the optional members.
+ * A node of release 0.5.0 counts each address of a host, and sends none of the optional fields.
  */
 export interface NetworkGuests {
   readonly network: string;

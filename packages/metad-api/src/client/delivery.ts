@@ -126,7 +126,10 @@ export interface GuestRequests {
 export interface RequestOptions extends ManageReadOptions {
   readonly host?: string | undefined;
   readonly address?: string | undefined;
-  /** Lists the last request of each address that has no host, mapping, rules or range. */
+  /**
+   * Lists the last request of each address that has no host, mapping, rules or range. It also lists the guests of
+   * ranges that were last told to wait for their registration (`holdUnregistered`).
+   */
   readonly unknown?: boolean | undefined;
   /** At most 500, default 100. */
   readonly limit?: number | undefined;
@@ -145,7 +148,7 @@ export type RolloutState = 'delivered' | 'behind' | 'idle' | 'unknown';
  * The states with `applied: true`. A host that is only `delivered` then holds the rollout back.
  *
  * - `applied`: it says that it has applied the changed values that it asks for.
- * - `failed`: it says that it could not apply one, or the version has taken its access.
+ * - `failed`: it says that it could not apply one, or the version has taken away its access.
  */
 export type AppliedState = RolloutState | 'applied' | 'failed';
 
@@ -305,7 +308,7 @@ export class Audience {
         : error;
     });
     if (answer.document !== null) return answer;
-    // Only the 404 of a route has a version.
+    // This 404 has a version, so the route exists, and the host is missing. The 404 for a missing route has none.
     const message = `there is no host ${JSON.stringify(query.host)}`;
     throw new MetadError('notFound', message, { status: 404, version: answer.version });
   }

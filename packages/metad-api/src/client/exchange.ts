@@ -33,7 +33,10 @@ export interface NodeAnswer {
   readonly bytes?: Uint8Array;
   /** The body of a download. The caller must read or destroy it. */
   readonly body?: Readable;
-  /** Returns why the node has not sent all of `body`. Null so far, and also if the caller has ended it. */
+  /**
+   * Returns why the node has not sent all of `body`. Null if it has not failed so far, or if the caller has ended the
+   * body.
+   */
   readonly bodyFailure?: () => string | null;
 }
 

@@ -1,7 +1,8 @@
 import type { SessionMode } from './network-settings.ts';
 
-// The plain members of a host, each declared once. The API's schemas and scopes, the client's types, metadctl's flags,
-// `host show`, `apply`, `export` and the console all follow this table.
+// The *plain members* of a host are its fields that hold one simple value, such as `tenant`. Each is declared once. The
+// API's schemas and scopes, the client's types, metadctl's flags, `host show`, `apply`, `export` and the console all
+// follow this table.
 
 /** The values of each type of member in a write. An empty text or null unsets one, and answers then leave it out. */
 interface Values {
@@ -14,7 +15,10 @@ export interface HostMember {
   readonly type: keyof Values;
   /** A write that names the member needs all of these. `write` is for the host's boot files. */
   readonly scopes: readonly ('rules' | 'write' | 'admin')[];
-  /** Each new member needs this, and has the type `text`. It is stored in `HostRecord.texts`. */
+  /**
+   * The feature level that the member needs. A member that is added to the table must have this field and the type
+   * `text`. Its value is stored in `HostRecord.texts`.
+   */
   readonly since?: { readonly level: number; readonly feature: string };
   /** For the OpenAPI document. */
   readonly description?: string;
@@ -81,7 +85,10 @@ export function mapMembers<Value>(make: (member: HostMember, name: keyof HostMem
   return Object.fromEntries(entries) as Record<keyof HostMembers, Value>;
 }
 
-/** The plain members of a host in an answer, with those of later releases. */
+/**
+ * Returns the plain members of a host in an answer. It takes every string but `name` and `id`, so it also keeps the
+ * members that a later release has added.
+ */
 export function membersOf({
   name: _,
   id: __,

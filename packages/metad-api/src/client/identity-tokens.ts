@@ -112,7 +112,7 @@ function classifyToken(answer: NodeAnswer, askedAt: number): AttemptResult<Cache
   if (!isRecord(claims) || typeof claims.exp !== 'number' || typeof claims.iat !== 'number')
     return unusable('sent a body that is not a JWT');
   const seconds = claims.exp - claims.iat;
-  // `iat` is also rounded down to whole seconds.
+  // Subtract the backdating, and one more second, because `iat` is rounded down to whole seconds.
   const lifetimeMs = (seconds - backdatingSeconds(seconds) - 1) * 1000;
   return done({
     token,

@@ -223,9 +223,9 @@ export class ManageCalls {
   }
 
   /**
-   * Sends a request whose answer is JSON without a version of the state, such as a request to `/v1/cluster`. It goes to
-   * a current node: any node would answer a read from its own view. And a change has no idempotency key, so it must not
-   * lie at a hung node, which would apply it on waking up.
+   * Sends a request whose answer is JSON without a version of the state, such as a request to `/v1/cluster`. It first
+   * looks for a current node, for two reasons. A stale node would answer a read from its outdated view. And a change
+   * has no idempotency key, so it must not be sent to a hung node, which would apply it on waking up.
    */
   ask(
     { method, target, body, hasAuthor = false, knowledgeOf, isUnrepeatable }: AskRequest,

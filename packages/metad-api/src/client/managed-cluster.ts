@@ -99,7 +99,10 @@ export class ManagedCluster extends ManagedBackups {
     return this.#calls.text('/metrics', options);
   }
 
-  /** Makes this voter the leader. Null: the one with the most complete log; that is not repeated after a lost answer. */
+  /**
+   * Makes the voter `to` the leader, or with null the voter with the most complete log. A call with null is not
+   * repeated after a lost answer, because it would move the leadership again.
+   */
   transferLeader(to: number | null, options: CallOptions = {}): Promise<void> {
     return this.#change('transfer-leader', to, { ...options, isUnrepeatable: to === null });
   }

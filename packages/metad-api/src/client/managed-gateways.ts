@@ -51,12 +51,13 @@ export type GatewayState = (typeof GATEWAY_STATES)[number];
 
 /**
  * - `silent`: its state is `silent`. A gateway that is not heard has no other problem.
- * - `unguarded`: it has no guard, so its VMs may reach another metadata server while it is stopped.
+ * - `unguarded`: it has no *guard*, the nftables rules that drop metadata traffic on its bridges. So its VMs may reach
+ *   another metadata server while it is stopped.
  * - `key`: it still uses a key that is revoked or has expired.
  * - `connection`: it could not open a new connection to a living member.
  * - `clusters`: current voters of several clusters answer it.
  * - `duplicate`: one of its NICs is also active on another hypervisor, and that is no migration.
- * - `shared`: several hypervisors use its file, so one can hide the silence of another.
+ * - `shared`: several hypervisors use its file from `metadctl gateway add`, so one can hide the silence of another.
  * - `warnings`: it reports a fault of its hypervisor or its file, such as a missing bridge.
  */
 export const GATEWAY_PROBLEMS = [

@@ -139,8 +139,9 @@ export class ManagedFileOwners<
   }
 
   /**
-   * Reads an own boot file as it was stored. With a `sha256` from the history, it reads that content, which is not found once the history
-   * has dropped it, or at a node up to release 0.4.0.
+   * Reads a boot file of this host or profile as it was stored, never one that a host gets from a profile. With a
+   * `sha256` from the history, it reads that earlier content. This gives `found: false` once the history has dropped
+   * the content, and at a node up to release 0.4.0.
    */
   async file(
     name: string,

@@ -190,6 +190,7 @@ export const RANGES: Collection<ManagedRange, RangeListOptions> = {
 
 export const NETWORKS: Collection<ManagedNetwork, PageOptions> = {
   name: 'networks',
+  // Without `hold`, the list leaves out the setting `holdUnregistered`, which metadctl 0.5.0 would refuse.
   filtersOf: () => ({ hold: 'true' }),
   isItem: (item): item is ManagedNetwork => isRecord(item) && typeof item.name === 'string',
 };

@@ -217,7 +217,10 @@ export class ManagedTree {
     return values;
   }
 
-  /** Returns null if the route may be missing. An older node answers 404, or 403 to a limited credential. */
+  /**
+   * Reads a route that only the data have, and only on newer nodes. Returns null for mappings, and if the route may be
+   * missing: an older node answers 404, or 403 to a limited credential.
+   */
   async #readIfSupported(
     route: string,
     path: string,

@@ -52,7 +52,10 @@ export class MetadClient {
     return this.#connection.version;
   }
 
-  /** Reads the content of a path that this client may see. Rejects with a `MetadError`: `invalid` or `unavailable`. */
+  /**
+   * Reads the content of a path that this client may see. Rejects with a `MetadError`: `invalid`, `unavailable`, or
+   * `forbidden`, as when a required session token is missing.
+   */
   async get(path: string, options: ReadOptions = {}): Promise<MetadataState> {
     const { consistency, minVersion: asked = 0, claim, signal } = options;
     const target = targetOf('', path, { consistency, ...(claim && claimQuery(claim)) });
@@ -81,7 +84,7 @@ export class MetadClient {
   /**
    * Yields the current state of a path, then each new state, until the loop ends. `/self` can be watched too.
    *
-   * - The watch survives failures of nodes. It throws only when the request itself is invalid (`invalid`).
+   * - The watch survives failures of nodes. It throws only for a final refusal: `invalid` or `forbidden`.
    * - It never yields the same state twice in a row, and never an older one. The exception is a cluster that was founded
    *   anew: the watch then yields the new cluster's state with its lower version.
    * - If states change faster than the loop takes them, it skips some, but never the last one.

@@ -33,7 +33,10 @@ export class MetadError extends Error {
    * A slow node may continue with an earlier attempt later.
    */
   readonly mayHaveApplied: boolean;
-  /** The parts of the message, if it has a position, a subject or a remedy. Read these: its words may change. */
+  /**
+   * The parts of the message, if it has a position, a subject or a remedy. Programs should read these instead of
+   * `message`, whose wording may change.
+   */
   readonly details: ProblemDetails | null;
 
   constructor(

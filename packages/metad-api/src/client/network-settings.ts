@@ -16,7 +16,10 @@ export interface NetworkSetting {
   readonly type: keyof Values;
   /** For the OpenAPI document. */
   readonly description: string;
-  /** Each new setting needs this. It is then shown only where it is set, and a `PUT` that omits it keeps it. */
+  /**
+   * The feature level that the setting needs. A setting that is added to the table must have this field. Answers show
+   * such a setting only if it is set, and a `PUT` that omits it keeps its value.
+   */
   readonly since?: { readonly level: number; readonly feature: string };
   /** For metadctl. The `column` defaults to the flag in capitals, and `help` to the description. */
   readonly flag: string;

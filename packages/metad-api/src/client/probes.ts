@@ -16,7 +16,7 @@ export type Health = (typeof HEALTH)[keyof typeof HEALTH];
 
 /** A node answers a probe from memory, so even a busy one needs far less. */
 const PROBE_LIMIT_MS = 5000;
-/** The requests of load balancers. They need no token. */
+/** Probes use the same paths as the health checks of load balancers, which need no token. */
 const TARGETS = { metadata: '/favicon.ico', manage: '/current' } as const;
 
 export interface ProbeOptions {

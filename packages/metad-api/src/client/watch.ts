@@ -179,8 +179,9 @@ class Watcher {
   }
 
   /**
-   * Sends the next request, with its spare, and prefers the answer of a current node. A node that becomes stale ends its long
-   * polls with `If-None-Match`. So the watch asks the other nodes within seconds, and needs no probes of its own.
+   * Sends the next request, with its spare, and prefers the answer of a current node. When a node becomes stale, it
+   * ends each long poll that has `If-None-Match`, as the watch's do. So the watch asks the other nodes within seconds,
+   * and needs no probes of its own.
    */
   async #ask(minVersion: number, quietMs: number) {
     const { signal, onFailure, jitterSeconds, spareAfterMs = DEFAULT_SPARE_AFTER_MS } = this.#options;
@@ -245,7 +246,8 @@ class Watcher {
       const target = at({ consistency });
       return { method: 'GET', target, headers, timeLimitMs: attemptTimeoutMs };
     }
-    // Without a change, the node answers 304 without a body. On the manage port this tag begins the long poll.
+    // With this tag, the node answers 304 without a body if nothing has changed. On the manage port, the tag also takes
+    // the place of `prev_version`.
     const tagged = { ...headers, 'if-none-match': `"${this.#version}.json"` };
     if (!waits) return { method: 'GET', target: at({}), headers: tagged, timeLimitMs: attemptTimeoutMs };
     // A node can't wait for changes after version 0, that of an empty cluster. So read again every second.
@@ -287,7 +289,8 @@ class Watcher {
     this.#connection.noteVersion(seen.version);
     this.#version = Math.max(this.#version ?? 0, seen.version);
     if ('unchanged' in seen) return null;
-    // When a host loses its address, the 404 may have the version `since`, although the caller knows content at that version.
+    // Don't remember a 404 that only its version makes look known. When a host loses its address, the 404 may have the
+    // version `since`, at which the caller got content. The next 404 must then count as a change.
     if (!isKnown || text !== null) this.#text = text;
     return isKnown ? null : seen;
   }

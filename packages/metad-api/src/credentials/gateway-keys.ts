@@ -3,12 +3,12 @@ import type { Setting } from '@metad/kv-store';
 import { GATEWAY_NOTE_SETTING, type SettingsReader } from '@metad/kv-store/internal';
 
 // A gateway proves itself with a private key that only its hypervisor has. The state has the fingerprint of the public
-// key. These settings are apart from the credentials: a gateway's key opens no route of the manage API, and the first
-// one does not close an open port.
+// key. Keys are stored apart from the credentials, because a gateway's key gives no access to the manage API. And
+// unlike the first credential, the first key does not make an open port require a token.
 
 /** The prefix of all settings that store the keys of gateways. */
 const GATEWAY_KEYS = 'gateway/key/';
-/** Revoked keys open nothing. They tell a gateway that has missed a rotation from a stranger. */
+/** Revoked keys give no access. They are kept to recognise a gateway that has missed the rotation of its key. */
 const REVOKED_KEYS = 'gateway/revoked/';
 const MAX_REVOKED_KEYS = 4000;
 
@@ -76,7 +76,10 @@ export function hasHadGateways(view: SettingsReader): boolean {
 export interface GatewayNotes {
   /** A node has heard the gateway at some time. */
   readonly heard: 1;
-  /** An admin has marked it as off at this time, in ms since 1970, when its reports came from these processes. */
+  /**
+   * An admin has marked it as off. `at` is that time, in ms since 1970. `runs` has the ids of the gateway's processes
+   * at that time, so that a new process can end the mark.
+   */
   readonly off: { readonly at: number; readonly runs: readonly string[] };
 }
 

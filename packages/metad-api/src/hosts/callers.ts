@@ -38,7 +38,7 @@ export interface Caller {
   readonly gateway?: string;
   /** Only behind a gateway: the IP address that the guest used. The guest chooses it, so it must decide nothing. */
   readonly guestAddress?: string;
-  /** Only behind a gateway: the hypervisor's name for the VM. It is users' text. */
+  /** Only behind a gateway: the hypervisor's name for the VM. Users choose it, so it can be any text. */
   readonly vm?: string;
   /** Only behind a gateway: the UUID of the VM. */
   readonly uuid?: string;
@@ -204,7 +204,10 @@ export class Callers {
     return { client: inNetwork(address, network), via: 'proxy', namedBy: 'networks', namedAt };
   }
 
-  /** Sets no `namedBy`. A revoked key closes the connection: an answer would tell the guest that it has lost its host. */
+  /**
+   * Sets no `namedBy`, although a write can revoke the key. A revoked key closes the connection instead, because an
+   * answer would make the guest believe that it has lost its host.
+   */
   #identifyNic(request: Sender, fingerprint: string): Caller {
     const named = this.#parts.gateways.findNic(request, fingerprint);
     return named.type === 'ok'

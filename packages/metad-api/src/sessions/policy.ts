@@ -83,7 +83,7 @@ export function readPolicy(view: Pick<StateView, 'setting' | 'settings'>): Sessi
 export interface PolicyChange {
   /** Undefined: unchanged. */
   readonly standard: Mode | undefined;
-  /** Null: the client gets the default mode. Clients that are not in the list are unchanged. */
+  /** Null removes the client's own mode: see `findMode`. Clients that are not in the list are unchanged. */
   readonly clients: readonly (readonly [client: string, mode: Mode | null])[];
   /** Whether to replace the key. All tokens become invalid. */
   readonly hasNewKey: boolean;

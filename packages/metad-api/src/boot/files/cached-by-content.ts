@@ -14,7 +14,7 @@ export function cachedByContent<T extends object>(
 ): (bytes: Buffer) => T {
   const cache = new BoundedCache<T>({ maxWeight: MAX_WEIGHT });
   return (bytes) => {
-    // Parsers refuse such files without reading them.
+    // A file this large would push out many entries, so it is not cached. The YAML parser refuses it at once anyway.
     if (bytes.length > MAX_WEIGHT / 8) return parse(bytes);
     const content = bytes.toString('latin1');
     const known = cache.get(content);

@@ -23,7 +23,7 @@ interface Token {
 }
 
 /**
- * Rewrites a file that only PyYAML reads as valid YAML 1.2. It indents the continuation lines of `[…]`, `{…}` and
+ * Turns a file that only PyYAML can read into valid YAML 1.2. It indents the continuation lines of `[…]`, `{…}` and
  * quoted text, puts a space before a comment that follows them, and quotes a lone `-` in them. `maxTokens` bounds the
  * work.
  */

@@ -227,7 +227,7 @@ class ValueCollector {
       }
       const name = (key.source ?? '').toWellFormed();
       this.#characters += name.length;
-      // The name behind an alias is a value.
+      // A key that is an alias takes its name from a value, which may be a secret. So messages must not show it.
       const shown = shownName(name, pair.value !== null && key === pair.key);
       const value = this.read(pair.value, pathOf(parent, shown), depth);
       const mergedMaps = isList(value) ? value : [value];

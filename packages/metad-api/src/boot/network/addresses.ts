@@ -14,7 +14,10 @@ export function parseAddress(text: string): Address | undefined {
   return isIP(text) !== 0 && !text.includes('%') && ipaddr.isValid(text) ? ipaddr.parse(text) : undefined;
 }
 
-/** Parses `ADDRESS/LENGTH` and `ADDRESS/NETMASK`. `lengthOf` gives the length of a single address. */
+/**
+ * Parses `ADDRESS/LENGTH` and `ADDRESS/NETMASK`. A bare address is accepted only with `lengthOf`, which gives its
+ * prefix length.
+ */
 export function parsePrefix(text: string, lengthOf?: (address: Address) => number): Prefix | undefined {
   const [first = '', mask, more] = text.split('/', 3);
   const address = parseAddress(first);

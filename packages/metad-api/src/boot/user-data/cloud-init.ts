@@ -32,7 +32,10 @@ export function findCloudInitFault(type: string, text: string): string | null {
   return 'has a type that cloud-init does not know, so it is ignored';
 }
 
-/** A file may also write a template, or pass one to `cloud-init query`. */
+/**
+ * Whether a text looks like a jinja template, although its type is another. Variables alone don't prove that: a script
+ * may write a template to a file, or pass one to `cloud-init query`.
+ */
 function isMeantAsTemplate(text: string): boolean {
   if (!/\{[{%]/.test(text)) return false;
   if (/^(?:#.*\r?\n|\r?\n){0,5}#+ *template: *jinja/i.test(text)) return true;

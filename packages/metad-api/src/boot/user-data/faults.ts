@@ -110,7 +110,8 @@ function findPartFault({ type, filename, content, isEncoded }: MimePart): string
   if (isTalosConfig(content))
     return 'is a configuration of Talos, which reads no MIME; store it as the whole file';
   if (type === 'text/plain') return whyUnknown(text);
-  // Python turns characters up to U+00FF into invalid UTF-8. It turns others into escapes, which a comment can bear.
+  // Python turns characters up to U+00FF into invalid UTF-8. It turns others into escapes, which are harmless only in a
+  // comment.
   if (!isEncoded && /[\x80-\xff]|^(?![\t ]*#).*\P{ASCII}/mu.test(text))
     return 'has characters outside of ASCII, which cloud-init damages in a MIME part; encode the part as base64, without gzip';
   return findCloudInitFault(type, text);

@@ -50,7 +50,10 @@ export function typeByFirstLine(text: string): string | undefined {
 const TALOS_YAML = /^\ufeff?["']?(?:(?:version|apiVersion)["']? *: *["']?v1alpha1\b|machine["']?:\s)/m;
 const TALOS_JSON = /^\s*\{.*"(?:version|apiVersion)"\s*:\s*"v1alpha1"/s;
 
-/** Whether a file, which may be gzipped, is a machine configuration of Talos. Guests' requests call this. */
+/**
+ * Whether a file, which may be gzipped, is a machine configuration of Talos. This runs during guests' requests, so the
+ * result for a gzipped file is cached.
+ */
 export function isTalosConfig(bytes: Buffer): boolean {
   if (isGzip(bytes)) return readPacked(bytes).isTalos;
   // A script or a multi-part file may contain the lines of Talos.

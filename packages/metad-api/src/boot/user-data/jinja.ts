@@ -44,7 +44,8 @@ export function findJinjaFaultLine(text: string): number | null {
 export function sampleOutput(text: string): string | null {
   // Two conditions may exclude each other.
   if (text.split('{% if ').length > 2) return null;
-  // jinja drops the line break after a statement. A whole line stays, so that the others keep their numbers.
+  // Remove each `if` and `for` statement with the line break after it, as jinja does. But a statement that fills its
+  // line leaves an empty line, so that the other lines keep their numbers.
   const plain = text.replace(
     /^\{% (?:end)?(?:if|for)\b[^%]*%\}$|\{% (?:end)?(?:if|for)\b[^%]*%\}\r?\n?/gm,
     '',

@@ -32,14 +32,14 @@ export function findDuplicates(reports: VmReports): Map<string, string[]> {
  * Whether a NIC that two hypervisors report is a duplicate, and not a live migration. During a migration both taps
  * exist, but the VM runs only at the source until the last moment. So the NIC is a duplicate if it has made a request
  * at the newer hypervisor, and both still report it after the hand-over. If it is unknown which is newer, it must have
- * made a request at both.
+ * made a request at both. After `MAX_MIGRATION_MS` at both, it is a duplicate even without a request.
  */
 function isDuplicate(client: string, one: Sender, other: Sender): boolean {
   const presentSince = (sender: Sender) => sender.presentSince.get(client) ?? Infinity;
   const latest = Math.max(presentSince(one), presentSince(other));
-  const runsSince = (sender: Sender) =>
+  const vmRunsSince = (sender: Sender) =>
     latest - presentSince(sender) >= SILENCE_MS ? latest : (sender.askedSince.get(client) ?? Infinity);
-  const bothRunSince = Math.max(latest, runsSince(one), runsSince(other));
+  const bothRunSince = Math.max(latest, vmRunsSince(one), vmRunsSince(other));
   const confirmedAt = Math.min(one.confirmedAt, other.confirmedAt);
   return confirmedAt >= Math.min(bothRunSince + HAND_OVER_MS, latest + MAX_MIGRATION_MS);
 }

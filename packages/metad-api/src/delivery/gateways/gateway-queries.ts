@@ -11,7 +11,10 @@ import { COUNT, type GatewayQuery, MAX_CONTESTED_NICS, NAME } from '../peer-quer
 import { DIGEST, listOf, MAX_REPORT_BYTES, readReport } from './gateway-report.ts';
 import { PROBE_INTERVAL_MS, type Sender, SILENCE_MS, type VmReports } from './vm-reports.ts';
 
-/** An invited learner may send frames of 256 KiB. A character takes up to three bytes, and a row up to 60 KB. */
+/**
+ * Keeps a page within the 256 KiB that an invited learner may send. A character takes up to three bytes, and the last
+ * row may add up to 60 KB.
+ */
 const PAGE_CHARACTERS = 60_000;
 /** Enough for the largest report, and for 20,000 senders. */
 const MAX_PAGES = 100;

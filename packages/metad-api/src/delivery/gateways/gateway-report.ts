@@ -90,7 +90,10 @@ export function readReport(text: string, digest: string, key: GatewayKey): Check
   return ok({ digest, body: { ...body, vms: [...served.values()] }, served, size: text.length });
 }
 
-/** Returns a report without its NICs. Its problems stay, and so does its digest: otherwise it would be sent again. */
+/**
+ * Returns a report without its NICs, with one warning that says so, and with one item of each other problem. It keeps
+ * its digest: otherwise the gateway would send the report again.
+ */
 export function shortened({ digest, body }: GatewayReport): GatewayReport {
   const warnings = ['the reports of all gateways are too large, so a node has dropped the NICs of this one'];
   const [unreachable, otherClusters] = [body.unreachable.slice(0, 1), body.otherClusters.slice(0, 1)];

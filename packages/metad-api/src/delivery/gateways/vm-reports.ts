@@ -21,8 +21,9 @@ const MAX_UNREPORTED_NICS = 100;
 export type Vm = ServedNic & { readonly gateway: string };
 
 /**
- * A gateway at one address. With the address, two hypervisors that were given the same file don't replace each other's
- * report. Times are those of this node's clock, and include what other members have told; `-Infinity` means never.
+ * A gateway at one source address. Two hypervisors may share a key by mistake, and the address keeps them from
+ * replacing each other's report. Times are those of this node's clock, and include what other members have told;
+ * `-Infinity` means never.
  */
 export class Sender {
   readonly name: string;
@@ -86,7 +87,10 @@ export class VmReports {
     return this.admit(name, address);
   }
 
-  /** Finds or adds a sender. Returns null for a closed connection, and if the gateway has its limit of valid senders. */
+  /**
+   * Finds or adds a sender. Returns null if `address` is empty, as for a closed connection, or if the gateway already
+   * has `MAX_SENDERS` that were all accepted recently.
+   */
   admit(name: string, address: string): Sender | null {
     const known = this.at(name, address);
     if (known !== undefined || address === '') return known ?? null;

@@ -34,13 +34,15 @@ export function findGivenUpPaths(requests: readonly SeenRequest[]): ReadonlySet<
   );
 }
 
+/** Whether the guest has gone on with the path `survivor` for long enough after its last request for the other path. */
 function hasOutlived(survivor: ClaimedPath, { requests, claims }: ClaimedPath): boolean {
   if (requests.some(({ open }) => open > 0)) return false;
   const endedAt = Math.max(...requests.map(({ time }) => time));
   const { time: claimedAt, firstFailure } = survivor.claims;
   const aliveAt = survivor.requests.find(({ waitsWithClaim }) => waitsWithClaim)?.queriedAt ?? claimedAt;
   if (!owesClaim(requests, claims)) return claimedAt + OVERLAP_MS >= endedAt && aliveAt - endedAt >= PAUSE_MS;
-  // A new failure may be about the unclaimed answer. Its claim may only have overtaken the one for this path.
+  // The guest still owes a claim for this path. A new failure at the other path may be about the same change, and the
+  // claim for this path may be about to follow.
   const isNewFailure = firstFailure !== null && aliveAt - firstFailure.time < PAUSE_MS;
   return !isNewFailure && claimedAt > endedAt && aliveAt - endedAt >= APPLY_MS;
 }

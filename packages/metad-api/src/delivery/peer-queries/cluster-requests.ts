@@ -143,7 +143,10 @@ export class ClusterRequests {
     return this.#askAll({ kind: 'unregistered', from: 0 }, new Map());
   }
 
-  /** Returns the newest requests of each member. With `ofNobody`: only the last request of each unknown client. */
+  /**
+   * Returns the newest requests of each member. With `ofNobody`: only the last request of each unknown client, and of
+   * each guest of a range that was told to wait for its registration.
+   */
   latest(options: { readonly limit: number; readonly ofNobody: boolean }): Promise<Map<string, SeenClient>> {
     return this.#askAll({ kind: 'latest', ...options }, new Map());
   }
@@ -206,7 +209,8 @@ function addPage(
   member.version = answer.version;
   member.loss = loss && { cause: loss.cause, version: loss.version, time: timeOf(loss.ageMs) };
   member.overflows = new Map(answer.overflows.map(({ group, ageMs }) => [group, timeOf(ageMs)]));
-  // The newest request of a client comes first.
+  // Without `exactPlaces`, a record's place is right only for the client's newest request, which comes first. This set
+  // has the clients whose newest request was already added.
   const placed = new Set<string>();
   for (const record of answer.records) {
     const { client, machine = client, since = 0, requests, forgotten } = record;

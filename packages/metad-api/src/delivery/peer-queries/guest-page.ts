@@ -25,7 +25,10 @@ const GUEST_COST = 1;
 const CLASSIFYING_COST = 16;
 const SKIPPED_COST = 0.02;
 
-/** Release 0.5.0 calls a page malformed if a row has another cause or a further item. It ignores other members. */
+/**
+ * Release 0.5.0 refuses a page if a row has the cause `noBootFiles` or a further item, but it ignores unknown fields of
+ * the page. So such a row says `noAccess`, and the field `boots` has the real cause.
+ */
 const GUEST = z.tuple([
   NAME, // client
   COUNT.nullable(), // ms since it was served

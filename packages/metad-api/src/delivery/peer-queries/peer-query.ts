@@ -39,7 +39,7 @@ const QUERY = z.discriminatedUnion('kind', [
   REQUEST_QUERY.extend({ kind: z.literal('unregistered'), from: COUNT }),
   /**
    * Asks for the newest requests. With `ofNobody`: only for the last request of each address that has no host, mapping,
-   * rules or range.
+   * rules or range, and of each guest of a range that was told to wait for its registration.
    */
   REQUEST_QUERY.extend({ kind: z.literal('latest'), limit: COUNT.max(MAX_LATEST), ofNobody: z.boolean() }),
   /** Asks when the node last served and refused each registered address, from the cursor `guestsFrom` on. */

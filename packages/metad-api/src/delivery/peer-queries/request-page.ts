@@ -22,7 +22,7 @@ import { COUNT, MACHINE, MAX_LATEST, NAME, type RequestQuery } from './peer-quer
 // A *record* has the latest request of one address for each path. The query's `kind` selects the records:
 // - `clients`: those of the addresses that the query names.
 // - `unregistered`: those of all addresses without a host, a mapping or rules. A range may serve such an address.
-// - `latest`: the newest requests of all addresses. With `ofNobody`, only of unregistered addresses that no range serves.
+// - `latest`: the newest requests of all addresses. With `ofNobody`, only of those that `awaitsRegistration` selects.
 //
 // A request has several versions. For example, a guest reads `/self` at the versions 10, 20 and 25, and the answer
 // changes only at version 15. At version 30 it gets a 401, which shows no data. Then the page has:
@@ -93,8 +93,8 @@ const RECORD = z.object({
    * the newest dropped read. `isOnlyBoot`: all of them were for the paths of cloud-init's data sources.
    */
   forgotten: z.object({ version: COUNT, ageMs: COUNT, isOnlyBoot: z.boolean() }).optional(),
-  // The next two members belong to single requests, and name them by their index. They stand here because release 0.5.0
-  // ignores unknown members, but refuses a longer tuple. Both are absent for a healthy agent.
+  // The next two fields belong to single requests, and name them by their index. They stand here because release 0.5.0
+  // ignores unknown fields, but refuses a longer tuple. Both are absent for a healthy agent.
   /** For each request whose last claim is a failure: its index, and its `FirstFailure` with ages for times. */
   firstFailures: z
     .array(z.tuple([COUNT, COUNT, COUNT, COUNT]))
@@ -200,7 +200,7 @@ function* fill(page: Page, query: RequestQuery, log: RequestLog): Steps<number |
   return null;
 }
 
-/** A range serves its addresses, but not the guest that was last told to wait for its boot files. */
+/** Whether an address is an unknown client, or is in a range and was last told to wait for its boot files. */
 function awaitsRegistration(record: ClientRecord): boolean {
   const { type } = record.category;
   return type === 'nobody' || (type === 'range' && record.entries()[0]?.reason === HELD_GUEST);

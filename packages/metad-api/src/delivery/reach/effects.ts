@@ -64,7 +64,7 @@ function comparisonsOf(change: AccessChange, { before, after }: BeforeAndAfter):
   if (change.type !== 'range' && change.type !== 'client') return [];
   const { name } = change;
   const isRange = change.type === 'range';
-  // The former address of a host is compared with that host.
+  // An address that leaves its host gets no comparison of its own. Only the host is compared.
   if (!isRange && before.hostOf(name) !== null && after.hostOf(name) === null) return [];
   const [old = { grant: NO_GRANT }, next = { grant: NO_GRANT }] = [before, after].map(
     (state) => (isRange ? state.grantSourceOfRange(name) : state.grantSourceOf(name)) ?? undefined,

@@ -81,7 +81,7 @@ export function findNewRefusal({ before, after }: BeforeAndAfter, request: SeenR
       ? resolveNeutronInstance({ before, after }, guest)
       : { client, host: after.hostOf(client) };
   if (typeof next === 'string') return next;
-  // An agent that claims versions follows a missing path too, so its 404 is no refusal.
+  // A guest that makes claims is an agent, which also watches a missing path. So its 404 counts as served.
   const isServed =
     isRead(request) &&
     (status !== 404 || claims !== null) &&
@@ -135,7 +135,7 @@ function explainHiddenPath(
   const { access, mapping } = entitlement;
   if (access === null) return 'the host has neither a mapping nor rules';
   // The request log will classify the real request in the same way. A guest that claims versions is taken for an agent,
-  // which reads with an envelope.
+  // which reads with `envelope=true`: see `findDenial`.
   const denial = findDenial(entitlement, path, claims !== null);
   if (denial === null || denial === 'seed') return null;
   if (denial === 'boot') return 'the host has no boot files';

@@ -134,9 +134,10 @@ export class GuestStatusTracker {
 
   #classify(read: Read, record: ClientRecord, outcome: Outcome): Verdict {
     const { entry, status } = outcome;
-    // This is the path of most reads. A success can hide a refusal only if the mapping is of no use.
+    // Most reads end here. A 200 can stand for a refusal only if the client's rules allow nothing of its mapping.
     if (status === 200 && record.mappedRevision === record.revision) return 'served';
-    // The root and the branches of `/self` have an empty answer instead of a 404, and an envelope can deny access.
+    // A success may still show no data. The root and the branches of `/self` have an empty answer instead of a 404. And
+    // with `envelope=true`, the body can say that the client has no access.
     const mayBeEmpty =
       status < STATUS_OF.badRequest &&
       entry !== null &&
@@ -170,7 +171,8 @@ export class GuestStatusTracker {
     if (denial === null || (denial === 'seed' && !isMissing)) return 'served';
     if (denial === 'everything') return 'noAccess';
     if (denial === 'mapping') {
-      // Boot files make up for no mapping. Other data may, if the guest has a mapping that it does not need.
+      // A guest that reads other data may not need its mapping, so it is not refused. Boot files don't count as such
+      // data. A guest that reads with an envelope is refused in any case: see `findDenial`.
       const usesOtherData = this.#stillRead(record, entry, OTHER_PATH_MS).some(
         ({ path }) => !isSourcePath(path),
       );

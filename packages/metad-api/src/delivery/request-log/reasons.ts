@@ -93,8 +93,9 @@ function explainMissingData(entitlement: Entitlement, path: string): string {
 }
 
 /**
- * Returns what its entitlement keeps a client from reading at a path. A client whose rules allow nothing of its mapping can
- * still read other paths. But an envelope tells it at every path that it has no access, and then it uses no answer.
+ * Returns what a client's entitlement keeps it from reading at a path. A client whose rules allow nothing of its
+ * mapping can still read other paths. But with `envelope=true` (`hasEnvelope`), each answer has the field `access`.
+ * That field says `forbidden` at every path, and the client then uses no answer.
  */
 export function findDenial(entitlement: Entitlement, path: string, hasEnvelope = false): Denial {
   const { access } = entitlement;

@@ -314,7 +314,10 @@ interface ErrorResponse {
   readonly entry: PathEntry | null;
 }
 
-/** The copies of a VM share a cached answer, and so its bookmark. */
+/**
+ * Whether a request may take the fast path with this entry. Copies of a VM have the same NIC, so they share a cached
+ * answer and its bookmark. The entry must therefore be that of the caller's place.
+ */
 function mayRepeat(entry: PathEntry, { caller }: TrackedRequest): boolean {
   return entry.mayRepeat && (entry.place === null || (caller !== null && isSamePlace(entry.place, caller)));
 }

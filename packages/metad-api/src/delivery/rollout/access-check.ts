@@ -14,14 +14,14 @@ import { at, findEnd } from './timeline.ts';
  * Checks the rollout, by claims, of a version that changes the access of a machine (a host, or an address without one):
  * see `GuestAccess`. An agent acts on such a change even if all its values stay the same.
  *
- * A version *locks out* a machine if it takes the machine's grant, or leaves rules that allow nothing of its mapping.
+ * A version *locks out* a machine if it removes the machine's grant, or leaves rules that allow nothing of its mapping.
  * Such a version is never applied, whatever the guest claims: a script or an older agent empties its files, and reports
  * a success. Any other change of access needs a claim.
  */
 export class AccessCheck {
   readonly #past: Past;
   readonly #machine: Machine;
-  /** Only those that can put the machine behind. */
+  /** Only the active reads: see `MachineReads.isActive`. */
   readonly #reads: readonly SeenRequest[];
 
   constructor(past: Past, machine: Machine, activeReads: readonly SeenRequest[]) {
@@ -57,7 +57,7 @@ export class AccessCheck {
   #evaluateRead(read: SeenRequest): AppliedResult {
     const { timeline, scan } = this.#past;
     const { version } = timeline;
-    // `checkRelease` handles a version that has taken the address.
+    // `checkRelease` handles a version that has taken the address away.
     if (!this.#hasAddress(read, version)) return NONE;
     // A guest reads its boot files once, and has nothing to keep up to date.
     if ([version - 1, version].some((one) => bootAt(this.#entitlementAt(read, one), read.path) !== null))

@@ -13,7 +13,7 @@ export type AppliedResult =
   /** The machine was sent the change, and has not said that it has applied it. */
   | { readonly type: 'unapplied'; readonly read: SeenRequest; readonly reason: string }
   | { readonly type: 'failed'; readonly read: SeenRequest; readonly step: ClaimStep }
-  /** The version has taken the machine's access: see `AccessCheck`. */
+  /** The version has taken away the machine's access: see `AccessCheck`. */
   | { readonly type: 'lockedOut'; readonly read: SeenRequest; readonly cause: string }
   | { readonly type: 'applied'; readonly read: SeenRequest };
 

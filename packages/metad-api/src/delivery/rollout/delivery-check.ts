@@ -336,8 +336,8 @@ export class DeliveryCheck {
   #allResponses(): readonly SentResponse[] {
     if (this.#responses !== null) return this.#responses;
     const { timeline, entitlements, scan } = this.#past;
-    // A response after this version proves nothing: it is newer than the scan, or follows a version whose changes are
-    // not known.
+    // A response after the version `last` proves nothing: it is newer than the scan, or follows a version whose changes
+    // are not known.
     const last = Math.min(scan.version, timeline.laterUnknownVersion - 1);
     const responses: SentResponse[] = [];
     for (const read of this.#reads) {

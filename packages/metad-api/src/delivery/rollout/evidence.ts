@@ -25,8 +25,9 @@ const PAGE_VERSIONS = 64;
  * - The host may have had other addresses, and a node has not kept the reads from them (its *former records*).
  * - A node has dropped reads of the machine, which asked for too many paths, or has cut a path that was too long.
  *
- * A guest that *waits with a claim* closes most gaps. It speaks for all its files, and it keeps a long poll open for each
- * of its paths. So the logs have those paths again, and any lost request was for a path that it has given up.
+ * Most gaps don't matter for a guest that *waits with a claim*: it has an open request that has made a claim. Such a
+ * guest is an agent, whose claims cover all files that it writes. It keeps a long poll open for each of its paths. So
+ * the logs have those paths again, and any lost request was for a path that it has given up.
  */
 export class Evidence {
   readonly #past: Past;

@@ -89,7 +89,7 @@ export function checkRelease(
 function mayAskAgain({ path, open, time, queriedAt }: SeenRequest, reads: readonly SeenRequest[]): boolean {
   const sameReads = reads.filter((one) => one.path === path);
   const claims = latestClaimsOf(sameReads);
-  // After a failure, an agent keeps running its commands again.
+  // After a failure, an agent retries its commands, so it may be busy at any time.
   const mayBeBusy = claims !== null && ('failed' in claims.latest || owesClaim(sameReads, claims));
   return open > 0 || queriedAt - time < (mayBeBusy ? BUSY_MS : RETURN_MS);
 }

@@ -71,7 +71,10 @@ export class Tally {
     this.hosts.push({ ...this.#describe(who, state, read), reason, supersededBy: laterVersion });
   }
 
-  /** Failed machines come first, so that a full list names them too. Those that the version has broken lead. */
+  /**
+   * Counts a failed machine. Such machines are listed first, so that a full list names them too. Among them, those that
+   * this version has broken come before those that were already failing.
+   */
   addFailed(who: MachineName, read: SeenRequest, { lockout, step, failingSince = null }: Failure): void {
     if (lockout !== null && failingSince === null && this.#mergeLockout(who, read.client, lockout)) return;
     const position = this.counts.failed - (failingSince === null ? this.failingBefore : 0);

@@ -101,8 +101,9 @@ export class GuestStates {
       servedAt = Math.max(servedAt, guest.servedAt);
       emptyBootAt = Math.max(emptyBootAt, guest.emptyBootAt);
     }
-    // A guest that was served at the time, at any address, has only probed for boot files. And a guest without access
-    // would not get it from boot files.
+    // A request for missing boot files counts as a refusal, with two exceptions. A guest that was served at any address
+    // within `RECENT_MS` before it, or since, has only probed for them. And the cause `noAccess` stays, because boot
+    // files would not give the guest access.
     if (emptyBootAt > Math.max(servedAt + RECENT_MS, refusedAt) && cause !== 'noAccess')
       [cause, refusedAt] = ['noBootFiles', emptyBootAt];
     const askedAt = Math.max(servedAt, refusedAt);

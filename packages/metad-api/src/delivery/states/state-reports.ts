@@ -41,7 +41,10 @@ export class StateReports {
     return stepwise(reportHosts(await this.#census.any()));
   }
 
-  /** The answer of `/v1/guests`, and the source of the metrics. It is counted anew, so that health shows a repair at once. */
+  /**
+   * The answer of `/v1/guests`, and the source of the metrics. It is counted anew, so that `metadctl check health`
+   * shows the end of a lock-out at once.
+   */
   async countGuests(): Promise<GuestCounts> {
     return stepwise(reportGuests(await this.#census.renewed()));
   }
