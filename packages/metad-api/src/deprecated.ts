@@ -46,7 +46,7 @@ export function createPortGuard(
   const tokens = token === null ? [] : [token];
   return (request) => {
     const header = (name: string) => request.header(name);
-    // The caller has no way to list its host names, so only browsers are refused for theirs.
+    // The caller can't list the node's host names. So without a token, only browsers are refused for an unknown `Host`.
     const isOwnName = () => token !== null || (header('origin') ?? header('sec-fetch-site')) === undefined;
     const sender = createGuard({ port, tokens: () => tokens, isOwnName })({ header, socket: null });
     return 'reason' in sender ? { ...sender, status: STATUS_OF[sender.reason] } : null;

@@ -3,7 +3,7 @@
 
 const DAY_MS = 86_400_000;
 const MS_PER = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: DAY_MS, w: 7 * DAY_MS, y: 365 * DAY_MS };
-/** The longest duration: a time this far from now is still a valid Date. A timer takes much less, at most 24 days. */
+/** The longest duration: a time this far from now is still a valid Date. Timers accept only up to 24 days. */
 const MAX_MS = 999_999 * MS_PER.w;
 
 /** Reads `250ms`, `1.5s`, `1h30m` or `90d`. Returns whole milliseconds, or NaN. A number without a unit is NaN. */

@@ -139,7 +139,7 @@ export interface MetadDependencies extends DeliveryOptions {
    * a request, and notes nothing.
    */
   readonly gatewayPollMs?: number | undefined;
-  /** Returns further members of the answer to a gateway's probe. `gateways` is the number that this node knows. */
+  /** Returns more JSON fields for the answer to a gateway's probe. `gateways` is how many gateways this node knows. */
   readonly describeNode?: (gateways: number) => object;
   readonly clock?: Clock;
   /** Returns a number from 0 (included) to 1 (excluded), like `Math.random`. */

@@ -113,7 +113,10 @@ export interface ReplicaStatus {
   readonly id?: number;
   /** The ids of all members. Default: this node is alone. */
   readonly members?: readonly number[];
-  /** The members that are trusted like voters, voters first, as of the committed membership with this index in the log. */
+  /**
+   * The trusted members: all but the invited learners, voters first. `index` is the log index of the committed
+   * membership that lists them.
+   */
   readonly trusted?: {
     readonly cluster: string;
     readonly index: number;

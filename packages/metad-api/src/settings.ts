@@ -27,7 +27,10 @@ export interface MetadSettings {
   readonly maxPathBytes: number;
   /** Maximum number of long polls and streams. Further ones get status 503. */
   readonly maxWaiters: number;
-  /** A lower maximum for those with a connection of their own, as file descriptors may be scarce. */
+  /**
+   * A lower maximum for the long polls and streams with a connection of their own, as file descriptors may be scarce.
+   * Those on the HTTP/2 connection of a gateway don't count.
+   */
   readonly maxWaitingConnections?: number | undefined;
   /** Maximum number of long polls and streams per client address (0 = no limit). Further ones get status 429. */
   readonly maxWaitersPerAddress: number;
@@ -39,7 +42,10 @@ export interface MetadSettings {
   readonly waitJitterSeconds: number;
   /** Maximum time that a request waits for this node to reach a version that its client has seen elsewhere. */
   readonly catchUpTimeoutMs: number;
-  /** The manage API accepts each of these tokens as `Authorization: Bearer …`. Empty: it needs none. */
+  /**
+   * The manage API accepts each of these tokens as `Authorization: Bearer …`. With an empty list, the port is open
+   * unless the cluster has stored credentials.
+   */
   readonly manageTokens: readonly string[];
   /** @deprecated Use `manageTokens`. */
   readonly manageToken?: string | null;

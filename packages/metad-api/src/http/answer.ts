@@ -46,7 +46,10 @@ interface WireForm {
   readonly body: Body | Buffer;
 }
 
-/** Prepared bodies from this size on are kept as bytes. Node.js sends a shorter text and its head faster as one string. */
+/**
+ * Prepared bodies from this size on are kept as bytes. A shorter body stays a string, because Node.js then joins it
+ * with the headers, which is faster.
+ */
 const MIN_SHARED_BYTES = 16 * 1024;
 
 export function answerOf(options: {

@@ -15,14 +15,14 @@ export function inNetwork(address: string, network: string): string {
 }
 
 /**
- * Returns the stored name of `ADDRESS` or `ADDRESS@NETWORK`; null for any other text. A MAC address must have colons, so
- * the text may also be the name of a host.
+ * Returns the stored name of `ADDRESS` or `ADDRESS@NETWORK`; null for any other text. It accepts a MAC address only
+ * with colons, because other spellings, such as `52-54-00-00-00-13`, are also valid names of hosts.
  */
 export function canonicalClient(text: string): string | null {
   return text.includes(':') ? clientInAnySpelling(text) : canonicalIpClient(text);
 }
 
-/** Like `canonicalClient`, with every spelling of a MAC address. For places where no host's name can stand. */
+/** Like `canonicalClient`, with every spelling of a MAC address. Use it where the text can't be the name of a host. */
 export function clientInAnySpelling(text: string): string | null {
   return clientBy((address) => canonicalAddress(address) ?? canonicalMac(address), text);
 }

@@ -40,7 +40,10 @@ const GATEWAY_KEY = Symbol('key of the gateway');
 
 type MarkedSocket = Socket & { [GATEWAY_KEY]?: string };
 
-/** From now on, no request of this connection is taken for one of its peer address, whether the key is valid or not. */
+/**
+ * Marks a connection as a gateway's. From now on its peer address never identifies the client of a request, even if the
+ * key is invalid.
+ */
 export function markAsGateway(socket: MarkedSocket, fingerprint: string): void {
   socket[GATEWAY_KEY] = fingerprint;
 }

@@ -85,9 +85,9 @@ export function createProxyCheck(settings: ProxySettings): (peerAddress: string)
 }
 
 /**
- * Returns a function that says whether a request comes from the client itself: only trusted proxies have forwarded it. A
- * client that forwards requests of others, such as an open proxy, is not the first address in the header. Throws a
- * RangeError like `createClientIp`.
+ * Returns a function that says whether a request comes from the client itself: the peer, and every address in
+ * `X-Forwarded-For` after the first, must be a trusted proxy. If the client only forwards a request of somebody else,
+ * as an open proxy does, its own address comes later in the header. Throws a RangeError like `createClientIp`.
  */
 export function createForwardCheck(
   settings: ProxySettings,

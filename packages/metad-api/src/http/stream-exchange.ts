@@ -17,8 +17,8 @@ export interface GatewayStream {
 }
 
 /**
- * Like `NodeExchange`, for a stream. Where that class closes the connection, this one resets only its stream. It is the
- * gateway that ends the request of a guest that does not read.
+ * Like `NodeExchange`, for an HTTP/2 stream. Where that class closes the connection, this one resets only its stream.
+ * It has no time-out for a guest that does not read, because the gateway ends such a request.
  */
 export class StreamExchange implements ApiRequest, ResponseWriter {
   readonly method: string;
@@ -88,7 +88,7 @@ export class StreamExchange implements ApiRequest, ResponseWriter {
     const stream = this.#stream;
     if (stream.destroyed || stream.closed) return;
     if (answer === CONNECTION_RESET) {
-      // See `#respond` for the wait.
+      // Reset the stream only after the end of the request body. `#respond` says why.
       if (stream.endAfterHeaders || stream.readableEnded) stream.destroy();
       else stream.resume().once('end', () => stream.destroy());
       return;

@@ -37,8 +37,9 @@ interface RequestParts {
 }
 
 /**
- * Stands between the connections of gateways and the metadata API. It answers a gateway's probes and refuses what its
- * key does not allow. All other requests go on, and their answers get the confirmation of the NIC.
+ * Stands between the connections of gateways and the metadata API. It answers a gateway's probes, takes its reports of
+ * VMs, and refuses what its key does not allow. All other requests go to the metadata API. Their answers confirm the
+ * guest's NIC: they repeat `NIC_HEADER`, without which the gateway relays no answer.
  */
 export class GatewayRequests {
   readonly #parts: RequestParts;
@@ -72,7 +73,9 @@ export class GatewayRequests {
     }
   }
 
-  /** Notes a connection or a request whose key is refused. The key of a stranger leaves no trace. */
+  /**
+   * Notes a connection or a request whose key has expired or is revoked. Ignores a key that the state does not know.
+   */
   noteRefusal(fingerprint: string, peer: Pick<ApiRequest, 'peerAddress'>): void {
     const key = this.#parts.gateways.recall(fingerprint);
     if (key !== null) this.#parts.vmReports.noteRefusal(key, addressOf(peer));
@@ -89,10 +92,10 @@ export class GatewayRequests {
   async #answerGateway(request: ApiRequest, writer: ResponseWriter, fingerprint: string): Promise<void> {
     const { observer, freshness, recorder } = this.#parts;
     const exchange = observer.begin('metadata', request.method);
-    // A node that can't serve may not know the key either. The gateway must try another node.
     const isReport = request.method === 'POST' && request.header(QUERY_HEADER) === 'vms';
     const respond = () =>
       isReport ? this.#takeReport(request, fingerprint) : this.#status(request, fingerprint);
+    // A node that can't serve may not know the key either. The gateway must try another node.
     const status = freshness.findProblem() === null ? await respond() : ok(CONNECTION_RESET);
     const answer = status.type === 'ok' ? status.value : errorAnswer(status.problem, null);
     if (status.type === 'problem') {
@@ -148,7 +151,8 @@ export class GatewayRequests {
     const isAllowed = (): boolean => this.#parts.callers.identify(request).client === client;
     return {
       answer: (answer, requestId) => {
-        // These show no data, and the state may be unreadable.
+        // A reset and a 500 show no data, so they need no check of the key. That check reads the state, which may be
+        // unreadable now.
         if (answer === CONNECTION_RESET || answer.status === STATUS_OF.internal)
           writer.answer(withFields(answer, nicField(request)), requestId);
         else if (!isAllowed()) writer.answer(CONNECTION_RESET, requestId);

@@ -190,7 +190,8 @@ export class MetadataApi implements WaitListener<HeldRead> {
     if (caller.refusal) reply.access = 'none';
     reply.addressTo(caller, form);
     if (target.type === 'ok') reply.path = target.value.path;
-    // An unknown instance (`NOT_FOUND`) may keep a long poll or a stream open until it is registered.
+    // `NOT_FOUND` means that Neutron's proxy has named an unknown instance. Its long poll or stream may stay open until
+    // the instance is registered.
     if (caller.refusal && !(caller.refusal === NOT_FOUND && isLongPollOrStream(request, query)))
       return this.#problem(this.#freshness.findProblem() ?? caller.refusal, form);
     const mustWait =
@@ -423,8 +424,8 @@ export class MetadataApi implements WaitListener<HeldRead> {
   }
 
   /**
-   * A node that no longer trusts its state ends a long poll with 503: even confd heeds the status of a wait. The
-   * connection closes, so the client's next request is refused.
+   * A damaged or quarantined node ends a long poll with 503, and not with `CONNECTION_RESET`: confd ignores the status
+   * of a plain read, but checks that of a long poll. The connection closes, so the client's next request is refused.
    */
   #problemAfterWait(problem: Problem, form: Form): Answer {
     if (problem.reason !== 'notServing' || !this.#freshness.isUntrusted) return this.#problem(problem, form);

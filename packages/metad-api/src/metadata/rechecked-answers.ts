@@ -17,7 +17,8 @@ interface RecheckParts {
 
 /**
  * Wraps `Answers`, so that no client gets data that it may no longer see. A large answer takes many turns of the event
- * loop. It is read again if the client's rules or mapping change before it is complete.
+ * loop. It is read again if the client's rules or mapping change before it is complete. After `MAX_READS` such reads,
+ * the client gets 503.
  */
 export class RecheckedAnswers {
   readonly #parts: RecheckParts;

@@ -68,7 +68,7 @@ export class Reply implements TrackedRequest, EnvelopeNotes {
    */
   isLinearizable = false;
   hasEnvelope = false;
-  /** For the envelope. Whatever makes the answer sets it, so that both are of one version. */
+  /** The field `access` of the envelope. The code that makes the answer sets it, so that both are from one version. */
   access: EnvelopeNotes['access'] = null;
   #form: Form = PLAIN_TEXT;
   #isForNeutron = false;

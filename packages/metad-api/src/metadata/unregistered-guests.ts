@@ -12,8 +12,8 @@ import { isSourcePath } from '../view/cloud-init.ts';
 import { errorAnswer } from './reply.ts';
 
 /**
- * HAProxy and nginx decide on a retry by the status alone. So a proxy may ask for 425 in this header, and give its guest
- * the 503.
+ * HAProxy and nginx retry every 503 on another node, which is useless for an unregistered guest. With this header, a
+ * proxy asks for 425 instead, and turns that into a 503 for its guest.
  */
 const STATUS_HEADER = 'x-metad-unregistered-status';
 const TOO_EARLY = 425;
@@ -36,8 +36,8 @@ export class UnregisteredGuests {
   }
 
   /**
-   * Whether the guest must wait. Call it before the read: a 404 that is checked afterwards may be older than the
-   * registration. This is in the path of every read.
+   * Whether the guest must wait. Call it before the read. Otherwise the host could be registered between the read and
+   * this check, and the guest would get the read's 404. This is in the path of every read.
    */
   mustWait(request: ApiRequest, client: string | null, path: string): boolean {
     if (!this.#networks.mayHold || client === null || !isBootRequest(request, path)) return false;
@@ -55,7 +55,10 @@ function isBootRequest(request: ApiRequest, path: string): boolean {
   );
 }
 
-/** The answer to a guest that must wait. A stale node leaves out the mark, because another node may know the host. */
+/**
+ * The answer to a guest that must wait. A stale node sends a plain 503 without `UNREGISTERED_HEADER`, because another
+ * node may know the host.
+ */
 export function waitAnswer(request: ApiRequest, node: { version: Version; isStale: boolean }): Answer {
   const problem = unavailable(HELD_GUEST);
   if (node.isStale) return errorAnswer(problem, node.version);

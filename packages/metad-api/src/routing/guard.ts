@@ -29,7 +29,7 @@ export interface GuardOptions {
   readonly findCredential?: (setting: string) => Identity | null;
   /** Whether the state has any credential. If so, a port without a token of its own is not open to everybody. */
   readonly hasCredentials?: () => boolean;
-  /** Returns why the state can't tell who a sender is, or null. That is then the answer in place of a refusal. */
+  /** Returns a problem while the state can't identify senders, else null. The guard returns it instead of a 401. */
   readonly findOutage?: () => Problem | null;
   /** Returns the name in the verified certificate of the client, or null. */
   readonly certificateOf?: ((request: GuardedRequest) => string | null) | undefined;
@@ -83,7 +83,7 @@ export function createGuard({
     const certificate = certificateOf(request);
     const certificateOwner = certificate === null ? null : findCredential(settingOfCertificate(certificate));
     if (certificateOwner !== null) return certificateOwner;
-    // An empty placeholder for a damaged state has no credentials, which must not open the port.
+    // A node replaces a damaged state by an empty one. That has no credentials, but the port must not become open.
     const outage = findOutage();
     if (outage !== null) return outage;
     return portTokens.length === 0 && !hasCredentials() ? ADMIN : unauthorized;

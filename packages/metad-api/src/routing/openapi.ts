@@ -27,7 +27,7 @@ export function openApiRoute(app: PortApp, port: PortOptions): void {
     tags: ['node'],
     summary: 'This document',
     ...needs(['read'], { byPath: true }),
-    // Not tied: the client has no method for this route.
+    // Not tied: the typed client has no method for this route, and so no type to compare this schema with.
     responses: { 200: response('OpenAPI 3.1', { 'application/json': z.looseObject({}) }) },
   });
   addRoute(app, route, (c) => {

@@ -9,7 +9,9 @@ export interface MatchedRule {
   readonly allows: boolean;
   /** The path as the operator wrote it. */
   readonly path: string;
-  /** Index in the list of rules or targets; `BY_PROFILE` for the path of a profile beside rules. */
+  /**
+   * Index in the list of rules or targets; `BY_PROFILE` if no rule matches, and a profile of the host allows the path.
+   */
   readonly index: number;
 }
 

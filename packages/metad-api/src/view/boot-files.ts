@@ -38,7 +38,10 @@ export function bootOf(
   return { host: name, instanceId, tenant, ...addressesOf(host, client), ...macsOf(host, client), files };
 }
 
-/** Returns a reader of the boot files that a host gets. Of several `meta-data`, it reads the last one. */
+/**
+ * Returns a reader of the boot files that a host gets. The host and its profiles may each have a `meta-data`; it reads
+ * the last of them.
+ */
 export function fileReader(
   registry: Pick<RegistryView, 'file'>,
   files: Boot['files'],
@@ -49,7 +52,7 @@ export function fileReader(
   };
 }
 
-/** The member `profileFiles` of a document: the boot files that come from profiles, each with the names of these. */
+/** The field `profileFiles` of a document: for each boot file that comes from profiles, the names of those profiles. */
 export function profileFilesOf(files: Boot['files']): { readonly profileFiles?: Map<string, string[]> } {
   const profileFiles = new Map<string, string[]>();
   for (const { name, owner } of files) {
@@ -78,7 +81,7 @@ function addressesOf({ addresses }: HostRecord, client: string): Pick<HostFacts,
   };
 }
 
-/** The part of a seed that needs no read transaction. */
+/** The part of a `Seed` (the input of cloud-init's documents) that stays usable after its read transaction. */
 type ParsedSeed = Required<Pick<Seed, 'metaData' | 'cache'>>;
 
 const MAX_RECENT = 128;
@@ -110,8 +113,8 @@ export class RecentSeeds {
 }
 
 /**
- * Returns the file or the list of files that a host with boot files finds at a source path; null for none. `ipv4` replaces
- * the host's IPv4 address.
+ * Returns the file or the list of files that a host with boot files finds at a path of cloud-init, such as
+ * `/latest/meta-data/`; null for none. `ipv4` replaces the host's IPv4 address.
  */
 export function readBootFile(
   registry: Pick<RegistryView, 'file'>,

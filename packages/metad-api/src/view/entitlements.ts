@@ -16,7 +16,7 @@ export interface Entitlement {
   readonly id: number;
   /** Null for a client without rules and mapping, which sees no data. */
   readonly access: Access | null;
-  /** With the key of the profiles. */
+  /** For a host with profiles, this includes the key `/profile`: see `withProfiles`. */
   readonly mapping: Mapping | null;
   /** False: the client has no rules, so it may read the targets of its mapping. */
   readonly hasRules: boolean;
@@ -34,8 +34,9 @@ export function followsRanges({ access, range }: Entitlement): boolean {
 }
 
 /**
- * The name in a change of the type `network` that may alter this entitlement; null if none does. That is the client's
- * network, whose ranges may apply, or `PROFILES`, whose boot files it gets. So one name stands for many clients.
+ * Some changes concern many clients, and don't list them. They have the type `network`, and list a shared source
+ * instead: a network whose settings or ranges have changed, or `PROFILES` if the boot files of any profile have.
+ * Returns the source on which this entitlement depends; null for none.
  */
 export function sharedSourceOf(client: string, entitlement: Entitlement): string | null {
   if (followsRanges(entitlement)) return networkNameOf(client);
@@ -50,7 +51,7 @@ type Profiles = Entitlement['profiles'];
 interface CachedEntitlement {
   readonly entitlement: Entitlement;
   readonly readAt: Version;
-  /** The period of its `sharedSourceOf` in which the entitlement was read. Null for a client without one. */
+  /** The period in which the entitlement was read. Null if it has no shared source: see `sharedSourceOf`. */
   readonly period: Period | null;
 }
 
@@ -130,9 +131,10 @@ export class Entitlements {
   }
 
   /**
-   * Returns an entitlement for a connection, or for a read below `/self`, whose answer is then cached. In a large fleet,
-   * caching each such entitlement would cost a third of that read, and evict the entitlements of waiting clients. So once the
-   * cache is well filled, the result is a short-lived entitlement, which is not shared and lacks `boot`.
+   * Returns an entitlement for a connection, or for a read below `/self`, whose answer is then cached. In a large
+   * fleet, caching each such entitlement would cost a third of that read, and evict the entitlements of waiting
+   * clients. So once the cache is well filled, the result is a short-lived entitlement, which is not shared and lacks
+   * `boot`. A heavy entitlement, or one without a mapping of its own, is cached all the same.
    */
   forSelf(view: StateView, client: string, at: VersionBounds): Entitlement {
     const known = this.knownForSelf(client, at);
@@ -314,7 +316,7 @@ function validTo({ readAt, period }: CachedEntitlement, unchangedTo: Version): n
   return Math.max(readAt, period === null ? unchangedTo : Math.min(unchangedTo, period.until));
 }
 
-/** The entitlement of `host` at the version of the view, from the cache if possible. */
+/** The entitlement of `client` at the version of the view, from the cache if possible. */
 export function entitlementAt(
   entitlements: Entitlements,
   client: string | null,

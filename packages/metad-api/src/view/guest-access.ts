@@ -6,7 +6,8 @@ import type { Entitlement } from './entitlements.ts';
 import { SELF } from './mapping.ts';
 
 /**
- * What a guest's grant is worth. With it, a guest can tell the loss of its access from a change of the data.
+ * Where a guest's grant (its mapping and rules) comes from, and whether it allows anything. With it, a guest can tell
+ * the loss of its access from a change of the data.
  * - `own`: the grant is that of the guest's host, or of its address.
  * - `range`: the guest has no host, and the grant is that of a range.
  * - `forbidden`: there is a grant, but its rules allow nothing of its mapping.
@@ -14,7 +15,10 @@ import { SELF } from './mapping.ts';
  */
 export type GuestAccess = 'own' | 'range' | 'forbidden' | 'none';
 
-/** Whether the rules allow a target of the stored mapping; null without one. A mapping may have thousands of keys, and an entitlement never changes. */
+/**
+ * Caches whether the rules allow a target of the guest's stored mapping; null if it has no stored keys. A mapping may
+ * have thousands of keys, and an entitlement never changes.
+ */
 const checkedEntitlements = new WeakMap<Entitlement, boolean | null>();
 
 /**
@@ -31,8 +35,9 @@ export function guestAccessOf(entitlement: Entitlement, path: string): GuestAcce
 }
 
 /**
- * The data of profiles need no rule. So they count only at their own key, or for a host without other keys. Otherwise they
- * would hide that a mistake in the rules has locked the guest out of its own data.
+ * Returns false if the guest's rules lock it out. The data of profiles are readable without a rule. So they count only
+ * for a request at or below `/self/profile` or `/profiles`, or for a host without other keys. Otherwise they would hide
+ * that a mistake in the rules has locked the guest out of its own data.
  */
 function allowsSomething(entitlement: Entitlement, access: Access, path: string): boolean {
   const { mapping, hasRules, profiles } = entitlement;

@@ -109,7 +109,10 @@ export function sourcesOf(entitlement: Entitlement, path: string): readonly Mapp
   }
 }
 
-/** Whether a change of this type, to the client or to its network, can change what the client sees at `path`. */
+/**
+ * Whether a change of this type can change what the client sees at `path`. The type `network` also stands for the boot
+ * files of profiles: see `sharedSourceOf`.
+ */
 export function dependsOn(
   change: 'rules' | 'mapping' | 'owner' | 'network',
   entitlement: Entitlement,

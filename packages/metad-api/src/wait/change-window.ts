@@ -180,7 +180,7 @@ export class LatestChanges {
 
   /**
    * Whether there was any change of this type after `since`. This also finds the change of a host without addresses,
-   * which names no client. The boot files of profiles don't count as a network here.
+   * which names no client. A change of only the boot files of profiles has the type `network` too, but is ignored here.
    */
   hasAny(type: 'owner' | 'network', since: Version): boolean {
     return (this.#ofType.get(type) ?? 0) > since;

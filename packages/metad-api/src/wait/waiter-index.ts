@@ -32,7 +32,7 @@ export class WaiterIndex<W extends Indexed<W>> {
   /** By each of the data paths at or below which a change may concern the group: see `QueryScope.interests`. */
   readonly #byInterest = new Groups<string, WaiterGroup<W>>();
   readonly #byClient = new Groups<string, W>();
-  /** By their `sharedSourceAt`, the waiters that have one. */
+  /** By the network whose ranges may apply to the waiter, or by `PROFILES`: see `sharedSourceAt`. */
   readonly #byNetwork = new Groups<string, W>();
 
   add(waiter: W): void {

@@ -21,7 +21,7 @@ import { recordDocument } from './records.ts';
 // version replaced. So an earlier state is the present one with all later changes undone, read in one transaction.
 //
 // A change concerns a value of the data or of a mapping, the rules of a client, or a record: a host, boot file, session
-// mode, range or network.
+// mode, range, network or profile.
 
 /** Selects changes by their paths. */
 export interface HistoryScope {

@@ -145,7 +145,10 @@ class HistoryPage {
   }
 }
 
-/** Such a version changes no path, so only the history of the root lists it. */
+/**
+ * Whether this is the version that follows a repair of damaged data. It names no changed path, so only the history of
+ * the root lists it.
+ */
 function isRepair({ author, changes }: Pick<HistoryEntry, 'author' | 'changes'>): boolean {
   return author === REPAIR_AUTHOR && changes?.length === 0;
 }

@@ -8,7 +8,7 @@ import { isBootFile } from '../../delivery/request-log/reasons.ts';
 import { UUID } from '../../http/gateway-protocol.ts';
 import { areSameFiles, readerOf, WrittenFiles } from './written-files.ts';
 
-// Tells the writer of boot files what a guest that already runs will make of them.
+// Warns the sender of a write if a guest has already booted: it will ignore the new boot files, or set itself up anew.
 
 /** A write does not wait longer for the request logs of other members. */
 const PEER_PATIENCE_MS = 500;
@@ -22,9 +22,9 @@ interface Parts {
 export interface BootChange {
   readonly name: string;
   readonly addresses: readonly string[];
-  /** The random instance id of a new host is empty here. */
+  /** What the guest gets after the write. The instance id is empty if a new host will get a random one. */
   readonly after: BootOffer;
-  /** Null if the host gets its first boot files. */
+  /** Null if the host gets its first boot files. `born` is the version that created the host. */
   readonly before: { readonly instanceId: string; readonly born: Version } | null;
 }
 
@@ -35,7 +35,7 @@ export function mayChangeBoot(operation: Operations[number]): boolean {
   );
 }
 
-/** Compares a write with the state before it. */
+/** Returns the hosts whose boot files or instance id the operations change. `view` is the state before the write. */
 export function findBootChanges(view: StateView, operations: Operations): BootChange[] {
   const writes = new Map<string, Pick<PutHost, 'instanceId' | 'macs'> & { readonly namesFiles: boolean }>();
   for (const one of operations) {
@@ -103,14 +103,14 @@ function describe(
   { mayReadVms, isAlone }: { readonly mayReadVms: boolean; readonly isAlone: boolean },
 ): string[] {
   const vm = mayReadVms ? describeVms(vms, after) : null;
-  // Each remedy has its own UUID, so those of many hosts would not fit.
+  // A remedy may name the UUID of its VM. With many hosts, their different warnings would not fit into the response.
   const remedy = isAlone ? vm?.remedy : 'metadctl host list --reboot at-risk lists these hosts';
   const risk =
     vm?.reboot === 'at-risk'
       ? [`a reboot of cloud-init depends on the cluster, because ${vm.cause}; ${remedy}`]
       : [];
   if (before === null) return vm === null ? [] : [IS_RUNNING, ...risk];
-  // A guest that reboots without the cluster never learns of another instance id either.
+  // If cloud-init can reboot without the cluster (`safe`), it does not ask again, and so misses a new instance id too.
   const earlier = describeVms(vms, { ...after, instanceId: before.instanceId });
   if (earlier?.reboot === 'safe') return [IGNORES_CHANGE, ...risk];
   const mayNeverAsk = earlier === null && UUID.test(before.instanceId.toLowerCase());

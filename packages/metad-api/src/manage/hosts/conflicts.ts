@@ -67,6 +67,7 @@ export function describeConflict(
       };
     case 'noProfile':
     case 'profileInUse': {
+      // For these two causes, `address` is the name of the profile.
       const message =
         cause === 'noProfile'
           ? `${noSuchProfile(address).message}, which ${name} would get; ${isUndoing ? 'create it again first' : 'check the name, or create it first'}`

@@ -21,8 +21,9 @@ type Host = Pick<PutHost, 'name' | 'files' | 'macs' | 'profiles'>;
 type Check = (host: Host) => Steps<string[]>;
 
 /**
- * Returns the warnings about the boot files in a write. For a host, they are about all that it gets, as far as the sender
- * may read its profiles' files. If the write has files of several owners, each warning names its owner.
+ * Returns up to `MAX_WARNINGS` warnings about the boot files in a write. For a host, it also checks the files that come
+ * from its profiles, if the sender may read them. If the write has files of several owners (hosts or profiles), each
+ * warning names its owner.
  */
 export function warningsOfFiles(
   operations: Operations,

@@ -31,7 +31,8 @@ import { noSuchHost } from './conflicts.ts';
 // Builds the documents of hosts, and of addresses without a host, for responses. Each address has a grant: a mapping
 // with its rules. A host's document shows the grant of its first address, and under `differs` the grants that are not
 // equal to it. A host without addresses shows its parked grant, which it keeps for its next address.
-// MAC addresses have members of their own, because programs up to release 0.5.0 refuse them in the other ones.
+// MAC addresses are in `macs` and `macsDiffer`, because programs up to release 0.5.0 refuse them in `addresses` and
+// `differs`.
 
 IDENTITY_SHAPE.shape satisfies ShapeOf<HostIdentity> & NoExtras<typeof IDENTITY_SHAPE, HostIdentity>;
 
@@ -180,7 +181,7 @@ interface HostRows {
   readonly firstGrant: Grant | null;
   readonly differs: Map<string, Document>;
   readonly files: readonly { readonly name: string }[];
-  /** With those of its profiles. */
+  /** The files that the guest gets, including those of the host's profiles. `files` has only the host's own. */
   readonly bootFiles?: readonly BootFileRow[];
   readonly warnings: readonly string[];
   readonly macWarnings?: readonly string[];

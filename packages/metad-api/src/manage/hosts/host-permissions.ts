@@ -140,7 +140,7 @@ function needsToRestore(name: string, present: HostRecord, restored: HostRecord)
   // Restoring a fixed instance id needs the same scopes as setting it. Switching `followsSeed` may change the id that
   // the guest boots with, so it needs the scope for the boot files.
   if (present.instanceId !== restored.instanceId && !restored.followsSeed) return [RULES, bootNeed(name)];
-  // Giving a host profiles switches it too, with the scope `rules` alone.
+  // Giving a host profiles also switches `followsSeed` off. That needs only the scope `rules`, and so does its undo.
   if (present.followsSeed !== restored.followsSeed && present.profiles === undefined)
     return [...(keepsAccess ? [] : [RULES]), bootNeed(name)];
   return [keepsAccess ? { scopes: ['rules', 'write'], path: bootPathOf(name) } : RULES];

@@ -145,9 +145,9 @@ function warningsOfLostMode(
 }
 
 /**
- * Warns of a duplicate instance id, and of two mistakes with a host that has no boot files and boots from the branch
- * that it maps as `cloud-init`: giving it an instance id that the branch overrides, and replacing its data so that the
- * branch is lost.
+ * Warns of a duplicate instance id, and of three mistakes with a host that has no boot files and boots from the branch
+ * that it maps as `cloud-init`: giving it profiles, whose boot files would replace the branch; giving it an instance id
+ * that the branch overrides; and replacing its data so that the branch is lost.
  */
 function* warningsAbout(
   view: StateView,

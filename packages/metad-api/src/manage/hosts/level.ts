@@ -33,12 +33,14 @@ const MACS_TOO_LOW: Problem = {
   message: `MAC addresses need feature level ${MACS_LEVEL}: upgrade all nodes, and see metadctl status`,
 };
 
-/** Returns the `since` of a plain member of a host, if it is above this level. */
+/**
+ * Returns the feature level that a member of `HOST_MEMBERS` needs, and its name in messages, if that is above `level`.
+ */
 function sinceAbove(level: number, member: string) {
   return HOST_MEMBERS.find(([name, { since }]) => name === member && since && since.level > level)?.[1].since;
 }
 
-/** Returns a problem if a part of a host needs a higher level than this one. */
+/** Returns a problem if the operations use MAC addresses, profiles or a member of hosts that need more than `level`. */
 export function findLaterPart(operations: readonly ContentCommand[], level: number): Problem | null {
   if (level < MACS_LEVEL && operations.some(namesMac)) return MACS_TOO_LOW;
   if (level < PROFILES_LEVEL && operations.some(namesProfile))
@@ -48,7 +50,10 @@ export function findLaterPart(operations: readonly ContentCommand[], level: numb
   return since ? levelTooLow(since) : null;
 }
 
-/** Below its level no host has such a part. An empty one then says nothing, and must not need that level. */
+/**
+ * Leaves out empty `macs`, `profiles` and texts if they need more than `level`. No host has them yet, so an empty value
+ * changes nothing, and the write must not be refused for it.
+ */
 export function withoutEmptyLaterParts(
   operations: readonly ContentCommand[],
   level: number,

@@ -64,7 +64,7 @@ export function areSameFiles(one: Files, other: Files): boolean {
   );
 }
 
-/** Returns a reader of these files. Of several `meta-data`, it reads the last one. */
+/** Returns a reader of these files. If several owners have a `meta-data`, it reads that of the last one. */
 export function readerOf(files: Files): (name: string) => Buffer | undefined {
   return (name) => {
     const found = files.findLast((one) => one.name === name);

@@ -12,7 +12,7 @@ const MAX_WARNINGS = 5;
 /** The tenant that a write gives to a profile, by the profile's name. */
 export type NewTenants = ReadonlyMap<string, string>;
 
-/** Compares a write with the state before it. */
+/** Returns the profiles whose tenant the operations set to a new value. `view` is the state before the write. */
 export function findNewTenants(view: StateView, operations: Operations): NewTenants {
   const profiles = operations.filter((one) => one.type === 'putProfile');
   return new Map(
@@ -54,7 +54,10 @@ export class ForeignProfiles {
     return [...this.#warnings].slice(0, MAX_WARNINGS);
   }
 
-  /** Checks the profiles that a host gets. If the host or a profile gets another tenant, that profile counts as new. */
+  /**
+   * Warns of each foreign profile in the list of a changed host. Skips a profile that the host already had, unless the
+   * tenant of the host or of the profile has changed.
+   */
   #checkList({ name, before, after }: Extract<AccessChange, { type: 'host' }>): void {
     if (after === null) return;
     for (const profile of after.profiles ?? []) {
@@ -85,7 +88,10 @@ export class ForeignProfiles {
     }
   }
 
-  /** Checks the stored hosts of a profile that gets another tenant. `#checkList` has those that the write changes. */
+  /**
+   * Warns if a profile gets another tenant, and is then foreign to a host that has it. Skips the hosts in `changed`,
+   * which `#checkList` has checked.
+   */
   *#checkUsers(profile: string, changed: ReadonlySet<string>): Steps<void> {
     for (let after: string | undefined = ''; after !== undefined; yield) {
       const page: string[] = this.#feed.read((view) =>

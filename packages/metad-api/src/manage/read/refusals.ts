@@ -11,7 +11,7 @@ import type { ManageParts } from '../base/common.ts';
 /**
  * Returns the reasons why the metadata port of this node may refuse a client before it looks at any rule, in the order
  * of its checks. `/v1/explain` shows them. Each result comes from the code that checks the client's real requests.
- * A refusal is `certain` if it meets every request of the client, and not only some, such as those without a token.
+ * A refusal is `certain` if every request of the client gets it, and not only some, such as those without a token.
  */
 export async function findRefusals(client: string, parts: ManageParts): Promise<Refusal[]> {
   const lag = await lagRefusal(client, parts);
@@ -40,7 +40,7 @@ async function lagRefusal(client: string, { networks, freshness }: ManageParts):
 
 /**
  * Checks whether a request can count as this client's at all. It must arrive through a listener or a proxy of the
- * client's network, or through Neutron's proxy. That of a MAC address must come from a gateway.
+ * client's network, or through Neutron's proxy. If the client is a MAC address, it must come from a gateway.
  */
 function networkRefusal(
   view: StateView,

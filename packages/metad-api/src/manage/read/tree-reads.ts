@@ -157,7 +157,7 @@ interface Selection extends Branch {
 
 /**
  * Selects the leaves at a path. The root of the mappings stands for the IP addresses of one network, as it does in a
- * write. All clients are stored in one order, so the others are filtered out.
+ * write. The clients of all networks are stored together, so MAC addresses and other networks are filtered out.
  */
 function select(tree: TreeName, path: string, stored: string): Selection {
   const key = `${tree} ${stored}`;

@@ -160,7 +160,7 @@ function previewRoute(
     summary: 'Read a path of the metadata port as a client does',
     ...needs(['read', 'rules']),
     request: { query: queryOf(CLIENT_QUERY) },
-    // Not tied: the response is a value or a tree of any shape.
+    // Not tied: the response is a value or a tree of any shape, so the schema matches no type of the typed client.
     responses: { 200: response('The answer that the client gets', contentOf(z.unknown())) },
   });
   addRoute(app, route, async (c) => {
@@ -231,7 +231,7 @@ function* report(
   return ok(document);
 }
 
-/** Says why a known client gets 404, if that is its lack of boot files. The request log has the same words. */
+/** Returns a refusal if a known client gets 404 because it has no boot files. The request log gives the same reason. */
 function bootRefusal(entitlement: Entitlement, path: string): Refusal[] {
   const reason = explainMissingBoot(entitlement, path);
   if (reason === null) return [];

@@ -90,7 +90,8 @@ function listRoute(app: PortApp, { freshness, trees }: ManageParts): void {
     operationId: 'listGateways',
     tags: ['gateways'],
     summary: 'List the keys of the gateways',
-    // The list has no secret, and shows like the settings of a network who may ask for its hosts.
+    // The list has only public keys. It shows who may ask for the hosts of a network, as the network's settings do, so
+    // it needs the same scopes.
     ...needs(['read', 'rules']),
     request: { query: queryOf(z.object(READ_QUERY)) },
     responses: { 200: response('All keys, by name and age', documentContent(LIST)) },

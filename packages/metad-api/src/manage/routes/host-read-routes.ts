@@ -202,8 +202,8 @@ export function showHost(
       (owner) => findLack(identity, { scopes: ['read'], path: bootPathOf(owner) }) === null,
     );
     const row = isRead ? registry.row('host', name) : undefined;
-    // `touched` is the version of a record's last change. The host is unchanged unless a change after the client's ETag
-    // is at or before that version.
+    // `touched` is the version of the last change of the host or its profiles. `concerns` gets only the changes after
+    // the client's ETag, so it matches one only if `touched` is newer than that ETag.
     const touched = Math.max(
       row?.touched ?? 0,
       ...profiles.map((one) => registry.row('profile', one)?.touched ?? 0),
@@ -308,7 +308,10 @@ function* readPage(
   return ok(record({ [collection]: items, cursor: null }));
 }
 
-/** Returns the names for a page of clients. Programs up to release 0.5.0 would prune or refuse a MAC address among them. */
+/**
+ * Returns the names for a page of clients. MAC addresses are listed only with `macs=true`, because programs up to
+ * release 0.5.0 would refuse them, or delete their mappings and rules in `metadctl apply --prune`.
+ */
 function* findClients(view: StateView, { macs }: Filter, page: RecordPage): Steps<string[]> {
   const found: string[] = [];
   for (let { after } = page; ; yield) {

@@ -185,7 +185,8 @@ function discoveryRoutes(app: PortApp, { freshness, feed, replica }: ManageParts
     [KEY_SET_PATH, 'getKeySet', 'The public keys that verify identity tokens'],
   ] as const;
   for (const [path, operationId, summary] of routes) {
-    // Not tied: OpenID Connect and RFC 7517 define these documents, so the schema is any object.
+    // Not tied: OpenID Connect and RFC 7517 define these documents, so the schema is any object, and not a type of the
+    // typed client.
     const responses = { 200: response(summary, { 'application/json': z.record(z.string(), z.unknown()) }) };
     const route = createRoute({
       method: 'get',

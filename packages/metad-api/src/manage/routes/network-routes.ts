@@ -214,7 +214,10 @@ function settingsAboveLevel(view: StateView) {
   return NETWORK_SETTINGS.filter(([, { since }]) => since && since.level > view.featureLevel());
 }
 
-/** Below its level, a setting can only be unset, and an older node would store that. */
+/**
+ * Leaves out the settings that need a higher feature level than the cluster has. They can only be false or null here,
+ * because `findSettingLevelProblem` refuses other values. But an older node would store even such a value.
+ */
 function commandValue(network: NetworkSettings, view: StateView): string {
   const omitted = settingsAboveLevel(view).map(([name]) => [name, undefined]);
   return JSON.stringify({ ...network, ...Object.fromEntries(omitted) });
@@ -225,7 +228,7 @@ function findSettingLevelProblem(network: NetworkSettings | null, view: StateVie
   return since ? levelTooLow(since) : null;
 }
 
-/** Below its level, the state machine would erase the settings that a `PATCH` omits. */
+/** Below `NETWORK_MERGE_LEVEL`, the state machine would erase the settings that a `PATCH` omits. */
 function findPatchLevelProblem(c: PortContext, view: StateView): Problem | null {
   if (c.req.method !== 'PATCH' || view.featureLevel() >= NETWORK_MERGE_LEVEL) return null;
   return levelTooLow({ feature: 'PATCH of a network', level: NETWORK_MERGE_LEVEL });
@@ -251,7 +254,8 @@ async function findConflict(
   const before = parts.networks.get(name);
   if (before === undefined && parts.networks.size >= MAX_NETWORKS)
     return badRequest(`at most ${MAX_NETWORKS} networks can have settings`);
-  // After such a race, a `PATCH` of another setting must still work: it may remove a proxy.
+  // Concurrent writes may have left a conflict. It must not block a `PATCH` of other settings, which may remove a
+  // proxy.
   if (changes.neutron === undefined && changes.session === undefined) return null;
   const network = { ...UNSET_NETWORK, ...before, ...changes };
   if (!network.neutron) return null;

@@ -23,7 +23,7 @@ const jsonAnswer = (document: object, status = 200): Answer =>
 export const UP = jsonAnswer({ status: 'up' });
 const READY = jsonAnswer({ status: 'ready' });
 const CURRENT = jsonAnswer({ status: 'current' });
-// Not tied: the client has no methods for `/health`, `/ready` and `/current`, which are for load balancers.
+// Not tied: the typed client has no types for `/health`, `/ready` and `/current`, which are for load balancers.
 const REASONS = z.object({ status: z.literal('notReady'), reasons: z.array(z.string()) });
 
 /** Routes about the node itself: `/health`, `/ready`, `/current` and `/metrics`. */

@@ -24,7 +24,7 @@ import { previewOf, refuseConditions, WRITE_HEADERS, WRITE_RESPONSES, write } fr
 /** Each node keeps the modes of all clients in memory. */
 const MAX_CLIENTS = 10_000;
 
-// Not tied: the client has no method for `GET /v1/sessions`.
+// Not tied: the typed client has no method for `GET /v1/sessions`, and so no type to compare this schema with.
 const SESSIONS = z
   .object({
     default: MODE,

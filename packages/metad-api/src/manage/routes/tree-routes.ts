@@ -19,7 +19,8 @@ import { CONDITIONAL_HEADERS, readConditions, WRITE_RESPONSES, write } from '../
 const DELETE_QUERY = z.object({ subs: NAMES.optional(), ...FORMAT_QUERY });
 /** The parameters that only one tree has. */
 const QUERY_BY_TREE: Record<TreeKind['tree'], Record<never, never>> = { data: {}, mapping: NETWORK_QUERY };
-// Not tied: the response is a value, a tree of any shape or a `LeafPage`, so the schema is any JSON value.
+// Not tied: the response is a value, a tree of any shape or a `LeafPage`, so the schema is any JSON value, and not a
+// type of the typed client.
 const READ_CONTENT = contentOf(z.unknown());
 
 type Headers = z.output<typeof CONDITIONAL_HEADERS>;

@@ -91,7 +91,7 @@ function writeRequestOf(c: PortContext): WriteRequest {
   };
 }
 
-// Not tied: the client reads only the status and the headers of a confirmation.
+// Not tied: the typed client has no type for this body. It reads only the status and the headers of a confirmation.
 export const WRITE_RESPONSES = {
   200: response(
     'Committed, and applied on this node',
@@ -147,14 +147,16 @@ export async function propose(c: PortContext, plan: WritePlan, parts: ManagePart
   const level = () => parts.feed.read((view) => view.featureLevel());
   if (isUndo(operations) || findLaterPart(operations, level()) === null)
     return await checkAndPropose(c, plan, parts);
-  // This node may not know yet that the level has risen.
+  // A part of the write needs a higher feature level. But this node may not know yet that the level has risen.
   const problem = await parts.freshness.passBarrier();
   if (problem !== null) return problem;
   const sent = withoutEmptyLaterParts(operations, level());
-  // From `HOST_TEXTS_LEVEL` on, the leader accepts any text, because it does not know the members of a host.
+  // From `HOST_TEXTS_LEVEL` on, this node must refuse the write: the leader accepts every name in `PutHost.texts`, and
+  // does not know which level each one needs.
   const refusal = level() < HOST_TEXTS_LEVEL ? null : findLaterPart(sent, level());
   if (refusal !== null) return refusal;
-  // Otherwise the leader decides, because it lets a write wait for the level of a new cluster. Its refusal names no feature.
+  // Below that level the leader decides: a new cluster raises its level right after its first election, and the leader
+  // lets the write wait for that. Its refusal names no feature, so the problem of `findLaterPart` replaces it.
   const result = await checkAndPropose(c, { ...plan, operations: sent }, parts);
   const isConflict = 'reason' in result && result.reason === 'conflict';
   return (isConflict && findLaterPart(sent, level())) || result;

@@ -154,7 +154,7 @@ function* listRequests(
   return { requests, hasMore: false };
 }
 
-/** Returns the names of the records that a query asks for, or null if it names neither a host nor an address. */
+/** Returns the clients to look up in the request logs, or null if the query names neither a host nor an address. */
 function clientsOf(view: StateView, { host, address, unknown }: Query): Checked<readonly string[] | null> {
   if ([host, address, unknown === 'true' ? unknown : undefined].filter((one) => one !== undefined).length > 1)
     return refuse(badRequest('pass only one of host, address and unknown'));
