@@ -68,6 +68,33 @@ test.for([
   expect([code, await metaDataOf(site, 'a')]).toEqual(after === null ? [1, before] : [0, after]);
 });
 
+test('a dry run and a question show the values that an order of profiles or --meta changes', async () => {
+  const site = await siteWithProfiles();
+  await site.must(
+    `profile set base --cloud-init ${fileOf(site, 'user-data', config('a: 1'))} --data ${fileOf(site, 'data.yaml', 'port: 1\nntp: a\nkeys: [x, y]')}`,
+    `profile set web --cloud-init ${fileOf(site, 'meta-data', 'zone: [1, {b: c}]\nrole: none\n')}`,
+    'put /profiles/web/keys/0 z',
+    'host add web-2 10.0.0.2 --profile web',
+  );
+  const valuesIn = async (line: string) =>
+    (await site.run(`host edit ${line}`)).output.replace(/ +/g, ' ').match(/^. \/.*/gm);
+  const reordered = [
+    '~ /nocloud/user-data of host web-1 profile web → profile base',
+    '~ /nocloud/meta-data/zone of host web-1 ["1",{"b":"c"}] → a',
+    '~ /self/profile/keys/0 of host web-1 z → x',
+    '~ /self/profile/port of host web-1 80 → 1',
+    '+ /self/profile/keys/1 of host web-1 y',
+  ].sort();
+  expect((await valuesIn('web-1 --profile web,base --dry-run'))?.sort()).toEqual(reordered);
+  expect(await valuesIn('web-1 web-2 --profile web,base')).toEqual(expect.arrayContaining(reordered));
+  expect(await valuesIn('web-1 --meta role= --meta rack=7 --dry-run')).toEqual([
+    '~ /nocloud/meta-data/role of host web-1 front → none',
+    '+ /nocloud/meta-data/rack of host web-1 7',
+  ]);
+  await site.must('host edit web-1 --profile web,base');
+  expect(await site.read('10.0.0.1', '/self/profile/keys/1')).toBe('y');
+});
+
 test('concurrent values all arrive, and the instance id and the other files stay', async () => {
   const site = await Site.open();
   await site.must(

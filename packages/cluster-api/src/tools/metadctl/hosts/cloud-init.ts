@@ -170,6 +170,7 @@ export function planBootFiles(
     ),
     warnings: [],
     cloudInit: Object.fromEntries(encoded),
+    files,
     operations: record === null || wanted.instanceId !== undefined ? [] : keepInstanceId(record, kept),
   };
 }

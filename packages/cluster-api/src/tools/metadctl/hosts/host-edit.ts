@@ -10,6 +10,7 @@ import { type BootFiles, readFlaggedBootFiles } from '../framework/boot-files.ts
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import { type ManageSession, type ProgramOptions, withClient } from '../framework/manage-command.ts';
 import { type PlannedWrite, writeCommand, writeRetrying } from '../framework/write.ts';
+import { changedValuesAdder } from './changed-values.ts';
 import { planBoot, withSeedKey } from './cloud-init.ts';
 import { type SelectedHost, selectExistingHost } from './find-host.ts';
 import { REMOVE_RULE } from './grant-flags.ts';
@@ -34,6 +35,13 @@ import { addressesToReach, warningsOfUnreached } from './unreached-networks.ts';
 interface EditFlags extends HostFlags, HostFilter {
   readonly address?: string;
   readonly like?: string;
+}
+
+interface Edit {
+  readonly flags: EditFlags;
+  readonly files: BootFiles | null;
+  /** It takes further reads, so it is null unless the user sees the plan before the write. */
+  readonly addValues: ReturnType<typeof changedValuesAdder> | null;
 }
 
 const EDIT_NOTES = `
@@ -73,7 +81,9 @@ export function editCommand(options: ProgramOptions): Command {
       if (only === undefined) expectShareable(flags, files);
       return withClient(command, options, async (session) => {
         await readProfiles(flags.profile, session);
-        const planOne = (host: SelectedHost) => planEdit(host, { flags, files }, session);
+        const isReviewed = flags.dry_run || (only === undefined && !flags.yes);
+        const addValues = isReviewed ? changedValuesAdder(flags, session) : null;
+        const planOne = (host: SelectedHost) => planEdit(host, { flags, files, addValues }, session);
         const plan = async () =>
           only === undefined
             ? planTogether(await selectSeveral(texts, flags, session), planOne, files)
@@ -93,7 +103,7 @@ function parseFilter(text: string, earlier: string | undefined): string {
 
 async function planEdit(
   selected: SelectedHost,
-  { flags, files }: { readonly flags: EditFlags; readonly files: BootFiles | null },
+  { flags, files, addValues }: Edit,
   session: ManageSession,
 ): Promise<PlannedWrite> {
   const { host: before } = selected;
@@ -110,17 +120,15 @@ async function planEdit(
   if (replaced.addressGrants.length === 0 && address !== null)
     addressGrants.push({ address, ...edit(grantForNewAddress(before, networkNameOf(address))) });
   const network = flags.network ?? (address === null ? undefined : networksAfterMove(before, address));
+  const edits = { files, instanceId: flags.instance_id, meta: flags.meta, removes: flags.remove_file };
+  const boot = await planBoot(before, edits, session);
   const plan = planChange({
     before,
     addressGrants,
     edit: selected.isByAddress ? undefined : edit,
     owners: await readOwners(address === null ? [] : [address], flags, session),
     settings: settingsOf({ ...flags, ...(network && { network }) }, addressGrants, before),
-    boot: await planBoot(
-      before,
-      { files, instanceId: flags.instance_id, meta: flags.meta, removes: flags.remove_file },
-      session,
-    ),
+    boot,
   });
   const toReach = addressesToReach(
     address === null ? [] : [address],
@@ -130,7 +138,8 @@ async function planEdit(
   const name = printable(before.name ?? '');
   if (grantsDiffer(addressGrants))
     warnings.push(`the addresses of ${name} differ; see metadctl host show ${name}`);
-  return { ...plan, warnings };
+  const warned = { ...plan, warnings };
+  return addValues && before.record ? await addValues(warned, before.record, boot?.files) : warned;
 }
 
 /** Returns the grant (the mapping and rules) of the address in `--like`, or undefined without that flag. */

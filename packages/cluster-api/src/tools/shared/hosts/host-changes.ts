@@ -1,5 +1,5 @@
 import { byKind, defaultGrantWithoutRules, networkNameOf } from '@metad/kv-store/internal/host-model';
-import type { BatchOperation, BatchPatch, HostPatch, JsonValue } from '@metad/metad-api/client';
+import type { BatchOperation, BatchPatch, BootFile, HostPatch, JsonValue } from '@metad/metad-api/client';
 import { type HostMembers, membersOf } from '@metad/metad-api/internal/host-members';
 import { type Difference, recordDifferences } from '../differences.ts';
 import {
@@ -33,6 +33,8 @@ export interface BootChange {
   readonly warnings: readonly string[];
   /** All boot files of the host after the change, by name. Absent if they stay as they are. */
   readonly cloudInit?: JsonValue;
+  /** The same files as bytes. */
+  readonly files?: ReadonlyMap<BootFile, Uint8Array>;
   /** Further writes, for the same batch. */
   readonly operations: readonly (BatchOperation | BatchPatch)[];
 }

@@ -1,0 +1,84 @@
+import { profilePathOf } from '@metad/kv-store/internal/host-model';
+import type { BootFile, ManagedHost, MetadataTree, MetadataValue } from '@metad/metad-api/client';
+import { readMetaData } from '@metad/metad-api/internal';
+import { differencesBetween } from '../../shared/differences.ts';
+import { isForbidden } from '../data/selection.ts';
+import type { ManageSession } from '../framework/manage-command.ts';
+import { leavesOf } from '../framework/output.ts';
+import type { PlannedWrite } from '../framework/write.ts';
+import { readStoredFiles } from './cloud-init.ts';
+import type { HostFlags } from './host-flags.ts';
+import { readExistingProfile } from './profiles.ts';
+
+// A plan shows only a list of profiles, and the hash of a meta-data. The node's preview adds the values that a host may
+// newly read, but not which layer wins. This file works that out, without regard to the host's forbidding rules.
+
+type Files = ReadonlyMap<BootFile, Uint8Array>;
+
+/** Returns a function that adds the values that `--profile` and `--meta` change to the plan of a host. */
+export function changedValuesAdder({ profile: list, meta }: HostFlags, session: ManageSession) {
+  const { client, signal } = session;
+  const profiles = new Map<string, MetadataTree>();
+  const readProfile = async (name: string) => {
+    const { value: record } = await readExistingProfile(name, session);
+    const data = list && (await client.data.get(profilePathOf(name), { signal }));
+    const layer = layerOf(`profile ${name}`, await readStoredFiles(client.profiles, record, signal));
+    return data?.found ? { ...layer, self: { profile: data.value } } : layer;
+  };
+  const valuesOf = async (names: readonly string[], own: Files) => {
+    for (const name of names) if (!profiles.has(name)) profiles.set(name, await readProfile(name));
+    const layers = [...names.map((name) => profiles.get(name) ?? {}), layerOf('its own', own)];
+    return new Map(leavesOf(layers.reduce<MetadataValue>(merge, {})));
+  };
+  return async (plan: PlannedWrite, record: ManagedHost, files?: Files): Promise<PlannedWrite> => {
+    if ((list ?? meta) === undefined || plan.differences.length === 0) return plan;
+    const [before, after] = [record.profiles ?? [], list ?? record.profiles ?? []];
+    try {
+      const stored = await readStoredFiles(client.hosts, record, signal);
+      const changes = differencesBetween(
+        await valuesOf(before, stored),
+        await valuesOf(after, files ?? stored),
+        (path) => ({ kind: 'data', place: `${path} of host ${record.name}` }),
+      );
+      // The preview lists the data that come or go with a profile.
+      const hasSameProfiles = String(before.toSorted()) === String(after.toSorted());
+      const shown = changes.filter(
+        ({ place, from, to }) =>
+          hasSameProfiles || !place.startsWith('/self') || (from !== null && to !== null),
+      );
+      return { ...plan, differences: [...plan.differences, ...shown] };
+    } catch (error) {
+      if (!isForbidden(error)) throw error;
+      const warning =
+        'this credential may not read all boot files and profiles, so changed values are not shown';
+      return { ...plan, warnings: [...(plan.warnings ?? []), warning] };
+    }
+  };
+}
+
+/** The values of `meta-data` as texts, and `origin` for each other file. The two files of the network count as one. */
+function layerOf(origin: string, files: Files): MetadataTree {
+  const read = readMetaData(Buffer.from(files.get('meta-data') ?? []));
+  const plain = (_: string, one: { text?: string }) =>
+    one instanceof Map ? Object.fromEntries(one) : (one.text ?? one);
+  const values = [...(read.type === 'ok' ? read.value.fields : [])].map(([key, value]) => [
+    `meta-data/${key}`,
+    JSON.stringify(value, plain).replace(/^"(.*)"$/s, '$1'),
+  ]);
+  const origins = [...files.keys()]
+    .filter((file) => file !== 'meta-data')
+    .map((file) => [file === 'network_data.json' ? 'network-config' : file, origin]);
+  return { nocloud: Object.fromEntries([...origins, ...values]) };
+}
+
+/** Merges two layers as a node does: only branches merge, and a list is no branch. */
+function merge(earlier: MetadataValue | undefined, later: MetadataValue): MetadataValue {
+  if (!isBranch(earlier) || !isBranch(later)) return later;
+  const merged = Object.entries(later).map(([name, one]) => [name, merge(earlier[name], one)]);
+  return { ...earlier, ...Object.fromEntries(merged) };
+}
+
+function isBranch(value: MetadataValue | undefined): value is MetadataTree {
+  const names = typeof value === 'object' ? Object.keys(value) : null;
+  return names !== null && (names.length === 0 || names.some((name, at) => name !== String(at)));
+}
