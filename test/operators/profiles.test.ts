@@ -1,4 +1,4 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { Site, warningsIn } from './site.ts';
@@ -210,6 +210,24 @@ test('a table sets profiles and values, and an empty cell sets nothing', async (
     `${apply('name,ip,profiles\na,10.0.1.1,web\na,10.0.1.2,base\n')} --profile-column profiles`,
   );
   expect(twice.output).toContain('two machines');
+});
+
+test('--skip-invalid leaves out a row whose profile is neither in the cluster nor in the files', async () => {
+  const site = await siteWithProfiles();
+  const rows = 'name,ip,profiles,zone\na,10.0.1.1,web,x\nb,10.0.1.2,"base,wbe",y\nc,10.0.1.3,new,z\n';
+  const folder = site.folderWith('hosts.csv', rows);
+  writeFileSync(join(folder, 'profiles.yaml'), 'new: {tenant: ""}\n');
+  const apply = `apply ${folder} --profile-column profiles --yes`;
+  expect(await site.run(apply)).toMatchObject({ code: 4 });
+  expect(warningsIn(await site.must(`${apply} --skip-invalid`))).toContain(
+    `${folder}/hosts.csv:3: no profile is called "wbe"; the profiles are new, base, web; left out this row`,
+  );
+  expect((await site.manage('/v1/hosts')).hosts).toMatchObject([
+    { name: 'a' },
+    { name: 'c' },
+    { name: 'web-1' },
+  ]);
+  expect(await site.manage('/v1/data/nodes')).toEqual({ a: { zone: 'x' }, c: { zone: 'z' } });
 });
 
 test('the history shows and undoes the change of a profile', async () => {

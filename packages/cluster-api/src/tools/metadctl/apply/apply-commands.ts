@@ -3,6 +3,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander';
 import { collect, parseNetwork } from '../framework/argument-parsers.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import { manageCommand, type ProgramOptions, withClient } from '../framework/manage-command.ts';
+import { allProfiles } from '../hosts/profiles.ts';
 import type { ApplyFlags, InputFlags } from './apply.ts';
 import type { ExportFlags } from './export.ts';
 
@@ -110,8 +111,13 @@ export function applyCommand(options: ProgramOptions): Command {
       if (flags.exit_code && !flags.dry_run)
         throw new CommandError('--exit-code needs --dry-run', EXIT.usage);
       const { apply, readDesiredState } = await import('./apply.ts');
-      const desired = readDesiredState(source, flags);
-      await withClient(command, options, (session) => apply(desired, flags, session));
+      // Only the cluster can tell which rows have an unknown profile. Other input is checked before connecting.
+      const desired = flags.skip_invalid && flags.profile_column ? null : readDesiredState(source, flags);
+      await withClient(command, options, async (session) => {
+        if (desired !== null) return await apply(desired, flags, session);
+        const storedProfiles = new Set((await allProfiles(session)).map(({ name }) => name));
+        return await apply(readDesiredState(source, { ...flags, storedProfiles }), flags, session);
+      });
     });
 }
 

@@ -22,7 +22,9 @@ export function readFolder(folder: string, flags: TableFlags): DesiredState {
   const { files, empty, hidden } = listFolder(folder);
   const bootFiles = new Map<string, Map<BootFile, Buffer>>();
   let bytes = 0;
-  for (const names of files) {
+  // Profiles come first, because a table checks its rows against them.
+  const rankOf = ([top = '']: readonly string[]) => (top.startsWith('profiles') ? 0 : 1);
+  for (const names of files.toSorted((a, b) => rankOf(a) - rankOf(b))) {
     const file = join(folder, ...names);
     const [top = ''] = names;
     if (top === CLOUD_INIT) {

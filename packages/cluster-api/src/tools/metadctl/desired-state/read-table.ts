@@ -29,6 +29,7 @@ import { findRepetitions, type Repetition } from '../csv/repeated-names.ts';
 import { fixName, machineOf, type NamedRow, namePartsOf } from '../csv/row-names.ts';
 import { isHostName, parseListedHostName } from '../framework/argument-parsers.ts';
 import { type BootFiles, hostNameIn, instanceIdIn } from '../framework/boot-files.ts';
+import { describeMissing } from '../hosts/profiles.ts';
 import { CLOUD_INIT, type DesiredState } from './desired-state.ts';
 import { parseName } from './read-sections.ts';
 import { type RowSettings, RowSettingsReader } from './row-settings.ts';
@@ -41,6 +42,8 @@ export interface TableFlags extends ColumnFlags {
   readonly network?: string;
   readonly skip_invalid?: true;
   readonly fix_names?: true;
+  /** The names of the cluster's profiles. With them, a row with an unknown profile is invalid. */
+  readonly storedProfiles?: ReadonlySet<string>;
 }
 
 /** The limit for each kind of warning. */
@@ -236,6 +239,10 @@ class RowReader {
     }
     const earlier = this.#hosts.get(name);
     const { tenant, bootFiles, profiles, meta } = this.#settings.read(row, where);
+    const [stored, defined] = [this.#flags.storedProfiles, this.#desired.profiles];
+    const unknown = stored && profiles?.find((one) => !stored.has(one) && !defined.has(one));
+    if (stored && unknown)
+      this.#fail(line, describeMissing(unknown, [...new Set([...defined.keys(), ...stored])]));
     const addressesOfRow = texts.map(({ text, isMac }) =>
       parseName(isMac ? parseMac : parseInterfaceAddress, text, where),
     );

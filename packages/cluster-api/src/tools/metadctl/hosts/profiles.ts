@@ -18,6 +18,13 @@ export async function firstProfiles({ client, signal }: ManageSession): Promise<
   return page.items;
 }
 
+export async function allProfiles(session: ManageSession): Promise<ManagedProfile[]> {
+  await firstProfiles(session);
+  const profiles: ManagedProfile[] = [];
+  for await (const one of session.client.profiles.list({ signal: session.signal })) profiles.push(one);
+  return profiles;
+}
+
 /** Reads a profile. Throws a CommandError that names the existing ones if it is missing. */
 export async function readExistingProfile(name: string, session: ManageSession) {
   const state = await session.client.profiles.get(name, { signal: session.signal });

@@ -21,7 +21,7 @@ import { formatTable, withoutControls } from '../framework/output.ts';
 import { type PlannedWrite, type WriteFlags, writeCommand, writeRetrying } from '../framework/write.ts';
 import { planBootFiles, readStoredFiles, warningsOfFiles } from '../hosts/cloud-init.ts';
 import { CLOUD_INIT_OPTION, type HostFlags, REMOVE_FILE_OPTION } from '../hosts/host-flags.ts';
-import { firstProfiles, planProfile, readExistingProfile } from '../hosts/profiles.ts';
+import { allProfiles, firstProfiles, planProfile, readExistingProfile } from '../hosts/profiles.ts';
 
 interface SetFlags extends WriteFlags, Pick<HostFlags, 'cloud_init' | 'remove_file' | 'tenant'> {
   readonly data?: string;
@@ -133,9 +133,7 @@ function cellsOf({ name, hosts, tenant = '-', files }: ManagedProfile): string[]
 function listCommand(options: ProgramOptions): Command {
   return manageCommand('list', 'List the profiles.').action((_flags: unknown, command: Command) =>
     withClient(command, options, async (session) => {
-      await firstProfiles(session);
-      const profiles: ManagedProfile[] = [];
-      for await (const one of session.client.profiles.list({ signal: session.signal })) profiles.push(one);
+      const profiles = await allProfiles(session);
       const listing = new Listing(session, HEADINGS);
       listing.add(profiles.map((one) => ({ document: one, cells: cellsOf(one), value: one.name })));
       listing.end('There are no profiles. Create one with metadctl profile set NAME.');
