@@ -10,6 +10,20 @@ export function profileFlows(stage: Stage): void {
     await tab.submit(action);
   };
 
+  test('pages through all hosts of a profile', async () => {
+    const { client, tab } = stage;
+    await client.profiles.put('many', {});
+    const names = Array.from({ length: 21 }, (_, i) => `many-${10 + i}`);
+    for (const [i, name] of names.entries())
+      await client.hosts.put(name, { addresses: [`10.41.0.${i + 1}`], profiles: ['many'] });
+    await tab.go('#/profiles/many');
+    const details = tab.region('Details');
+    await details.getByText('21 hosts').waitFor();
+    await details.getByText('many-29').waitFor();
+    await tab.button('Next').click();
+    await details.getByText('many-30').waitFor();
+  });
+
   test('adds a profile, gives it to hosts, undoes a change of its file, and removes it', async () => {
     const { client, tab } = stage;
     const cloudInit = { 'vendor-data': 'packages: []' };

@@ -6,6 +6,7 @@ import { FileEditor, useFileDraft } from '../hosts/edit-boot-file.tsx';
 import { Removal } from '../hosts/edit-host.tsx';
 import { HistoryCard } from '../hosts/host-page.tsx';
 import { type ProfileDraft, planProfileRemoval } from '../hosts/profile-plans.ts';
+import { Pages } from '../parts/controls.tsx';
 import { Card, Facts, PageHead } from '../parts/layout.tsx';
 import { Empty, Loaded, Warnings } from '../parts/notice.tsx';
 import { count, DataLink, MachineLink, Text } from '../parts/text.tsx';
@@ -16,7 +17,7 @@ import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 import { ProfileEditor } from './edit-profile.tsx';
 
-const MAX_HOSTS = 20;
+const PAGE_HOSTS = 20;
 
 /** The page of one profile: its boot files, hosts and history, with their editors. */
 export function ProfilePage({ name }: { readonly name: string }) {
@@ -86,8 +87,10 @@ export function ProfilePage({ name }: { readonly name: string }) {
 
 function Details({ of: { name, tenant, hosts } }: { readonly of: ManagedProfile }) {
   const { client } = useSession();
-  const { value } = useRead(name, (options) =>
-    client.hosts.page({ ...options, profile: name, pageSize: MAX_HOSTS }),
+  const [cursors, setCursors] = useState<readonly string[]>([]);
+  const cursor = cursors.at(-1);
+  const { value } = useRead(`${cursor} ${name}`, (options) =>
+    client.hosts.page({ ...options, profile: name, cursor, pageSize: PAGE_HOSTS }),
   );
   const links = value?.items.map((host) => (
     <div key={host.name}>
@@ -100,12 +103,10 @@ function Details({ of: { name, tenant, hosts } }: { readonly of: ManagedProfile 
         rows={[
           ['Tenant', tenant && <Text key="tenant" of={tenant} />],
           ['Data', <DataLink key="data" path={profilePathOf(name)} />],
-          ['Hosts', hosts === 0 ? 'none' : links],
+          [hosts > PAGE_HOSTS ? count(hosts, 'host') : 'Hosts', hosts === 0 ? 'none' : links],
         ]}
       />
-      {hosts > MAX_HOSTS && (
-        <footer class="muted">The first of {count(hosts, 'host')}. metadctl lists all.</footer>
-      )}
+      <Pages cursors={cursors} next={value?.cursor ?? null} onChange={setCursors} />
     </Card>
   );
 }
