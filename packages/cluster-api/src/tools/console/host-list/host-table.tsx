@@ -8,11 +8,11 @@ import type {
   RosterSort,
 } from '@metad/metad-api/client';
 import { grantOf } from '../../shared/grant.ts';
+import { withProfileKey } from '../../shared/hosts/profile-changes.ts';
 import { StateBadges } from '../delivery/host-status.tsx';
 import { REQUESTS_REFRESH_MS } from '../delivery/requests.tsx';
 import { explainGuestStatus } from '../delivery/states.ts';
 import { hasDifferingAddresses } from '../hosts/addresses.ts';
-import { withProfileKey } from '../hosts/host-profiles.ts';
 import { Badge, type SortingHead, Table } from '../parts/layout.tsx';
 import { Ago, ProfileLinks, shortened, Text } from '../parts/text.tsx';
 import { type HostFilter, LINKS } from '../state/route.ts';

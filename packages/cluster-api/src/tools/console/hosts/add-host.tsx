@@ -3,6 +3,7 @@ import { canonicalPath } from '@metad/kv-store/internal/path';
 import { type HostMemberChanges, type HostMembers, mapMembers } from '@metad/metad-api/internal/host-members';
 import { grantDifferences, NO_GRANT } from '../../shared/grant.ts';
 import { editGrant } from '../../shared/grant-edit.ts';
+import { withProfileKey } from '../../shared/hosts/profile-changes.ts';
 import { FormCard } from '../changes/form-card.tsx';
 import { MappingField } from '../changes/mapping-field.tsx';
 import { changedKeys, MAPPING_HINT } from '../changes/mapping-text.ts';
@@ -23,7 +24,7 @@ import { useRead } from '../state/use-read.ts';
 import { ADDRESSES_HINT, TAKE_OVER } from './addresses.ts';
 import { firstUserData } from './boot-plans.ts';
 import { initialGrantOf, planHost } from './host-plans.ts';
-import { PROFILES_FIELD, withProfileKey } from './host-profiles.ts';
+import { PROFILES_FIELD } from './profile-plans.ts';
 
 const BLANK = { name: '', addresses: '', like: '', keys: '', forbidden: '', userData: '' };
 /**

@@ -2,12 +2,13 @@ import { profileNameOf } from '@metad/kv-store/internal/host-model';
 import type { BootFile } from '@metad/metad-api/client';
 import { bootFileSubject } from '../../shared/differences.ts';
 import { type BootChange, planChange } from '../../shared/hosts/host-changes.ts';
+import { planProfile } from '../../shared/hosts/profile-changes.ts';
 import type { BatchPlan } from '../../shared/previews.ts';
 import { mergeText } from '../changes/merge-text.ts';
 import type { PlanContext } from '../changes/review.tsx';
 import { readStoredFile, textIn } from '../parts/boot-text.ts';
 import { readExisting } from './host-plans.ts';
-import { profileTargetOf, readExistingProfile } from './profile-plans.ts';
+import { readExistingProfile } from './profile-plans.ts';
 
 export interface FileEdit {
   readonly file: BootFile;
@@ -27,13 +28,8 @@ export function firstUserData(host: string, text: string): BootChange {
 export async function planFile(owner: string, edit: FileEdit, context: PlanContext): Promise<BatchPlan> {
   const name = profileNameOf(owner);
   if (name !== null) {
-    const { profile, conditions } = await readExistingProfile(name, context);
-    const { differences, warnings, cloudInit } = await changeFile(owner, profile.files, edit, context);
-    return {
-      differences,
-      warnings,
-      batch: { if: conditions, do: [{ put: profileTargetOf(name), value: { cloudInit } }] },
-    };
+    const present = await readExistingProfile(name, context);
+    return planProfile(present, { boot: await changeFile(owner, present.before.files, edit, context) });
   }
   const before = await readExisting(owner, context);
   const boot = await changeFile(owner, before.record?.files ?? [], edit, context);

@@ -17,7 +17,7 @@ import { mayAccess } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { ADDRESSES_HINT, TAKE_OVER } from './addresses.ts';
 import { type HostWhenOpened, planHost, withDataRemoved } from './host-plans.ts';
-import { PROFILES_FIELD } from './host-profiles.ts';
+import { PROFILES_FIELD } from './profile-plans.ts';
 
 /** The unsaved form. `addresses` holds the typed addresses, and `keys` the typed mapping. */
 interface Draft {

@@ -2,11 +2,11 @@ import { allNetworksOf } from '@metad/kv-store/internal/host-model';
 import type { HostReport, ManagedHost, RosterHost } from '@metad/metad-api/client';
 import { HOST_MEMBERS } from '@metad/metad-api/internal/host-members';
 import type { Grant } from '../../shared/grant.ts';
+import { withProfileKey } from '../../shared/hosts/profile-changes.ts';
 import { describeReboot } from '../../shared/hosts/reboots.ts';
 import { Badge, Card, Facts } from '../parts/layout.tsx';
 import { useEmptyTargets } from '../parts/path-hints.tsx';
 import { DataLink, GatewayLink, ProfileLinks, shortened, Text, Time } from '../parts/text.tsx';
-import { withProfileKey } from './host-profiles.ts';
 
 // The read-only cards of a host's page.
 

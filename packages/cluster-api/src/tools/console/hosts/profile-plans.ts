@@ -1,7 +1,7 @@
-import { recordDifferences } from '../../shared/differences.ts';
+import { planProfile } from '../../shared/hosts/profile-changes.ts';
 import type { BatchPlan } from '../../shared/previews.ts';
-import { targetOf } from '../../shared/values.ts';
 import type { PlanContext } from '../changes/review.tsx';
+import { MAX_LIST_CHARACTERS } from '../parts/limits.ts';
 
 /** The unsaved form of a profile. */
 export interface ProfileDraft {
@@ -10,40 +10,32 @@ export interface ProfileDraft {
   readonly tenant: string;
 }
 
-export const profileTargetOf = (name: string): string => targetOf('/v1/profiles', `/${name}`);
+/** The field of both host forms for the list of profiles. */
+export const PROFILES_FIELD = {
+  label: 'Profiles',
+  placeholder: 'base web',
+  hint: 'Optional. It gets their boot files, and their data at /self/profile. Later ones win, and its own files win over all.',
+  limit: MAX_LIST_CHARACTERS,
+};
 
-/** Reads a profile, with conditions that hold while it is unchanged. Throws an error for the user if it is missing. */
+/** Reads a profile for `planProfile`. Throws an error for the user if it is missing. */
 export async function readExistingProfile(name: string, { client, signal }: PlanContext) {
   const state = await client.profiles.get(name, { signal });
-  if (!state.found)
-    throw new Error(`Somebody has removed the profile ${name}. The history can bring it back`);
-  const conditions = [{ tree: 'profile', path: `/${name}`, version: state.version }] as const;
-  return { profile: state.value, conditions };
+  if (state.found) return { name, before: state.value, version: state.version };
+  throw new Error(`Somebody has removed the profile ${name}. The history can bring it back`);
 }
 
 /** Plans to add a profile, or to change its tenant. */
-export async function planProfile(
+export async function planDraft(
   { isNew, name, tenant }: ProfileDraft,
   context: PlanContext,
 ): Promise<BatchPlan> {
-  if (isNew && (await context.client.profiles.get(name, { signal: context.signal })).found)
-    throw new Error('A profile with this name exists. Choose another name');
-  const before = isNew ? null : await readExistingProfile(name, context);
-  return {
-    differences: recordDifferences(`profile ${name}`, before && { tenant: before.profile.tenant }, {
-      tenant,
-    }),
-    batch: {
-      if: before?.conditions ?? [{ tree: 'profile', path: `/${name}`, absent: true }],
-      do: [{ put: profileTargetOf(name), value: { tenant } }],
-    },
-  };
+  if (!isNew) return planProfile(await readExistingProfile(name, context), { tenant });
+  const { found, version } = await context.client.profiles.get(name, { signal: context.signal });
+  if (found) throw new Error('A profile with this name exists. Choose another name');
+  return planProfile({ name, before: null, version }, { tenant });
 }
 
 export async function planProfileRemoval(name: string, context: PlanContext): Promise<BatchPlan> {
-  const { profile, conditions } = await readExistingProfile(name, context);
-  return {
-    differences: recordDifferences(`profile ${name}`, { tenant: profile.tenant, files: profile.files }, null),
-    batch: { if: conditions, do: [{ delete: profileTargetOf(name) }] },
-  };
+  return planProfile(await readExistingProfile(name, context), null);
 }

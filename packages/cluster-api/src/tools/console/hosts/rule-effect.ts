@@ -5,8 +5,8 @@ import { Access } from '@metad/metad-api/internal/access';
 import { withDerivedRules, withoutDerivedRules } from '../../shared/derived-rules.ts';
 import { MAX_VALUES } from '../../shared/explanation.ts';
 import { type Grant, targetsOf } from '../../shared/grant.ts';
+import { withProfileKey } from '../../shared/hosts/profile-changes.ts';
 import type { ReadOptions } from '../state/use-read.ts';
-import { withProfileKey } from './host-profiles.ts';
 
 // The logic of the rules editor: the preview of what new rules show and hide, and the merge of concurrent edits. A
 // grant is a mapping with its access rules. A target is a path of the data that a key of the mapping leads to.

@@ -1,7 +1,7 @@
 import { PROFILE_NAME } from '@metad/kv-store/internal/host-model';
 import { FormCard } from '../changes/form-card.tsx';
 import { Review } from '../changes/review.tsx';
-import { type ProfileDraft, planProfile } from '../hosts/profile-plans.ts';
+import { type ProfileDraft, planDraft } from '../hosts/profile-plans.ts';
 import { Field } from '../parts/fields.tsx';
 import { MAX_NAME_CHARACTERS } from '../parts/limits.ts';
 import { LINKS, navigate } from '../state/route.ts';
@@ -25,7 +25,7 @@ export function ProfileEditor({
     <Review
       title={`${isNew ? 'Add' : 'Change'} ${name}?`}
       words={isNew ? ['Add the profile', 'Added the profile'] : ['Save', 'Saved the profile']}
-      plan={(context) => planProfile({ isNew, name, tenant }, context)}
+      plan={(context) => planDraft({ isNew, name, tenant }, context)}
       onDone={() => {
         onChange(null);
         navigate(LINKS.profile(name));

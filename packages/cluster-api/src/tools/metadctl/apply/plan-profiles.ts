@@ -1,10 +1,11 @@
 import { isAtOrBelow } from '@metad/kv-store';
 import { PROFILES, profilePathOf } from '@metad/kv-store/internal/host-model';
+import { planProfile } from '../../shared/hosts/profile-changes.ts';
 import { bootFolderOf, CLOUD_INIT, type DesiredState } from '../desired-state/desired-state.ts';
 import { refusalOf } from '../desired-state/source-locations.ts';
 import { EXIT } from '../framework/command-error.ts';
 import { planBootFiles } from '../hosts/cloud-init.ts';
-import { describeMissing, planProfile } from '../hosts/profiles.ts';
+import { describeMissing } from '../hosts/profiles.ts';
 import type { ActualState } from './actual-state.ts';
 import { stepOf } from './plan-hosts.ts';
 import { PHASE, type Step, VERSION_PLACEHOLDER } from './steps.ts';

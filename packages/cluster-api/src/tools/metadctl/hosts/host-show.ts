@@ -1,10 +1,11 @@
-import { allNetworksOf, PROFILE_KEY, profilePathOf } from '@metad/kv-store/internal';
+import { allNetworksOf } from '@metad/kv-store/internal';
 import type { HostVm, ManagedHost } from '@metad/metad-api/client';
 import { HOST_MEMBERS, membersOf } from '@metad/metad-api/internal/host-members';
 import type { Command } from 'commander';
 import { type Grant, releasedGrantsOf } from '../../shared/grant.ts';
 import { type AddressGrant, firstGrant, grantsDiffer, type Host } from '../../shared/hosts/host.ts';
 import { identityFields } from '../../shared/hosts/host-changes.ts';
+import { withProfileKey } from '../../shared/hosts/profile-changes.ts';
 import { describeReboot, REBOOT_RISK } from '../../shared/hosts/reboots.ts';
 import { printable } from '../../shared/text.ts';
 import {
@@ -109,9 +110,7 @@ function formatHost(host: Host, seen: Seen): string {
   const { addressGrants } = host;
   const name = printable(host.name ?? '-');
   const title = `${name}  ${addressGrants.map(({ address }) => address).join(' ') || '(no address)'}`;
-  const layers = host.record?.profiles?.map(profilePathOf);
-  const linesOf = (grant: Grant) =>
-    formatGrant(layers ? { ...grant, mapping: new Map([...grant.mapping, [PROFILE_KEY, layers]]) } : grant);
+  const linesOf = (grant: Grant) => formatGrant(withProfileKey(grant, host.record?.profiles));
   // A host remembers the grant (mapping and rules) of an address that it has released. Its next address in that network
   // gets no more access than that.
   const next = [...releasedGrantsOf(host.record)].flatMap(([network, grant]) => [

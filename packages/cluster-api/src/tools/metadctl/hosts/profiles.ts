@@ -1,10 +1,6 @@
-import { PROFILES_LEVEL, profilePathOf } from '@metad/kv-store/internal';
+import { PROFILES_LEVEL } from '@metad/kv-store/internal';
 import type { ManagedProfile } from '@metad/metad-api/client';
-import { recordDifferences } from '../../shared/differences.ts';
-import type { BootChange } from '../../shared/hosts/host-changes.ts';
-import type { BatchPlan } from '../../shared/previews.ts';
 import { printable } from '../../shared/text.ts';
-import { targetOf } from '../../shared/values.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import { needsUpgrade, nullBelowLevel3 } from '../framework/feature-level.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
@@ -62,34 +58,4 @@ export function filesWithOrigins(
     ];
     return `${file} (${origins.join(' + ')})`;
   });
-}
-
-/**
- * Plans to write a profile, or with `wanted` null to remove it. The write fails if the profile has changed since
- * `version`.
- */
-export function planProfile(
-  { name, before, version }: { name: string; before: ManagedProfile | null; version: number },
-  wanted: { readonly tenant?: string | undefined; readonly boot: BootChange | null } | null,
-): BatchPlan {
-  const [place, path] = [`profile ${name}`, `/${name}`];
-  const target = targetOf('/v1/profiles', path);
-  const conditions = [
-    { tree: 'profile', path, ...(before ? { version } : { absent: true as const }) } as const,
-  ];
-  const { tenant = before?.tenant, boot } = wanted ?? {};
-  const differences = wanted
-    ? [...recordDifferences(place, { tenant: before?.tenant }, { tenant }), ...(boot?.differences ?? [])]
-    : recordDifferences(place, { tenant: before?.tenant, files: before?.files }, {});
-  if (before === null) differences.unshift({ kind: 'record', place, from: null, to: profilePathOf(name) });
-  if (wanted === null) differences.unshift({ kind: 'record', place, from: profilePathOf(name), to: null });
-  // Only what changes is sent, because boot files need the scope `admin`.
-  const value = {
-    ...(tenant !== undefined && tenant !== before?.tenant && { tenant }),
-    ...(boot?.cloudInit !== undefined && boot.differences.length > 0 && { cloudInit: boot.cloudInit }),
-  };
-  return {
-    differences,
-    batch: { if: conditions, do: [wanted ? { put: target, value } : { delete: target }] },
-  };
 }

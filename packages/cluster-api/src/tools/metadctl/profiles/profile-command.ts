@@ -2,6 +2,7 @@ import { BOOT_FILES, profilePathOf } from '@metad/kv-store/internal/host-model';
 import type { BootFile, ManagedProfile } from '@metad/metad-api/client';
 import { Command, Option } from 'commander';
 import type { Parsed } from '../../shared/files/tree.ts';
+import { planProfile } from '../../shared/hosts/profile-changes.ts';
 import { printable } from '../../shared/text.ts';
 import { valuesAt } from '../../shared/values.ts';
 import { planChanges } from '../data/data-changes.ts';
@@ -21,7 +22,7 @@ import { formatTable, withoutControls } from '../framework/output.ts';
 import { type PlannedWrite, type WriteFlags, writeCommand, writeRetrying } from '../framework/write.ts';
 import { planBootFiles, readStoredFiles, warningsOfFiles } from '../hosts/cloud-init.ts';
 import { CLOUD_INIT_OPTION, type HostFlags, REMOVE_FILE_OPTION } from '../hosts/host-flags.ts';
-import { allProfiles, firstProfiles, planProfile, readExistingProfile } from '../hosts/profiles.ts';
+import { allProfiles, firstProfiles, readExistingProfile } from '../hosts/profiles.ts';
 
 interface SetFlags extends WriteFlags, Pick<HostFlags, 'cloud_init' | 'remove_file' | 'tenant'> {
   readonly data?: string;
