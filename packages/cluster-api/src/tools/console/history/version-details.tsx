@@ -7,7 +7,8 @@ import type {
   RecordChange,
 } from '@metad/metad-api/client';
 import { bootFileSubject } from '../../shared/differences.ts';
-import { MAX_FILE_CHARACTERS, readStoredFile, textIn } from '../parts/boot-text.ts';
+import { readStoredFile } from '../../shared/hosts/stored-files.ts';
+import { MAX_FILE_CHARACTERS, textIn } from '../parts/boot-text.ts';
 import { Differences, type LinkedDifference } from '../parts/differences.tsx';
 import { linkOfOwner } from '../state/route.ts';
 import { maySeeHosts } from '../state/scopes.ts';

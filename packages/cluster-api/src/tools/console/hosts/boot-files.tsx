@@ -1,8 +1,9 @@
 import { bootPathOf, profileNameOf, profilePathOf } from '@metad/kv-store/internal/host-model';
 import type { BootFile, ManagedHost } from '@metad/metad-api/client';
 import { useState } from 'preact/hooks';
+import { readStoredFile } from '../../shared/hosts/stored-files.ts';
 import { Review } from '../changes/review.tsx';
-import { MAX_FILE_CHARACTERS, readStoredFile, textIn } from '../parts/boot-text.ts';
+import { MAX_FILE_CHARACTERS, textIn } from '../parts/boot-text.ts';
 import { Switch } from '../parts/controls.tsx';
 import { Card } from '../parts/layout.tsx';
 import { Loaded } from '../parts/notice.tsx';

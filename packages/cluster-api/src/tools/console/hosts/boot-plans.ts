@@ -3,10 +3,11 @@ import type { BootFile } from '@metad/metad-api/client';
 import { bootFileSubject } from '../../shared/differences.ts';
 import { type BootChange, planChange } from '../../shared/hosts/host-changes.ts';
 import { planProfile } from '../../shared/hosts/profile-changes.ts';
+import { readStoredFiles } from '../../shared/hosts/stored-files.ts';
 import type { BatchPlan } from '../../shared/previews.ts';
 import { mergeText } from '../changes/merge-text.ts';
 import type { PlanContext } from '../changes/review.tsx';
-import { readStoredFile, textIn } from '../parts/boot-text.ts';
+import { textIn } from '../parts/boot-text.ts';
 import { readExisting } from './host-plans.ts';
 import { readExistingProfile } from './profile-plans.ts';
 
@@ -52,13 +53,9 @@ async function changeFile(
   owner: string,
   files: readonly BootFile[],
   { file, base, text }: FileEdit,
-  { client, signal }: PlanContext,
+  context: PlanContext,
 ) {
-  const stored = new Map<BootFile, Uint8Array>();
-  for (const one of files) {
-    const state = await readStoredFile(client, owner, one, { signal });
-    if (state.found) stored.set(one, state.value);
-  }
+  const stored = await readStoredFiles(owner, files, context);
   const bytes = stored.get(file);
   // A three-way merge: `base` is the text that the user started from, `text` is the user's result, and `theirs` is the
   // text that is stored now.

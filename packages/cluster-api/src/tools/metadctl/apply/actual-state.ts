@@ -1,18 +1,17 @@
 import { isAtOrBelow, parentOf, ROOT } from '@metad/kv-store';
 import { PROFILES_LEVEL, profilePathOf } from '@metad/kv-store/internal';
 import type {
-  BootFile,
   ManagedHost,
   ManagedNetwork,
   ManagedProfile,
   ManagedRange,
   UnnamedClient,
 } from '@metad/metad-api/client';
+import { readStoredFiles, type StoredFiles } from '../../shared/hosts/stored-files.ts';
 import { isForbidden, valueAbove } from '../data/selection.ts';
 import { needsUpgrade, nullBelowLevel3 } from '../framework/feature-level.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { hideProgress, showProgress } from '../framework/progress.ts';
-import { readStoredFiles } from '../hosts/cloud-init.ts';
 
 /**
  * Which parts of the cluster's state to read. `apply` reads only what its files concern, so it needs no other rights.
@@ -49,7 +48,7 @@ export interface ActualState {
   readonly networks: ReadonlyMap<string, ManagedNetwork>;
   readonly profiles: ReadonlyMap<string, ManagedProfile>;
   /** By the name of a host, or the path of a profile. */
-  readonly bootFiles: ReadonlyMap<string, ReadonlyMap<BootFile, Uint8Array>>;
+  readonly bootFiles: ReadonlyMap<string, StoredFiles>;
 }
 
 const PARALLEL_READS = 8;
@@ -120,15 +119,13 @@ export async function readActualState(scope: ReadScope, session: ManageSession):
     const networks = await readByName(scope.networks, client.networks.list({ signal }), ({ name }) => name);
     const profiles = await readProfiles();
     const owners = [
-      ...[...hosts.values()].map((one) => [one.name, client.hosts, one] as const),
-      ...[...profiles.values()].map((one) => [profilePathOf(one.name), client.profiles, one] as const),
-    ].filter(([owner]) => scope.wantsBootFiles(owner));
-    const bootFiles = new Map<string, ReadonlyMap<BootFile, Uint8Array>>();
+      ...[...hosts.values()].map((one) => [one.name, one.files] as const),
+      ...[...profiles.values()].map((one) => [profilePathOf(one.name), one.files] as const),
+    ].filter(([owner, files]) => files.length > 0 && scope.wantsBootFiles(owner));
+    const bootFiles = new Map<string, StoredFiles>();
     const work = async (): Promise<void> => {
-      for (let next = owners.pop(); next !== undefined; next = owners.pop()) {
-        const [owner, records, record] = next;
-        if (record.files.length > 0) bootFiles.set(owner, await readStoredFiles(records, record, signal));
-      }
+      for (let next = owners.pop(); next !== undefined; next = owners.pop())
+        bootFiles.set(next[0], await readStoredFiles(...next, session));
     };
     await Promise.all(Array.from({ length: PARALLEL_READS }, work));
     return { hosts, addressesWithoutHost, ranges, networks, profiles, bootFiles };

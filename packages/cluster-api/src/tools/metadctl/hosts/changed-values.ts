@@ -1,19 +1,17 @@
 import { profilePathOf } from '@metad/kv-store/internal/host-model';
-import type { BootFile, ManagedHost, MetadataTree, MetadataValue } from '@metad/metad-api/client';
+import type { ManagedHost, MetadataTree, MetadataValue } from '@metad/metad-api/client';
 import { readMetaData } from '@metad/metad-api/internal';
 import { differencesBetween } from '../../shared/differences.ts';
+import { readStoredFiles, type StoredFiles } from '../../shared/hosts/stored-files.ts';
 import { isForbidden } from '../data/selection.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { leavesOf } from '../framework/output.ts';
 import type { PlannedWrite } from '../framework/write.ts';
-import { readStoredFiles } from './cloud-init.ts';
 import type { HostFlags } from './host-flags.ts';
 import { readExistingProfile } from './profiles.ts';
 
 // A plan shows only a list of profiles, and the hash of a meta-data. The node's preview adds the values that a host may
 // newly read, but not which layer wins. This file works that out, without regard to the host's forbidding rules.
-
-type Files = ReadonlyMap<BootFile, Uint8Array>;
 
 /** Returns a function that adds the values that `--profile` and `--meta` change to the plan of a host. */
 export function changedValuesAdder({ profile: list, meta }: HostFlags, session: ManageSession) {
@@ -21,20 +19,21 @@ export function changedValuesAdder({ profile: list, meta }: HostFlags, session: 
   const profiles = new Map<string, MetadataTree>();
   const readProfile = async (name: string) => {
     const { value: record } = await readExistingProfile(name, session);
-    const data = list && (await client.data.get(profilePathOf(name), { signal }));
-    const layer = layerOf(`profile ${name}`, await readStoredFiles(client.profiles, record, signal));
+    const path = profilePathOf(name);
+    const data = list && (await client.data.get(path, { signal }));
+    const layer = layerOf(`profile ${name}`, await readStoredFiles(path, record.files, session));
     return data?.found ? { ...layer, self: { profile: data.value } } : layer;
   };
-  const valuesOf = async (names: readonly string[], own: Files) => {
+  const valuesOf = async (names: readonly string[], own: StoredFiles) => {
     for (const name of names) if (!profiles.has(name)) profiles.set(name, await readProfile(name));
     const layers = [...names.map((name) => profiles.get(name) ?? {}), layerOf('its own', own)];
     return new Map(leavesOf(layers.reduce<MetadataValue>(merge, {})));
   };
-  return async (plan: PlannedWrite, record: ManagedHost, files?: Files): Promise<PlannedWrite> => {
+  return async (plan: PlannedWrite, record: ManagedHost, files?: StoredFiles): Promise<PlannedWrite> => {
     if ((list ?? meta) === undefined || plan.differences.length === 0) return plan;
     const [before, after] = [record.profiles ?? [], list ?? record.profiles ?? []];
     try {
-      const stored = await readStoredFiles(client.hosts, record, signal);
+      const stored = await readStoredFiles(record.name, record.files, session);
       const changes = differencesBetween(
         await valuesOf(before, stored),
         await valuesOf(after, files ?? stored),
@@ -57,7 +56,7 @@ export function changedValuesAdder({ profile: list, meta }: HostFlags, session: 
 }
 
 /** The values of `meta-data` as texts, and `origin` for each other file. The two files of the network count as one. */
-function layerOf(origin: string, files: Files): MetadataTree {
+function layerOf(origin: string, files: StoredFiles): MetadataTree {
   const read = readMetaData(Buffer.from(files.get('meta-data') ?? []));
   const plain = (_: string, one: { text?: string }) =>
     one instanceof Map ? Object.fromEntries(one) : (one.text ?? one);

@@ -2,20 +2,14 @@ import { isUtf8 } from 'node:buffer';
 import { hash } from 'node:crypto';
 import { join } from 'node:path';
 import { dataPathOf } from '@metad/kv-store/internal/host-model';
-import type {
-  BatchPatch,
-  BootFile,
-  ManagedHost,
-  MetadataTree,
-  MetadataValue,
-  MetadManageClient,
-} from '@metad/metad-api/client';
+import type { BatchPatch, BootFile, ManagedHost, MetadataTree, MetadataValue } from '@metad/metad-api/client';
 import { translateNetwork } from '@metad/metad-api/internal';
 import { bootFileSubject, differencesBetween } from '../../shared/differences.ts';
 import type { Grant } from '../../shared/grant.ts';
 import { editGrant } from '../../shared/grant-edit.ts';
 import { exists, type Host } from '../../shared/hosts/host.ts';
 import type { BootChange } from '../../shared/hosts/host-changes.ts';
+import { readStoredFiles, type StoredFiles } from '../../shared/hosts/stored-files.ts';
 import { targetOf } from '../../shared/values.ts';
 import { type BootFiles, instanceIdIn } from '../framework/boot-files.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
@@ -78,9 +72,8 @@ export async function planBoot(
   const { client, signal } = session;
   if (files === null && (edits.meta ?? edits.removes) === undefined) return null;
   const name = String(host.name);
-  const stored = await readStoredFiles(client.hosts, host.record, signal);
-  const wanted = { content: new Map(), isSingleFile: true, ...files, ...edits };
-  const change = planBootFiles(name, { record: host.record, stored }, wanted);
+  const stored = await readStoredFiles(name, host.record?.files, session);
+  const change = planBootFiles(name, { record: host.record, stored }, { ...files, ...edits });
   if (files === null) return change;
   const path = seedPathOf(host);
   const target = targetOf('/v1/data', path);
@@ -105,8 +98,6 @@ export async function planBoot(
     operations: [...change.operations, ...(state.found ? [{ delete: target }] : [])],
   };
 }
-
-type StoredFiles = ReadonlyMap<BootFile, Uint8Array>;
 
 interface BootEdits {
   /** The id that the same write sets, if any. */
@@ -140,16 +131,14 @@ export function warningsOfFiles(
 export function planBootFiles(
   name: string,
   { record, stored }: { readonly record: ManagedHost | null; readonly stored: StoredFiles },
-  wanted: Pick<BootFiles, 'content' | 'isSingleFile'> & BootEdits,
+  { content = new Map(), isSingleFile = true, ...wanted }: Partial<BootFiles> & BootEdits,
 ): BootChange {
   const kept = new Map(
-    wanted.isSingleFile
-      ? [...stored].filter(([file]) => !wanted.content.has(file) && !wanted.removes?.includes(file))
-      : [],
+    isSingleFile ? [...stored].filter(([file]) => !content.has(file) && !wanted.removes?.includes(file)) : [],
   );
-  const files = new Map([...kept, ...wanted.content]);
+  const files = new Map([...kept, ...content]);
   if (wanted.meta !== undefined) {
-    if (wanted.content.size === 0 && record?.mapping[SEED_KEY.slice(1)] !== undefined)
+    if (content.size === 0 && record?.mapping[SEED_KEY.slice(1)] !== undefined)
       throw new CommandError(
         `${name} gets its meta-data through the mapping key cloud-init; first give it its own boot files, with --cloud-init FOLDER`,
         EXIT.conflict,
@@ -179,20 +168,6 @@ export function planBootFiles(
 function keepInstanceId({ name, instanceId }: ManagedHost, kept: StoredFiles): BatchPatch[] {
   if ((instanceIdIn(kept) ?? instanceId) === instanceId) return [];
   return [{ patch: targetOf('/v1/hosts', `/${name}`), value: { instanceId } }];
-}
-
-export async function readStoredFiles(
-  owners: MetadManageClient['hosts' | 'profiles'],
-  record: Pick<ManagedHost, 'name' | 'files'> | null,
-  signal: AbortSignal,
-): Promise<StoredFiles> {
-  const files = new Map<BootFile, Uint8Array>();
-  if (record === null) return files;
-  for (const name of record.files) {
-    const file = await owners.file(record.name, name, { signal });
-    if (file.found) files.set(name, file.value);
-  }
-  return files;
 }
 
 function summaryOf(bytes: Uint8Array): string {

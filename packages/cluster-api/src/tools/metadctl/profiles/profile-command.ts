@@ -3,6 +3,7 @@ import type { BootFile, ManagedProfile } from '@metad/metad-api/client';
 import { Command, Option } from 'commander';
 import type { Parsed } from '../../shared/files/tree.ts';
 import { planProfile } from '../../shared/hosts/profile-changes.ts';
+import { readStoredFiles } from '../../shared/hosts/stored-files.ts';
 import { printable } from '../../shared/text.ts';
 import { valuesAt } from '../../shared/values.ts';
 import { planChanges } from '../data/data-changes.ts';
@@ -20,7 +21,7 @@ import {
 } from '../framework/manage-command.ts';
 import { formatTable, withoutControls } from '../framework/output.ts';
 import { type PlannedWrite, type WriteFlags, writeCommand, writeRetrying } from '../framework/write.ts';
-import { planBootFiles, readStoredFiles, warningsOfFiles } from '../hosts/cloud-init.ts';
+import { planBootFiles, warningsOfFiles } from '../hosts/cloud-init.ts';
 import { CLOUD_INIT_OPTION, type HostFlags, REMOVE_FILE_OPTION } from '../hosts/host-flags.ts';
 import { allProfiles, firstProfiles, readExistingProfile } from '../hosts/profiles.ts';
 
@@ -77,8 +78,8 @@ async function planSet(
   const state = await client.profiles.get(name, { signal });
   if (!state.found) await firstProfiles(session);
   const [before, path] = [state.found ? state.value : null, profilePathOf(name)];
-  const wanted = files || removes ? { content: new Map(), isSingleFile: true, ...files, removes } : null;
-  const stored = await readStoredFiles(client.profiles, wanted && before, signal);
+  const wanted = files || removes ? { ...files, removes } : null;
+  const stored = await readStoredFiles(path, wanted ? before?.files : [], session);
   const boot = wanted && planBootFiles(path, { record: null, stored }, wanted);
   const plan = {
     ...planProfile({ name, before, version: state.version }, { tenant, boot }),
