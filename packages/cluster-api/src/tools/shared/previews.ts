@@ -21,6 +21,15 @@ export interface BatchPlan {
   readonly batch: Batch<BatchOperation | BatchPatch>;
 }
 
+/** Joins plans into one write. */
+export function joinPlans(plans: readonly BatchPlan[]): BatchPlan {
+  return {
+    differences: plans.flatMap(({ differences }) => differences),
+    warnings: plans.flatMap(({ warnings = [] }) => warnings),
+    batch: { if: plans.flatMap(({ batch }) => batch.if ?? []), do: plans.flatMap(({ batch }) => batch.do) },
+  };
+}
+
 /** The fields of a host that the cluster may change although the write does not name them. */
 const DERIVED_FIELDS = ['networks', 'instanceId', 'tenant'];
 

@@ -1,4 +1,5 @@
 import { type Host, hostOf } from '../../shared/hosts/host.ts';
+import { joinPlans } from '../../shared/previews.ts';
 import { printable } from '../../shared/text.ts';
 import { type BootFiles, hostNameIn, instanceIdIn } from '../framework/boot-files.ts';
 import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
@@ -117,10 +118,5 @@ export async function planTogether(
     if (operations > MAX_EDITED_HOSTS || bytes > MAX_WRITE_BYTES)
       throw new CommandError(`this change is too large for one write; ${ADVICE}`, EXIT.usage);
   }
-  return {
-    differences: plans.flatMap(({ differences }) => differences),
-    warnings: [...warnings],
-    needsConsent: true,
-    batch: { if: plans.flatMap(({ batch }) => batch.if ?? []), do: plans.flatMap(({ batch }) => batch.do) },
-  };
+  return { ...joinPlans(plans), warnings: [...warnings], needsConsent: true };
 }

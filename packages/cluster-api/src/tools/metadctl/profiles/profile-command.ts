@@ -4,6 +4,7 @@ import { Command, Option } from 'commander';
 import type { Parsed } from '../../shared/files/tree.ts';
 import { planProfile } from '../../shared/hosts/profile-changes.ts';
 import { readStoredFiles } from '../../shared/hosts/stored-files.ts';
+import { joinPlans } from '../../shared/previews.ts';
 import { printable } from '../../shared/text.ts';
 import { valuesAt } from '../../shared/values.ts';
 import { planChanges } from '../data/data-changes.ts';
@@ -99,15 +100,7 @@ async function withData(
   const data = await planChanges([{ path, before: content.values, after }], content, session, {
     requiresUnchanged: true,
   });
-  if (data.differences.length === 0) return plan;
-  return {
-    differences: [...plan.differences, ...data.differences],
-    warnings: [...(plan.warnings ?? []), ...(data.warnings ?? [])],
-    batch: {
-      if: [...(plan.batch.if ?? []), ...(data.batch.if ?? [])],
-      do: [...plan.batch.do, ...data.batch.do],
-    },
-  };
+  return data.differences.length === 0 ? plan : joinPlans([plan, data]);
 }
 
 function removeCommand(options: ProgramOptions): Command {
