@@ -3,7 +3,7 @@ import type { ManagedHost, MetadataTree, MetadataValue } from '@metad/metad-api/
 import { readMetaData } from '@metad/metad-api/internal';
 import { differencesBetween } from '../../shared/differences.ts';
 import { readStoredFiles, type StoredFiles } from '../../shared/hosts/stored-files.ts';
-import { isForbidden } from '../data/selection.ts';
+import { statusOf } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { leavesOf } from '../framework/output.ts';
 import type { PlannedWrite } from '../framework/write.ts';
@@ -47,7 +47,7 @@ export function changedValuesAdder({ profile: list, meta }: HostFlags, session: 
       );
       return { ...plan, differences: [...plan.differences, ...shown] };
     } catch (error) {
-      if (!isForbidden(error)) throw error;
+      if (statusOf(error) !== 403) throw error;
       const warning =
         'this credential may not read all boot files and profiles, so changed values are not shown';
       return { ...plan, warnings: [...(plan.warnings ?? []), warning] };
