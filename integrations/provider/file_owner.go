@@ -99,10 +99,10 @@ func (o fileOwner) plan(config, prior object, a adopted) (computed object, warni
 	return computed, warnings, nil
 }
 
-// withContent adds the boot files and the data to a record whose document is `stored`.
-func (o fileOwner) withContent(ctx context.Context, api *client.Manage, prior, stored object, record *remote) (*remote, error) {
+// withContent adds the boot files and the data to the attributes of a record.
+func (o fileOwner) withContent(ctx context.Context, api *client.Manage, prior object, record *remote) (*remote, error) {
 	path := o.dataPathOf(asString(prior["name"]))
-	err := o.readBootFiles(ctx, api, prior, stored, record.attributes)
+	err := o.readBootFiles(ctx, api, prior, record)
 	if err != nil {
 		return nil, err
 	}
@@ -118,11 +118,11 @@ func (o fileOwner) withContent(ctx context.Context, api *client.Manage, prior, s
 	return record, nil
 }
 
-// readBootFiles adds the files' checksums to `attributes`. It adds a file's text only if the state already has it in
+// readBootFiles adds the files' checksums to the record. It adds a file's text only if the state already has it in
 // `boot_files`, because any other file may be a secret.
-func (o fileOwner) readBootFiles(ctx context.Context, api *client.Manage, prior, stored, attributes object) error {
+func (o fileOwner) readBootFiles(ctx context.Context, api *client.Manage, prior object, record *remote) error {
 	checksums, texts := object{}, object{}
-	for _, item := range asList(stored["files"]) {
+	for _, item := range asList(record.document["files"]) {
 		name := asString(item)
 		file, err := api.Read(ctx, o.route+asString(prior["name"])+"/files/"+name)
 		if err != nil {
@@ -136,9 +136,9 @@ func (o fileOwner) readBootFiles(ctx context.Context, api *client.Manage, prior,
 			texts[name] = norm.NFC.String(string(file.Body))
 		}
 	}
-	attributes[checksumsAttributeName] = checksums
+	record.attributes[checksumsAttributeName] = checksums
 	if prior["boot_files"] != nil {
-		attributes["boot_files"] = texts
+		record.attributes["boot_files"] = texts
 	}
 	return nil
 }
@@ -201,8 +201,7 @@ func (o fileOwner) preview(t plannedWrite, add recordAdder) client.Write {
 			b.remove("/v1/data" + o.dataPathOf(old))
 		}
 	} else if !t.isNew {
-		c.before = &remote{attributes: t.prior, macs: macsOf(t.prior["macs"])}
-		c.before.profiles, _ = asStrings(t.prior["profiles"])
+		c.before = &remote{attributes: t.prior, document: object{"macs": t.prior["macs"], "profiles": t.prior["profiles"]}}
 	}
 	// Neither call can fail here: the plan has already refused invalid files, and the preview knows of no leases.
 	files, _ := bootFilesOf(t.config)

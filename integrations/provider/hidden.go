@@ -120,5 +120,5 @@ func readHiddenPage(ctx context.Context, api *client.Manage, path, cursor string
 	if page == nil {
 		return nil, err
 	}
-	return page.attributes, nil
+	return page.document, nil
 }

@@ -147,5 +147,5 @@ func planHost(config, prior object, a adopted) (computed object, warnings []stri
 	if plain.IsKnown(config["addresses"]) && plain.IsKnown(config["networks"]) {
 		warnings = append(warnings, addressWarnings(config, prior, a)...)
 	}
-	return computed, slices.Concat(warnings, macWarnings(config, prior), profileWarnings(config, prior)), nil
+	return computed, slices.Concat(warnings, keptListWarnings(config, prior)), nil
 }

@@ -98,7 +98,7 @@ func addressesAfter(c change) ([]string, error) {
 		return wanted, nil
 	}
 	result, shown := slices.Clone(wanted), addressesOf(c.before.attributes["addresses"])
-	for _, address := range c.before.addresses {
+	for _, address := range addressesOf(c.before.document["addresses"]) {
 		isInSameNetwork := func(other string) bool { return networkOf(other) == networkOf(address) }
 		switch {
 		case slices.Contains(wanted, address) || (c.config["addresses"] != nil && slices.Contains(shown, address)):
@@ -142,7 +142,7 @@ func addressWarnings(config, prior object, a adopted) (warnings []string) {
 
 // networksOf returns the networks that a resource names, also by its addresses.
 func networksOf(host object) []string {
-	networks, _ := asStrings(host["networks"])
+	networks := stringsOf(host["networks"])
 	for _, address := range addressesOf(host["addresses"]) {
 		networks = append(networks, networkOf(address))
 	}

@@ -9,7 +9,6 @@ import (
 )
 
 // This file handles the MAC addresses by which a gateway on a hypervisor recognizes a host.
-// A resource manages the MAC addresses of its host only if it has the attribute `macs`.
 
 var unseparatedMAC = regexp.MustCompile(`^([[:xdigit:]]{4})([[:xdigit:]]{4})([[:xdigit:]]{4})$`)
 
@@ -42,34 +41,4 @@ func macsOf(value any) []string {
 	normalized, _ := normalizeMACs(value, nil)
 	macs, _ := normalized.([]string)
 	return macs
-}
-
-// addMACs adds the member `macs` only if the MAC addresses change, because nodes up to release 0.5.0 refuse that member.
-func addMACs(c change, document object) error {
-	if c.config["macs"] == nil {
-		return nil
-	}
-	var present, shown []string
-	if c.before != nil {
-		present, shown = c.before.macs, macsOf(c.before.attributes["macs"])
-	}
-	wanted := macsOf(c.config["macs"])
-	for _, mac := range present {
-		if !slices.Contains(wanted, mac) && !slices.Contains(shown, mac) {
-			return fmt.Errorf("it has the MAC address %s, which the plan has not shown. Nothing was written. List it in macs, or release it", mac)
-		}
-	}
-	if !slices.Equal(present, wanted) {
-		document["macs"] = wanted
-	}
-	return nil
-}
-
-// macWarnings warns if `macs` was removed from the configuration. The plan then shows the addresses as removed, but they stay.
-func macWarnings(config, prior object) []string {
-	kept := macsOf(prior["macs"])
-	if config["macs"] != nil || len(kept) == 0 {
-		return nil
-	}
-	return []string{fmt.Sprintf("the host %q keeps its MAC addresses: %s; to release them, set macs = []", prior["name"], strings.Join(kept, ", "))}
 }

@@ -16,11 +16,10 @@ func readHost(ctx context.Context, api *client.Manage, prior object) (*remote, e
 	name := asString(prior["name"])
 	host, err := readDocument(ctx, api, "/v1/hosts/"+name)
 	// A host that somebody has added under the same name is not this resource.
-	if host == nil || (prior["id"] != nil && prior["id"] != host.attributes["id"]) {
+	if host == nil || (prior["id"] != nil && prior["id"] != host.document["id"]) {
 		return nil, err
 	}
-	stored := host.attributes
-	host.addresses, host.macs = addressesOf(stored["addresses"]), macsOf(stored["macs"])
+	stored := host.document
 	host.attributes = grantOf(stored)
 	for attribute, member := range map[string]string{"id": "id", "instance_id": "instanceId", "tenant": "tenant", "session": "session"} {
 		host.attributes[attribute] = stored[member]
@@ -28,14 +27,12 @@ func readHost(ctx context.Context, api *client.Manage, prior object) (*remote, e
 	host.attributes["identity"] = identityOf(stored)
 	host.attributes["differs"] = differingGrants(stored)
 	readAddresses(prior, stored, host.attributes)
-	if prior["macs"] != nil {
-		host.attributes["macs"] = distinct(stored["macs"])
+	for _, list := range optionalLists {
+		if prior[list.name] != nil {
+			host.attributes[list.name] = distinct(stored[list.name])
+		}
 	}
-	host.profiles, _ = asStrings(stored["profiles"])
-	if prior["profiles"] != nil {
-		host.attributes["profiles"] = distinct(stored["profiles"])
-	}
-	return hosts.withContent(ctx, api, prior, stored, host)
+	return hosts.withContent(ctx, api, prior, host)
 }
 
 func identityOf(stored object) any {

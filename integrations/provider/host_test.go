@@ -114,7 +114,7 @@ func TestAHostManagesMACsOnlyWithTheAttribute(t *testing.T) {
 		"an empty set":           {a, "", a, "", "", ""},
 		"the attribute goes":     {a, "-", a, "-", "keeps its MAC addresses", ""},
 		"the attribute comes":    {"-", a, a, "-", "", ""},
-		"one that no plan shows": {"-", b, a, unchanged, "", "has the MAC address " + a},
+		"one that no plan shows": {"-", b, a, unchanged, "", `has the MAC address "` + a},
 	} {
 		stored := object{"id": "h-1", "instanceId": "i-1", "mapping": object{"node": "/nodes/web"}, "networks": list("default")}
 		maps.Copy(stored, with(c.present))

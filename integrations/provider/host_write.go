@@ -28,14 +28,13 @@ func addHost(c change, files bootFiles, b *batch) error {
 		operation = "put"
 	}
 	// If the resource does not manage the addresses, send them only to release some, as when the host leaves a network.
-	if c.before == nil || c.config["addresses"] != nil || len(addresses) != len(c.before.addresses) {
+	if c.before == nil || c.config["addresses"] != nil || len(addresses) != len(addressesOf(c.before.document["addresses"])) {
 		document["addresses"] = addresses
 	}
-	if err := addMACs(c, document); err != nil {
-		return err
-	}
-	if err := addProfiles(c, document); err != nil {
-		return err
+	for _, list := range optionalLists {
+		if err := list.addTo(document, c); err != nil {
+			return err
+		}
 	}
 	b.awaitsOthers = document["profiles"] != nil
 	b.add(operation, "/v1/hosts/"+c.key, document)
@@ -78,7 +77,7 @@ func readIDs(ctx context.Context, api *client.Manage, c change, files bootFiles)
 		err = errors.New("it was removed at once")
 	}
 	if err == nil {
-		computed["id"], computed["instance_id"] = host.attributes["id"], host.attributes["instanceId"]
+		computed["id"], computed["instance_id"] = host.document["id"], host.document["instanceId"]
 	}
 	return computed, err
 }

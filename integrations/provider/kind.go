@@ -59,13 +59,12 @@ type normalizer func(value any, all object) (any, error)
 
 // remote is a resource as it was read from the cluster.
 type remote struct {
+	// document is the API's response. It also has the parts that the resource does not manage, such as DHCP leases.
+	document object
+	// attributes has the managed parts, with the names of the schema.
 	attributes object
 	// version is that of the read. It is 0 if the resource is empty, so that nothing is stored.
 	version uint64
-	// Only a host has these. They also have the items that the resource does not manage.
-	addresses []string
-	macs      []string
-	profiles  []string
 	// data is that of a host or a profile, if the resource manages it.
 	data *remote
 }
@@ -183,7 +182,7 @@ func documentOf(path string, answer client.Answer) (*remote, error) {
 	if err != nil || !ok {
 		return nil, fmt.Errorf("the answer for %s is not a JSON object", path)
 	}
-	return &remote{attributes: document, version: answer.Version}, nil
+	return &remote{document: document, version: answer.Version}, nil
 }
 
 // putDocument writes a document at the route plus its key. If the key changes, it creates the new document, and then removes
@@ -250,6 +249,12 @@ func asStrings(list any) ([]string, error) {
 		texts = append(texts, text)
 	}
 	return texts, nil
+}
+
+// stringsOf is like asStrings, but returns nil instead of an error, as for a list with an unknown item.
+func stringsOf(list any) []string {
+	texts, _ := asStrings(list)
+	return texts
 }
 
 // normalizeSet sorts a set of strings. Null is the empty set.

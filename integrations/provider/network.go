@@ -79,7 +79,7 @@ func readNetwork(ctx context.Context, api *client.Manage, prior object) (*remote
 	if network == nil {
 		return nil, err
 	}
-	stored := network.attributes
+	stored := network.document
 	network.attributes = object{
 		"proxies": distinct(stored["proxies"]), "max_lag": stored["maxLag"], "session": stored["session"],
 		"neutron": stored["neutron"] == true, "reports": stored["reports"] == true,

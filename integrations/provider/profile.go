@@ -4,15 +4,13 @@ import (
 	"context"
 	"fmt"
 	"net/http"
-	"slices"
-	"strings"
 
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 
 	"metad/integrations/client"
 )
 
-// This file has the resource metad_profile, and the attribute `profiles` of metad_host.
+// This file defines the resource metad_profile: boot files and data that many hosts share.
 
 var profileKind = kind{
 	name: "profile",
@@ -41,9 +39,8 @@ func readProfile(ctx context.Context, api *client.Manage, prior object) (*remote
 	if profile == nil {
 		return nil, err
 	}
-	stored := profile.attributes
-	profile.attributes = object{"tenant": stored["tenant"]}
-	return profiles.withContent(ctx, api, prior, stored, profile)
+	profile.attributes = object{"tenant": profile.document["tenant"]}
+	return profiles.withContent(ctx, api, prior, profile)
 }
 
 func writeProfile(ctx context.Context, api *client.Manage, c change) (writeResult, error) {
@@ -63,35 +60,4 @@ func addProfile(c change, files bootFiles, b *batch) error {
 	addFiles(c, files, document)
 	b.add("put", profiles.route+c.key, document)
 	return nil
-}
-
-// addProfiles adds the member `profiles` to a host only if the list changes, because nodes up to release 0.6.0 refuse it.
-func addProfiles(c change, document object) error {
-	if c.config["profiles"] == nil {
-		return nil
-	}
-	var present, shown []string
-	if c.before != nil {
-		present = c.before.profiles
-		shown, _ = asStrings(c.before.attributes["profiles"])
-	}
-	wanted, err := asStrings(c.config["profiles"])
-	for _, name := range present {
-		if !slices.Contains(wanted, name) && !slices.Contains(shown, name) {
-			return fmt.Errorf("it has the profile %q, which the plan has not shown. Nothing was written. List it in profiles, or take it from the host", name)
-		}
-	}
-	if !slices.Equal(present, wanted) {
-		document["profiles"] = wanted
-	}
-	return err
-}
-
-// profileWarnings warns if `profiles` was removed from a host's configuration. The plan then shows them as removed, but they stay.
-func profileWarnings(config, prior object) []string {
-	kept, _ := asStrings(prior["profiles"])
-	if config["profiles"] != nil || len(kept) == 0 {
-		return nil
-	}
-	return []string{fmt.Sprintf("the host %q keeps its profiles: %s; to remove them, set profiles = []", prior["name"], strings.Join(kept, ", "))}
 }

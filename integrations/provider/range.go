@@ -56,7 +56,7 @@ func ownedByRange(resource object) []place {
 func readRange(ctx context.Context, api *client.Manage, prior object) (*remote, error) {
 	stored, err := readDocument(ctx, api, "/v1/ranges/"+asString(prior["range"]))
 	if stored != nil {
-		stored.attributes = grantOf(stored.attributes)
+		stored.attributes = grantOf(stored.document)
 	}
 	return stored, err
 }

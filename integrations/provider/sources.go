@@ -1,6 +1,7 @@
 package provider
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -140,14 +141,11 @@ func (s *hostSource) await(ctx context.Context, config object) (object, error) {
 }
 
 func (s *hostSource) readMembers(ctx context.Context, path string) (object, error) {
-	document, err := readDocument(ctx, s.api, path)
-	if err != nil {
-		return nil, err
+	found, err := readDocument(ctx, s.api, path)
+	if found == nil {
+		return nil, cmp.Or(err, errors.New("it does not exist"))
 	}
-	if document == nil {
-		return nil, errors.New("it does not exist")
-	}
-	return document.attributes, nil
+	return found.document, nil
 }
 
 // allNetworksOf adds the networks of the MAC addresses, which a node does not list.
