@@ -34,9 +34,11 @@ type recordAdder func(c change, files bootFiles, b *batch) error
 // If an import id ends with this, the resource does not manage the record's data.
 const withoutData = "/without-data"
 
-// withContentAttributes adds the attributes for boot files and hidden values.
-func withContentAttributes(attributes map[string]schema.Attribute) map[string]schema.Attribute {
+// withSharedAttributes adds the attributes that hosts and profiles have in common.
+func (o fileOwner) withSharedAttributes(attributes map[string]schema.Attribute) map[string]schema.Attribute {
 	maps.Copy(attributes, map[string]schema.Attribute{
+		"name":                 keyAttribute("Name of the " + o.tree),
+		"data":                 schema.DynamicAttribute{Optional: true, Description: "The content of " + o.dataPathOf("NAME") + ". Without this attribute, that path is left to others"},
 		"boot_files":           schema.MapAttribute{Optional: true, ElementType: types.StringType, Description: "Boot files as text, by name: user-data, vendor-data, meta-data, network-config or network_data.json"},
 		"boot_files_base64":    schema.MapAttribute{Optional: true, ElementType: types.StringType, Description: "Boot files by name, in base64"},
 		"boot_files_wo":        schema.MapAttribute{Optional: true, WriteOnly: true, ElementType: types.StringType, Description: "Like boot_files, but in neither the state nor the plan"},
@@ -177,6 +179,7 @@ func (o fileOwner) write(ctx context.Context, api *client.Manage, c change, add 
 		return writeResult{}, files, err
 	}
 	result.warnings = slices.Concat(result.warnings, answer.Warnings, hiddenChanges())
+	result.computed = object{checksumsAttributeName: files.checksums()}
 	return result, files, nil
 }
 

@@ -42,8 +42,7 @@ var hostKind = kind{
 
 var hostSchema = schema.Schema{
 	Description: "A machine that reads metadata, with its addresses, its view of the data and its boot files",
-	Attributes: withContentAttributes(map[string]schema.Attribute{
-		"name": keyAttribute("Name of the host"),
+	Attributes: hosts.withSharedAttributes(map[string]schema.Attribute{
 		"addresses": schema.SetAttribute{
 			Optional: true, ElementType: types.StringType,
 			Description: "The fixed IP addresses, each as ADDRESS or ADDRESS@NETWORK. Set at least one of addresses, macs and networks",
@@ -60,7 +59,6 @@ var hostSchema = schema.Schema{
 		"tenant":   schema.StringAttribute{Optional: true, Description: "The tenant, or the OpenStack project"},
 		"mapping":  mappingAttribute,
 		"rules":    rulesAttribute,
-		"data":     schema.DynamicAttribute{Optional: true, Description: "The content of /nodes/NAME. Without this attribute, that path is left to others"},
 		"session":  schema.StringAttribute{Optional: true, Description: `Session mode: "off", "reported" or "required". Default: that of the network`},
 		"identity": schema.SingleNestedAttribute{
 			Optional: true, Description: "Lets the host ask for identity tokens",

@@ -1,8 +1,11 @@
 package provider
 
 import (
+	"errors"
 	"fmt"
+	"net"
 	"net/netip"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -12,32 +15,67 @@ import (
 
 const defaultNetwork = "default"
 
+var unseparatedMAC = regexp.MustCompile(`^([[:xdigit:]]{4})([[:xdigit:]]{4})([[:xdigit:]]{4})$`)
+
+// canonicalMAC accepts the spellings that the nodes accept.
+func canonicalMAC(text string) (string, bool) {
+	mac, err := net.ParseMAC(unseparatedMAC.ReplaceAllString(text, "$1.$2.$3"))
+	return mac.String(), err == nil && len(mac) == 6
+}
+
 func normalizeAddresses(value any, _ object) (any, error) {
-	addresses, err := asStrings(value)
-	for i, written := range addresses {
-		text, _, _ := strings.Cut(written, "@")
+	return normalizeAddressSet(value, func(text string) (string, error) {
 		if _, isMAC := canonicalMAC(text); isMAC {
-			return nil, fmt.Errorf("%q is a MAC address; list it in macs", written)
+			return "", errors.New("is a MAC address; list it in macs")
 		}
 		address, err := netip.ParseAddr(text)
 		if err != nil || address.Zone() != "" {
-			return nil, fmt.Errorf("%q is not an address; expected one such as 10.0.0.5 or 10.0.0.5@red", written)
+			return "", errors.New("is not an address; expected one such as 10.0.0.5 or 10.0.0.5@red")
+		}
+		return address.Unmap().String(), nil
+	})
+}
+
+func normalizeMACs(value any, _ object) (any, error) {
+	return normalizeAddressSet(value, func(text string) (string, error) {
+		if mac, isValid := canonicalMAC(text); isValid {
+			return mac, nil
+		}
+		return "", errors.New("is not a MAC address; expected one such as 52:54:00:00:00:13 or 52:54:00:00:00:13@red")
+	})
+}
+
+// normalizeAddressSet validates and sorts a set of ADDRESS or ADDRESS@NETWORK. `canonical` converts the part before the @.
+func normalizeAddressSet(value any, canonical func(text string) (string, error)) ([]string, error) {
+	addresses, err := asStrings(value)
+	for i, written := range addresses {
+		text, _, _ := strings.Cut(written, "@")
+		address, err := canonical(text)
+		if err != nil {
+			return nil, fmt.Errorf("%q %w", written, err)
 		}
 		network := networkOf(written)
 		if err := checkNetworkName(network); err != nil {
 			return nil, err
 		}
-		addresses[i] = inNetwork(address.Unmap().String(), network)
+		addresses[i] = inNetwork(address, network)
 	}
 	slices.Sort(addresses)
 	return slices.Compact(addresses), err
 }
 
-// addressesOf returns the canonical addresses of a set; none if it is unknown.
+// addressesOf and macsOf return the canonical items of a set. They return none if any item is unknown or invalid.
+
 func addressesOf(value any) []string {
 	normalized, _ := normalizeAddresses(value, nil)
 	addresses, _ := normalized.([]string)
 	return addresses
+}
+
+func macsOf(value any) []string {
+	normalized, _ := normalizeMACs(value, nil)
+	macs, _ := normalized.([]string)
+	return macs
 }
 
 func normalizeNetworks(value any, all object) (any, error) {

@@ -13,8 +13,7 @@ import (
 // readHost returns nil if the host is gone. It reads the host before its boot files, so a write that is conditional on the host's
 // version also fails if a file has changed since.
 func readHost(ctx context.Context, api *client.Manage, prior object) (*remote, error) {
-	name := asString(prior["name"])
-	host, err := readDocument(ctx, api, "/v1/hosts/"+name)
+	host, err := readDocument(ctx, api, hosts.route+asString(prior["name"]))
 	// A host that somebody has added under the same name is not this resource.
 	if host == nil || (prior["id"] != nil && prior["id"] != host.document["id"]) {
 		return nil, err

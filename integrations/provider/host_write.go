@@ -12,7 +12,7 @@ import (
 func writeHost(ctx context.Context, api *client.Manage, c change) (writeResult, error) {
 	result, files, err := hosts.write(ctx, api, c, addHost)
 	if err == nil && c.wanted != nil {
-		result.computed, result.incomplete = readIDs(ctx, api, c, files)
+		result.incomplete = readIDs(ctx, api, c, files, result.computed)
 	}
 	return result, err
 }
@@ -37,7 +37,7 @@ func addHost(c change, files bootFiles, b *batch) error {
 		}
 	}
 	b.awaitsOthers = document["profiles"] != nil
-	b.add(operation, "/v1/hosts/"+c.key, document)
+	b.add(operation, hosts.route+c.key, document)
 	return nil
 }
 
@@ -65,19 +65,18 @@ func hostDocument(c change, files bootFiles) object {
 	return document
 }
 
-// readIDs returns the computed attributes after a write. On an error, it still returns those that it knows.
-func readIDs(ctx context.Context, api *client.Manage, c change, files bootFiles) (object, error) {
-	computed := object{checksumsAttributeName: files.checksums()}
+// readIDs adds the ids that the node chooses to `computed`. It reads the host again only if the write may have changed them.
+func readIDs(ctx context.Context, api *client.Manage, c change, files bootFiles, computed object) error {
 	if c.before != nil && !files.mayChangeInstanceID(asString(c.before.attributes["instance_id"]), asObject(c.before.attributes[checksumsAttributeName])) {
 		computed["instance_id"] = c.before.attributes["instance_id"]
-		return computed, nil
+		return nil
 	}
-	host, err := readDocument(ctx, api, "/v1/hosts/"+c.key)
+	host, err := readDocument(ctx, api, hosts.route+c.key)
 	if err == nil && host == nil {
 		err = errors.New("it was removed at once")
 	}
 	if err == nil {
 		computed["id"], computed["instance_id"] = host.document["id"], host.document["instanceId"]
 	}
-	return computed, err
+	return err
 }

@@ -17,10 +17,8 @@ var profileKind = kind{
 	key:  "name",
 	schema: schema.Schema{
 		Description: "Boot files and data that many hosts share. Writing its boot files needs the scope admin",
-		Attributes: withContentAttributes(map[string]schema.Attribute{
-			"name":   keyAttribute("Name of the profile"),
+		Attributes: profiles.withSharedAttributes(map[string]schema.Attribute{
 			"tenant": schema.StringAttribute{Optional: true, Description: "The tenant. Giving the profile to a host of another one warns"},
-			"data":   schema.DynamicAttribute{Optional: true, Description: "The content of /profiles/NAME. Without this attribute, that path is left to others"},
 		}),
 	},
 	normalizers: map[string]normalizer{"name": normalizeName, "tenant": normalizeTenant, "data": normalizeData, "boot_files": normalizeTextFiles},
@@ -44,11 +42,10 @@ func readProfile(ctx context.Context, api *client.Manage, prior object) (*remote
 }
 
 func writeProfile(ctx context.Context, api *client.Manage, c change) (writeResult, error) {
-	result, files, err := profiles.write(ctx, api, c, addProfile)
+	result, _, err := profiles.write(ctx, api, c, addProfile)
 	if c.wanted == nil && client.HasStatus(err, http.StatusConflict) {
 		err = fmt.Errorf("%w. If this configuration does that, first apply those hosts, and keep the profile until then", err)
 	}
-	result.computed = object{checksumsAttributeName: files.checksums()}
 	return result, err
 }
 
