@@ -512,6 +512,35 @@ describe('the provider, with three nodes', skipFor(missingTofu), () => {
     },
   );
 
+  describe('a profile is removed, and its host stays', () => {
+    const profile = (name: string, more = '') => resource('metad_profile', `name = "${name}"\n${more}`, name);
+    const member = (profiles: string) => host('member', `addresses = ["10.6.2.1"]\nprofiles = [${profiles}]`);
+
+    test('in one apply, with create_before_destroy', async () => {
+      const createsFirst = 'lifecycle { create_before_destroy = true }';
+      const tofu = await open(profile('old', createsFirst) + member('metad_profile.old.name'));
+      await tofu.apply();
+      tofu.write(profile('new', createsFirst) + member('metad_profile.new.name'));
+      await tofu.apply();
+      expect(await read('/v1/profiles/old')).toBeNull();
+      expect(await read('/v1/hosts/member')).toMatchObject({ profiles: ['new'] });
+      await tofu.ok('destroy', '-auto-approve');
+    });
+
+    test('otherwise by the steps that the error names', async () => {
+      const tofu = await open(profile('old') + member('metad_profile.old.name'));
+      await tofu.apply();
+      tofu.write(member(''));
+      const refusal = await tofu.fails('apply', '-auto-approve');
+      expect(refusal).toMatch(/-target=metad_host\.LABEL.*create_before_destroy = true/);
+      expect(await read('/v1/hosts/member')).toMatchObject({ profiles: ['old'] });
+      await tofu.apply('-target=metad_host.member');
+      await tofu.apply();
+      expect(await read('/v1/profiles/old')).toBeNull();
+      await tofu.ok('destroy', '-auto-approve');
+    });
+  });
+
   test('binary user-data arrives byte for byte, and a changed text shows in the plan', async () => {
     const tofu = await open(
       host(

@@ -4,6 +4,11 @@ resource "metad_profile" "cache" {
   boot_files = {
     user-data = "#cloud-config\npackages: [redis]\n"
   }
+
+  # Lets one apply take the profile from its hosts, and then destroy it. Without this, OpenTofu tries to destroy it first.
+  lifecycle {
+    create_before_destroy = true
+  }
 }
 
 # The reference lets OpenTofu create the profile before the host, and destroy it after the host.
