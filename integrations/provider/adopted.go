@@ -17,12 +17,12 @@ type adopted struct {
 
 func adoptedByImport(state object) adopted {
 	a := adopted{Data: state["data"] != nil, Files: len(asObject(state[checksumsAttributeName])) > 0}
-	a.addAddresses(nil, state)
+	a.updateAddresses(nil, state)
 	return a
 }
 
-// addAddresses records the addresses that a refresh brings into the state, and forgets those that are gone.
-func (a *adopted) addAddresses(prior, fresh object) {
+// updateAddresses records the addresses that a refresh brings into the state, and forgets those that are gone.
+func (a *adopted) updateAddresses(prior, fresh object) {
 	known, listed := a.Addresses, addressesOf(prior["addresses"])
 	a.Addresses = nil
 	for _, address := range addressesOf(fresh["addresses"]) {

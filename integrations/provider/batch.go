@@ -23,8 +23,8 @@ const (
 type batch struct {
 	If []object `json:"if,omitempty"`
 	Do []object `json:"do"`
-	// awaitsOthers is set if another write may resolve a conflict: it creates a profile, or takes one from a host.
-	awaitsOthers bool
+	// retriesConflict is set if another write may resolve a conflict: it creates a profile, or takes one from a host.
+	retriesConflict bool
 }
 
 // require adds the condition that a path is unchanged since `read`. If that read found nothing, the path must still be absent.
@@ -38,14 +38,14 @@ func (b *batch) require(tree, path string, read *remote) {
 
 // add appends the operation "put", "post" or "patch". The route must not be escaped yet.
 func (b *batch) add(operation, route string, value any) {
-	b.Do = append(b.Do, object{operation: targetOf(route), "value": value})
+	b.Do = append(b.Do, object{operation: escapeRoute(route), "value": value})
 }
 
 func (b *batch) remove(route string) {
-	b.Do = append(b.Do, object{"delete": targetOf(route)})
+	b.Do = append(b.Do, object{"delete": escapeRoute(route)})
 }
 
-func targetOf(route string) string {
+func escapeRoute(route string) string {
 	return (&url.URL{Path: route}).EscapedPath()
 }
 
@@ -54,7 +54,7 @@ func (b batch) preview() client.Write {
 }
 
 // send applies the batch. If another host has one of its addresses (the remedy "takeOver"), or if it has a conflict
-// and awaitsOthers, it retries for conflictWait.
+// and retriesConflict, it retries for conflictWait.
 func (b batch) send(ctx context.Context, api *client.Manage) (client.Answer, error) {
 	isVersioned := !slices.ContainsFunc(b.If, func(condition object) bool { return condition["version"] == nil })
 	for end := time.Now().Add(conflictWait); ; client.Sleep(ctx, conflictPause) {
@@ -63,7 +63,7 @@ func (b batch) send(ctx context.Context, api *client.Manage) (client.Answer, err
 		switch {
 		case !isRefused || errors.Is(err, client.ErrUnknownOutcome):
 			return answer, err
-		case b.awaitsOthers && refused.Status == http.StatusConflict && time.Now().Before(end):
+		case b.retriesConflict && refused.Status == http.StatusConflict && time.Now().Before(end):
 			continue
 		case refused.Details.Remedy != "takeOver":
 			refused.Message = refused.WithoutPosition()

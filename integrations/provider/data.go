@@ -115,11 +115,11 @@ func writeData(ctx context.Context, api *client.Manage, c change) (writeResult, 
 			return writeResult{}, nil
 		}
 	}
-	hiddenChanges := watchHiddenAbove(ctx, api, c.key)
+	hiddenWarnings := watchHiddenAbove(ctx, api, c.key)
 	write := client.Write{Method: http.MethodPost, Path: "/v1/data" + c.key, Body: orEmpty(c.wanted["value"])}
 	result, err := writeDocument(ctx, api, c, write)
 	if err == nil {
-		result.warnings = append(result.warnings, hiddenChanges()...)
+		result.warnings = append(result.warnings, hiddenWarnings()...)
 	}
 	return result, err
 }
@@ -129,7 +129,7 @@ func moveData(ctx context.Context, api *client.Manage, c change) (writeResult, e
 	var b batch
 	b.require(inData, c.priorKey, c.before)
 	if !isAncestor(c.priorKey, c.key) {
-		free, err := readFree(ctx, api, c.key, c.priorKey)
+		free, err := readIfFree(ctx, api, c.key, c.priorKey)
 		if err != nil {
 			return writeResult{}, err
 		}
@@ -137,39 +137,39 @@ func moveData(ctx context.Context, api *client.Manage, c change) (writeResult, e
 	}
 	b.remove("/v1/data" + c.priorKey)
 	b.add("post", "/v1/data"+c.key, orEmpty(c.wanted["value"]))
-	hiddenChanges := watchHiddenAbove(ctx, api, min(c.key, c.priorKey))
-	otherChanges := func() []string { return nil }
+	hiddenWarnings := watchHiddenAbove(ctx, api, min(c.key, c.priorKey))
+	otherWarnings := func() []string { return nil }
 	if c.relocates {
-		otherChanges = watchHiddenAbove(ctx, api, max(c.key, c.priorKey))
+		otherWarnings = watchHiddenAbove(ctx, api, max(c.key, c.priorKey))
 	}
 	answer, err := b.send(ctx, api)
 	if err != nil {
 		return writeResult{}, err
 	}
-	return writeResult{warnings: slices.Concat(answer.Warnings, hiddenChanges(), otherChanges())}, nil
+	return writeResult{warnings: slices.Concat(answer.Warnings, hiddenWarnings(), otherWarnings())}, nil
 }
 
-func previewData(t plannedWrite) client.Write {
+func previewData(w plannedWrite) client.Write {
 	var b batch
-	if t.prior != nil {
-		b.remove("/v1/data" + asString(t.prior["path"]))
+	if w.prior != nil {
+		b.remove("/v1/data" + asString(w.prior["path"]))
 	}
-	b.add("post", "/v1/data"+asString(t.config["path"]), orEmpty(t.wanted["value"]))
+	b.add("post", "/v1/data"+asString(w.config["path"]), orEmpty(w.wanted["value"]))
 	return b.preview()
 }
 
-func checkDataFree(ctx context.Context, api *client.Manage, t plannedWrite) error {
-	path, own := asString(t.config["path"]), asString(t.prior["path"])
+func checkDataFree(ctx context.Context, api *client.Manage, w plannedWrite) error {
+	path, own := asString(w.config["path"]), asString(w.prior["path"])
 	if own != "" && (path == own || isAncestor(own, path)) {
 		return nil
 	}
-	_, err := readFree(ctx, api, path, own)
+	_, err := readIfFree(ctx, api, path, own)
 	return err
 }
 
-// readFree reads a path that a resource wants to take, and refuses if others have data there. Data at or below `own`, the
+// readIfFree reads a path that a resource wants to take, and refuses if others have data there. Data at or below `own`, the
 // resource's present path, is allowed. `own` may be empty.
-func readFree(ctx context.Context, api *client.Manage, path, own string) (*remote, error) {
+func readIfFree(ctx context.Context, api *client.Manage, path, own string) (*remote, error) {
 	data, err := readTree(ctx, api, path)
 	if err != nil || data.version == 0 {
 		return data, err

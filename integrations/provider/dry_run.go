@@ -24,8 +24,8 @@ type plannedWrite struct {
 	isNew bool
 }
 
-func (t plannedWrite) replaces() bool {
-	return t.isNew && t.prior != nil
+func (w plannedWrite) replaces() bool {
+	return w.isNew && w.prior != nil
 }
 
 // knownPart removes from a configuration what is known only after the apply, so that it can be previewed. Unknown values in data
@@ -79,12 +79,12 @@ type refusal struct {
 
 // dryRun asks the cluster whether the write would succeed. It returns nil if so, a refusal if not, and any other error if it
 // could not find out.
-func (l *lifecycle) dryRun(ctx context.Context, t plannedWrite) error {
+func (l *lifecycle) dryRun(ctx context.Context, w plannedWrite) error {
 	var err error
-	if t.wanted, err = l.canonical(t.config); err != nil {
+	if w.wanted, err = l.canonical(w.config); err != nil {
 		return refusal{err, true}
 	}
-	_, err = l.api.Write(ctx, l.preview(t))
+	_, err = l.api.Write(ctx, l.preview(w))
 	answer, status := rejectionIn(err), http.StatusOK
 	if answer != nil {
 		status = answer.Status
@@ -94,7 +94,7 @@ func (l *lifecycle) dryRun(ctx context.Context, t plannedWrite) error {
 	if slices.Contains([]int{http.StatusBadRequest, http.StatusRequestEntityTooLarge, http.StatusRequestURITooLong}, status) {
 		return refusal{errors.New(answer.WithoutPosition()), true}
 	}
-	if err := l.checkFree(ctx, l.api, t); err != nil {
+	if err := l.checkFree(ctx, l.api, w); err != nil {
 		return err
 	}
 	switch {
@@ -105,7 +105,7 @@ func (l *lifecycle) dryRun(ctx context.Context, t plannedWrite) error {
 		return answer
 	// Another write of the same apply may resolve a conflict, for example by releasing an address. A replacement can't take that
 	// risk.
-	case !t.replaces():
+	case !w.replaces():
 		return nil
 	case answer.Details.Remedy == "takeOver":
 		return refusal{error: addressError(answer)}
@@ -125,16 +125,16 @@ func rejectionIn(err error) *client.Refusal {
 
 // dryRunInPlan previews a write during the plan. If no preview is possible, the plan passes: the cluster may not exist yet, or
 // the plan's credential may be read-only.
-func (l *lifecycle) dryRunInPlan(ctx context.Context, self *owner, t plannedWrite, diagnostics *diag.Diagnostics) error {
-	if t.config[l.key] == nil || l.isUnreachable.Load() {
+func (l *lifecycle) dryRunInPlan(ctx context.Context, self *owner, w plannedWrite, diagnostics *diag.Diagnostics) error {
+	if w.config[l.key] == nil || l.isUnreachable.Load() {
 		return nil
 	}
-	err := l.dryRun(ctx, t)
+	err := l.dryRun(ctx, w)
 	refused, isRefused := errors.AsType[refusal](err)
 	switch {
-	case isRefused && (refused.isInvalid || t.replaces()):
+	case isRefused && (refused.isInvalid || w.replaces()):
 		return refused
-	case isRefused && (t.prior != nil || !l.owners.areInState(l.owns(t.config)[:1])):
+	case isRefused && (w.prior != nil || !l.owners.isAnyRefreshed(l.owns(w.config)[:1])):
 		if err := l.owners.recordFailure(self, refused); err != nil {
 			return err
 		}

@@ -32,7 +32,7 @@ var (
 type recordAdder func(c change, files bootFiles, b *batch) error
 
 // If an import id ends with this, the resource does not manage the record's data.
-const withoutData = "/without-data"
+const withoutDataSuffix = "/without-data"
 
 // withSharedAttributes adds the attributes that hosts and profiles have in common.
 func (o fileOwner) withSharedAttributes(attributes map[string]schema.Attribute) map[string]schema.Attribute {
@@ -67,7 +67,7 @@ func (o fileOwner) owns(resource object) []place {
 }
 
 func (fileOwner) imported(id string) object {
-	name, omitsData := strings.CutSuffix(id, withoutData)
+	name, omitsData := strings.CutSuffix(id, withoutDataSuffix)
 	if omitsData {
 		return object{"name": name}
 	}
@@ -75,7 +75,7 @@ func (fileOwner) imported(id string) object {
 }
 
 func adviceToKeepData(noun string, prior object) string {
-	return fmt.Sprintf("To leave the data of the %s to others, run `tofu state rm` for it, and import it as %q", noun, asString(prior["name"])+withoutData)
+	return fmt.Sprintf("To leave the data of the %s to others, run `tofu state rm` for it, and import it as %q", noun, asString(prior["name"])+withoutDataSuffix)
 }
 
 func (o fileOwner) plan(config, prior object, a adopted) (computed object, warnings []string, err error) {
@@ -101,8 +101,8 @@ func (o fileOwner) plan(config, prior object, a adopted) (computed object, warni
 	return computed, warnings, nil
 }
 
-// withContent adds the boot files and the data to the attributes of a record.
-func (o fileOwner) withContent(ctx context.Context, api *client.Manage, prior object, record *remote) (*remote, error) {
+// readContent adds the boot files and the data to the attributes of a record.
+func (o fileOwner) readContent(ctx context.Context, api *client.Manage, prior object, record *remote) (*remote, error) {
 	path := o.dataPathOf(asString(prior["name"]))
 	err := o.readBootFiles(ctx, api, prior, record)
 	if err != nil {
@@ -148,7 +148,7 @@ func (o fileOwner) readBootFiles(ctx context.Context, api *client.Manage, prior 
 // write creates, changes or removes a record and its data, in one batch.
 func (o fileOwner) write(ctx context.Context, api *client.Manage, c change, add recordAdder) (result writeResult, files bootFiles, err error) {
 	// Hosts may give a profile up in the same apply.
-	b := batch{awaitsOthers: o == profiles && (c.wanted == nil || c.relocates)}
+	b := batch{retriesConflict: o == profiles && (c.wanted == nil || c.relocates)}
 	if c.relocates {
 		// A record can't be renamed, so the batch removes it and adds another.
 		b.require(o.tree, "/"+c.priorKey, c.before)
@@ -170,15 +170,15 @@ func (o fileOwner) write(ctx context.Context, api *client.Manage, c change, add 
 	if result.warnings, err = o.addData(ctx, api, c, &b); err != nil {
 		return writeResult{}, files, err
 	}
-	hiddenChanges := func() []string { return nil }
+	hiddenWarnings := func() []string { return nil }
 	if writesData := len(b.Do) > 1; writesData {
-		hiddenChanges = watchHiddenAbove(ctx, api, o.dataPathOf(c.key))
+		hiddenWarnings = watchHiddenAbove(ctx, api, o.dataPathOf(c.key))
 	}
 	answer, err := b.send(ctx, api)
 	if err != nil {
 		return writeResult{}, files, err
 	}
-	result.warnings = slices.Concat(result.warnings, answer.Warnings, hiddenChanges())
+	result.warnings = slices.Concat(result.warnings, answer.Warnings, hiddenWarnings())
 	result.computed = object{checksumsAttributeName: files.checksums()}
 	return result, files, nil
 }
@@ -195,38 +195,38 @@ func addFiles(c change, files bootFiles, document object) {
 	}
 }
 
-func (o fileOwner) preview(t plannedWrite, add recordAdder) client.Write {
+func (o fileOwner) preview(w plannedWrite, add recordAdder) client.Write {
 	var b batch
-	c := change{key: asString(t.config["name"]), config: t.config, wanted: t.wanted}
-	if old := asString(t.prior["name"]); t.replaces() {
+	c := change{key: asString(w.config["name"]), config: w.config, wanted: w.wanted}
+	if old := asString(w.prior["name"]); w.replaces() {
 		b.remove(o.route + old)
-		if t.prior["data"] != nil {
+		if w.prior["data"] != nil {
 			b.remove("/v1/data" + o.dataPathOf(old))
 		}
-	} else if !t.isNew {
-		c.before = &remote{attributes: t.prior, document: object{"macs": t.prior["macs"], "profiles": t.prior["profiles"]}}
+	} else if !w.isNew {
+		c.before = &remote{attributes: w.prior, document: object{"macs": w.prior["macs"], "profiles": w.prior["profiles"]}}
 	}
 	// Neither call can fail here: the plan has already refused invalid files, and the preview knows of no leases.
-	files, _ := bootFilesOf(t.config)
+	files, _ := bootFilesOf(w.config)
 	_ = add(c, files, &b)
-	if t.config["data"] != nil {
-		b.add("post", "/v1/data"+o.dataPathOf(c.key), orEmpty(t.wanted["data"]))
+	if w.config["data"] != nil {
+		b.add("post", "/v1/data"+o.dataPathOf(c.key), orEmpty(w.wanted["data"]))
 	}
 	return b.preview()
 }
 
-func (o fileOwner) checkFree(ctx context.Context, api *client.Manage, t plannedWrite) error {
-	name := asString(t.config["name"])
-	if name != t.prior["name"] {
+func (o fileOwner) checkFree(ctx context.Context, api *client.Manage, w plannedWrite) error {
+	name := asString(w.config["name"])
+	if name != w.prior["name"] {
 		if err := checkAbsent(ctx, api, o.route+name); err != nil {
 			return err
 		}
 	}
-	if t.config["data"] == nil || (name == t.prior["name"] && t.prior["data"] != nil) {
+	if w.config["data"] == nil || (name == w.prior["name"] && w.prior["data"] != nil) {
 		return nil
 	}
 	data, err := readTree(ctx, api, o.dataPathOf(name))
-	if err == nil && data.version != 0 && !reflect.DeepEqual(data.attributes["value"], t.wanted["data"]) {
+	if err == nil && data.version != 0 && !reflect.DeepEqual(data.attributes["value"], w.wanted["data"]) {
 		return refusal{error: otherDataError(o.dataPathOf(name))}
 	}
 	return err

@@ -27,9 +27,9 @@ var hiddenAttribute = schema.MapAttribute{
 	Description: "A random text, by path, for each value that a branch hides in the data. It changes with that value. A change of the data deletes these values",
 }
 
-// tokensOf replaces the checksums of hidden values with random tokens. A plan prints the attribute, and a checksum would let
+// withholdChecksums replaces the checksums of hidden values with random tokens. A plan prints the attribute, and a checksum would let
 // its reader test guesses.
-func tokensOf(checksums object, withholder plain.Withholder) object {
+func withholdChecksums(checksums object, withholder plain.Withholder) object {
 	tokens := object{}
 	for path, checksum := range checksums {
 		tokens[path] = withholder.Token(checksum)
@@ -86,7 +86,7 @@ func watchHiddenAbove(ctx context.Context, api *client.Manage, path string) func
 		}
 		before, after := asObject(first["values"]), asObject(second["values"])
 		for _, hidden := range slices.Sorted(maps.Keys(before)) {
-			if _, isLeft := after[hidden]; !isLeft && isAncestor(hidden, path) {
+			if _, isStillHidden := after[hidden]; !isStillHidden && isAncestor(hidden, path) {
 				warnings = append(warnings, fmt.Sprintf("the hidden value of %s is visible again, because nothing is left below it", hidden))
 			}
 		}

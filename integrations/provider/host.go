@@ -33,7 +33,7 @@ var hostKind = kind{
 	write:     writeHost,
 	imported:  importedHost,
 	owns:      ownedByHost,
-	preview:   func(t plannedWrite) client.Write { return hosts.preview(t, addHost) },
+	preview:   func(w plannedWrite) client.Write { return hosts.preview(w, addHost) },
 	checkFree: hosts.checkFree,
 	checkNew:  checkHostName,
 	plan:      planHost,

@@ -31,7 +31,7 @@ func readHost(ctx context.Context, api *client.Manage, prior object) (*remote, e
 			host.attributes[list.name] = distinct(stored[list.name])
 		}
 	}
-	return hosts.withContent(ctx, api, prior, host)
+	return hosts.readContent(ctx, api, prior, host)
 }
 
 func identityOf(stored object) any {

@@ -36,7 +36,7 @@ func addHost(c change, files bootFiles, b *batch) error {
 			return err
 		}
 	}
-	b.awaitsOthers = document["profiles"] != nil
+	b.retriesConflict = document["profiles"] != nil
 	b.add(operation, hosts.route+c.key, document)
 	return nil
 }

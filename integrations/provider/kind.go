@@ -37,9 +37,9 @@ type kind struct {
 	// unknown, the list is empty.
 	owns func(resource object) []place
 	// preview returns a request that the cluster refuses if it would refuse the write.
-	preview func(t plannedWrite) client.Write
+	preview func(w plannedWrite) client.Write
 	// checkFree returns a refusal if the write would overwrite something that the resource does not own.
-	checkFree func(ctx context.Context, api *client.Manage, t plannedWrite) error
+	checkFree func(ctx context.Context, api *client.Manage, w plannedWrite) error
 
 	// The rest is optional.
 

@@ -91,14 +91,14 @@ func (l *lifecycle) Read(ctx context.Context, req resource.ReadRequest, resp *re
 	case fresh == nil:
 		resp.State.RemoveResource(ctx)
 	default:
-		l.owners.noteState(l.owns(prior))
+		l.owners.recordRefreshed(l.owns(prior))
 		changed, withholder := l.differences(prior, fresh.attributes), private.Withheld.Withholder()
 		if checksums, hasHidden := fresh.attributes[hiddenAttributeName]; hasHidden {
-			changed[hiddenAttributeName] = tokensOf(asObject(checksums), withholder)
+			changed[hiddenAttributeName] = withholdChecksums(asObject(checksums), withholder)
 		}
 		resp.State.Raw = withholder.With(req.State.Raw, changed)
 		private.Withheld = withholder.Table(plain.Of(resp.State.Raw))
-		private.Adopted.addAddresses(prior, fresh.attributes)
+		private.Adopted.updateAddresses(prior, fresh.attributes)
 		private.save(ctx, resp.Private, &resp.Diagnostics)
 	}
 }
@@ -139,16 +139,16 @@ func (l *lifecycle) Create(ctx context.Context, req resource.CreateRequest, resp
 		addError(&resp.Diagnostics, "Cannot create "+l.describe(config), err)
 		return
 	}
-	resp.State.Raw = l.finish(req.Plan.Raw, result, &resp.Diagnostics)
+	resp.State.Raw = l.newState(req.Plan.Raw, result, &resp.Diagnostics)
 }
 
 func (l *lifecycle) Update(ctx context.Context, req resource.UpdateRequest, resp *resource.UpdateResponse) {
 	private := loadPrivateData(ctx, req.Private, &resp.Diagnostics)
 	prior := private.revealed(req.State.Raw)
 	var result writeResult
-	planned, err := l.planned(private.revealed(req.Plan.Raw), objectOf(req.Config.Raw), prior)
+	planned, err := l.plannedConfig(private.revealed(req.Plan.Raw), objectOf(req.Config.Raw), prior)
 	if err == nil {
-		result, err = l.change(ctx, private, private.Adopted.managedPart(prior, planned), planned)
+		result, err = l.updateOrRemove(ctx, private, private.Adopted.managedPart(prior, planned), planned)
 	}
 	next := privateData{Adopted: private.Adopted, Withheld: private.Withheld}
 	if err == nil {
@@ -160,12 +160,12 @@ func (l *lifecycle) Update(ctx context.Context, req resource.UpdateRequest, resp
 		addError(&resp.Diagnostics, "Cannot change "+l.describe(prior), err)
 		return
 	}
-	resp.State.Raw = l.finish(req.Plan.Raw, result, &resp.Diagnostics)
+	resp.State.Raw = l.newState(req.Plan.Raw, result, &resp.Diagnostics)
 }
 
-// planned returns the configuration as the plan has shown it. The configuration that Update receives is not enough, because
+// plannedConfig returns the configuration as the plan has shown it. The configuration that Update receives is not enough, because
 // `ignore_changes` has not been applied to it.
-func (l *lifecycle) planned(plan, config, prior object) (object, error) {
+func (l *lifecycle) plannedConfig(plan, config, prior object) (object, error) {
 	if l.checkPlan != nil {
 		if err := l.checkPlan(plan, config, prior); err != nil {
 			return nil, err
@@ -195,7 +195,7 @@ func (l *lifecycle) Delete(ctx context.Context, req resource.DeleteRequest, resp
 	var result writeResult
 	err := l.checkSuccessor(ctx, own, private.Successor)
 	if err == nil {
-		result, err = l.change(ctx, private, own, nil)
+		result, err = l.updateOrRemove(ctx, private, own, nil)
 	}
 	if err != nil {
 		addError(&resp.Diagnostics, "Cannot remove "+l.describe(prior), err)
@@ -203,8 +203,8 @@ func (l *lifecycle) Delete(ctx context.Context, req resource.DeleteRequest, resp
 	addWarnings(&resp.Diagnostics, result.warnings)
 }
 
-// change updates or removes a resource. It refuses if that would empty a place that another resource of this apply owns.
-func (l *lifecycle) change(ctx context.Context, private privateData, prior, config object) (writeResult, error) {
+// updateOrRemove updates or removes a resource. It refuses if that would empty a place that another resource of this apply owns.
+func (l *lifecycle) updateOrRemove(ctx context.Context, private privateData, prior, config object) (writeResult, error) {
 	end, err := l.owners.beginRemoval(l.removedBy(prior, config), l.ownerOf(cmp.Or(private.CorrelationID, rand.Text()), prior, config))
 	if err != nil {
 		return writeResult{}, err
@@ -268,7 +268,7 @@ func (l *lifecycle) checkUnchanged(prior object, fresh *remote) error {
 }
 
 // finish returns the new state. It has the planned values, so that a later change by others shows as drift.
-func (l *lifecycle) finish(plan tftypes.Value, result writeResult, diagnostics *diag.Diagnostics) tftypes.Value {
+func (l *lifecycle) newState(plan tftypes.Value, result writeResult, diagnostics *diag.Diagnostics) tftypes.Value {
 	planned, computed := objectOf(plan), object{}
 	for name, value := range planned {
 		if !plain.IsKnown(value) {

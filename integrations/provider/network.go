@@ -106,13 +106,13 @@ func writeNetwork(ctx context.Context, api *client.Manage, c change) (writeResul
 	return putDocument(ctx, api, c, "/v1/networks/", networkDocument(c.wanted))
 }
 
-func previewNetwork(t plannedWrite) client.Write {
-	return client.Write{Method: http.MethodPut, Path: "/v1/networks-preview/" + asString(t.config["name"]), Body: networkDocument(t.wanted)}
+func previewNetwork(w plannedWrite) client.Write {
+	return client.Write{Method: http.MethodPut, Path: "/v1/networks-preview/" + asString(w.config["name"]), Body: networkDocument(w.wanted)}
 }
 
-func checkNetworkFree(ctx context.Context, api *client.Manage, t plannedWrite) error {
-	if t.config["name"] == t.prior["name"] {
+func checkNetworkFree(ctx context.Context, api *client.Manage, w plannedWrite) error {
+	if w.config["name"] == w.prior["name"] {
 		return nil
 	}
-	return checkAbsent(ctx, api, "/v1/networks/"+asString(t.config["name"]))
+	return checkAbsent(ctx, api, "/v1/networks/"+asString(w.config["name"]))
 }

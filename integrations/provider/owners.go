@@ -103,9 +103,9 @@ func (index placeIndex) find(places []place, matches func(*owner) bool) (place, 
 //
 // An apply plans each creation and update again. So it makes the same checks for the places that were unknown in the plan.
 type owners struct {
-	mutex                     sync.Mutex
-	claimed, removed, inState placeIndex
-	byCorrelationID           map[string]*owner
+	mutex                       sync.Mutex
+	claimed, removed, refreshed placeIndex
+	byCorrelationID             map[string]*owner
 	// omitsInstanceID has the names of the hosts whose written configuration has no instance_id.
 	omitsInstanceID sync.Map
 	// failure says why a creation will fail, and remover is a resource that removes something. A plan with both is refused,
@@ -115,7 +115,7 @@ type owners struct {
 }
 
 func newOwners() *owners {
-	return &owners{claimed: newPlaceIndex(), removed: newPlaceIndex(), inState: newPlaceIndex(), byCorrelationID: map[string]*owner{}}
+	return &owners{claimed: newPlaceIndex(), removed: newPlaceIndex(), refreshed: newPlaceIndex(), byCorrelationID: map[string]*owner{}}
 }
 
 // ownerOf returns the owner with this ticket. If there is none yet, it registers and returns `fresh`.
@@ -219,18 +219,18 @@ func (o *owners) checkRemovalWithFailure() error {
 	return fmt.Errorf("%w.\n\nThe plan is refused, because it also removes %s, or a part of it", o.failure, o.remover.before)
 }
 
-// noteState records the places of a resource that is refreshed.
-func (o *owners) noteState(places []place) {
+// recordRefreshed records the places of a resource that is refreshed.
+func (o *owners) recordRefreshed(places []place) {
 	o.mutex.Lock()
 	defer o.mutex.Unlock()
-	o.inState.add(places, &owner{})
+	o.refreshed.add(places, &owner{})
 }
 
-// areInState tells whether a refreshed resource owns one of the places. That is the only way to recognize a tainted resource,
+// isAnyRefreshed tells whether a refreshed resource owns one of the places. That is the only way to recognize a tainted resource,
 // which OpenTofu plans like a new one. In an apply it is always false, because an apply refreshes nothing.
-func (o *owners) areInState(places []place) bool {
+func (o *owners) isAnyRefreshed(places []place) bool {
 	o.mutex.Lock()
 	defer o.mutex.Unlock()
-	_, found := o.inState.find(places, func(*owner) bool { return true })
+	_, found := o.refreshed.find(places, func(*owner) bool { return true })
 	return found != nil
 }

@@ -70,7 +70,7 @@ func (l *lifecycle) ownerOf(correlationID string, prior, config object) *owner {
 //   - The resource was not refreshed. That happens when an apply plans such an update again, now with a known key, and the
 //     result must again be an update.
 func (l *lifecycle) mustReplace(prior, config object) bool {
-	return plain.IsKnown(config[l.key]) && l.relocates(prior, config) && l.owners.areInState(l.owns(prior)[:1])
+	return plain.IsKnown(config[l.key]) && l.relocates(prior, config) && l.owners.isAnyRefreshed(l.owns(prior)[:1])
 }
 
 // ignoresAll recognizes `ignore_changes = all` for a host. OpenTofu then passes the state as the configuration, with an instance_id

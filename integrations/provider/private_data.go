@@ -28,8 +28,8 @@ type privateData struct {
 }
 
 // revealed returns the attributes of a state or a plan, with each token replaced by its real value.
-func (n privateData) revealed(value tftypes.Value) object {
-	return asObject(n.Withheld.Revealed(plain.Of(value)))
+func (p privateData) revealed(value tftypes.Value) object {
+	return asObject(p.Withheld.Revealed(plain.Of(value)))
 }
 
 // privateState describes a type that the framework does not export.
@@ -38,25 +38,25 @@ type privateState interface {
 	SetKey(ctx context.Context, key string, value []byte) diag.Diagnostics
 }
 
-func loadPrivateData(ctx context.Context, private privateState, diagnostics *diag.Diagnostics) (n privateData) {
+func loadPrivateData(ctx context.Context, private privateState, diagnostics *diag.Diagnostics) (p privateData) {
 	text, problems := private.GetKey(ctx, privateDataKey)
 	diagnostics.Append(problems...)
 	if len(text) == 0 {
-		return n
+		return p
 	}
 	decoder := json.NewDecoder(bytes.NewReader(text))
 	decoder.UseNumber()
-	if err := decoder.Decode(&n); err != nil {
+	if err := decoder.Decode(&p); err != nil {
 		addError(diagnostics, "Cannot read the private state", err)
 	}
-	return n
+	return p
 }
 
-func (n privateData) save(ctx context.Context, private privateState, diagnostics *diag.Diagnostics) {
+func (p privateData) save(ctx context.Context, private privateState, diagnostics *diag.Diagnostics) {
 	var text []byte
-	if !reflect.DeepEqual(n, privateData{}) {
+	if !reflect.DeepEqual(p, privateData{}) {
 		var err error
-		if text, err = json.Marshal(n); err != nil {
+		if text, err = json.Marshal(p); err != nil {
 			addError(diagnostics, "Cannot write the private state", err)
 		}
 	}

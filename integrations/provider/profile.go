@@ -26,7 +26,7 @@ var profileKind = kind{
 	write:       writeProfile,
 	imported:    profiles.imported,
 	owns:        profiles.owns,
-	preview:     func(t plannedWrite) client.Write { return profiles.preview(t, addProfile) },
+	preview:     func(w plannedWrite) client.Write { return profiles.preview(w, addProfile) },
 	checkFree:   profiles.checkFree,
 	plan:        profiles.plan,
 	checkPlan:   checkNoIgnoredFile,
@@ -38,7 +38,7 @@ func readProfile(ctx context.Context, api *client.Manage, prior object) (*remote
 		return nil, err
 	}
 	profile.attributes = object{"tenant": profile.document["tenant"]}
-	return profiles.withContent(ctx, api, prior, profile)
+	return profiles.readContent(ctx, api, prior, profile)
 }
 
 func writeProfile(ctx context.Context, api *client.Manage, c change) (writeResult, error) {

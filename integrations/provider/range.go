@@ -65,15 +65,15 @@ func writeRange(ctx context.Context, api *client.Manage, c change) (writeResult,
 	return putDocument(ctx, api, c, "/v1/ranges/", grantDocument(c.wanted))
 }
 
-func previewRange(t plannedWrite) client.Write {
+func previewRange(w plannedWrite) client.Write {
 	var b batch
-	b.add("put", "/v1/ranges/"+asString(t.wanted["range"]), grantDocument(t.wanted))
+	b.add("put", "/v1/ranges/"+asString(w.wanted["range"]), grantDocument(w.wanted))
 	return b.preview()
 }
 
-func checkRangeFree(ctx context.Context, api *client.Manage, t plannedWrite) error {
-	if slices.Equal(ownedByRange(t.prior), ownedByRange(t.config)) {
+func checkRangeFree(ctx context.Context, api *client.Manage, w plannedWrite) error {
+	if slices.Equal(ownedByRange(w.prior), ownedByRange(w.config)) {
 		return nil
 	}
-	return checkAbsent(ctx, api, "/v1/ranges/"+asString(t.wanted["range"]))
+	return checkAbsent(ctx, api, "/v1/ranges/"+asString(w.wanted["range"]))
 }

@@ -118,12 +118,12 @@ func (s *hostSource) await(ctx context.Context, config object) (object, error) {
 		return nil, fmt.Errorf(`wait_for: expected "boot" or "password", not %q`, awaited)
 	}
 	for end := time.Now().Add(timeout); ; client.Sleep(ctx, reportPause) {
-		report, err := s.readMembers(ctx, "/v1/reports/"+name)
+		report, err := s.readExisting(ctx, "/v1/reports/"+name)
 		if err != nil {
 			return nil, err
 		}
 		if awaited == nil || report[asString(awaited)] != nil {
-			host, err := s.readMembers(ctx, "/v1/hosts/"+name)
+			host, err := s.readExisting(ctx, "/v1/hosts/"+name)
 			if err != nil {
 				return nil, err
 			}
@@ -140,7 +140,7 @@ func (s *hostSource) await(ctx context.Context, config object) (object, error) {
 	}
 }
 
-func (s *hostSource) readMembers(ctx context.Context, path string) (object, error) {
+func (s *hostSource) readExisting(ctx context.Context, path string) (object, error) {
 	found, err := readDocument(ctx, s.api, path)
 	if found == nil {
 		return nil, cmp.Or(err, errors.New("it does not exist"))

@@ -47,9 +47,9 @@ func setKey(set tftypes.Type, items any) string {
 	return fmt.Sprintf("%v %#v", set, items)
 }
 
-// unordered marks a branch that does not fit its set type. The set then becomes a list, which shows more in a plan than a
+// misfitSet marks a branch that does not fit its set type. The set then becomes a list, which shows more in a plan than a
 // patch would.
-type unordered struct{}
+type misfitSet struct{}
 
 // fitLoosely converts a value so that each collection keeps its kind. Members of objects and tuples may change their type. `like`
 // is nil for a part that the state does not have yet.
@@ -73,7 +73,7 @@ func (f fitter) fitLoosely(like tftypes.Type, value any) tftypes.Value {
 		if list := underlyingListType(like); list != nil && isBranch(value) {
 			return f.asCollection(list, value)
 		}
-		if f.staysInOrder(like, value) {
+		if f.keepsOrderAsSet(like, value) {
 			wanted, fits := concreteType(like, true), true
 			if items := f.fitExactly(wanted, value, "", func(string, any) { fits = false }); fits {
 				return As(wanted, items)
@@ -104,7 +104,7 @@ func (f fitter) asCollection(like tftypes.Type, value any) tftypes.Value {
 	wanted, patches, needsLists := concreteType(like, true), Object{}, false
 	fitted := f.fitExactly(wanted, value, "", func(path string, part any) {
 		switch part {
-		case unordered{}:
+		case misfitSet{}:
 			needsLists = true
 		case absent{}:
 			patches[patchName(path)] = nil
@@ -145,9 +145,9 @@ func tupleOf(items []tftypes.Value) tftypes.Value {
 	return tftypes.NewValue(tftypes.Tuple{ElementTypes: mapSlice(items, tftypes.Value.Type)}, items)
 }
 
-// staysInOrder tells whether the value is a list that OpenTofu would return in the same order after storing it as this set
+// keepsOrderAsSet tells whether the value is a list that OpenTofu would return in the same order after storing it as this set
 // type.
-func (f fitter) staysInOrder(wanted tftypes.Type, value any) bool {
+func (f fitter) keepsOrderAsSet(wanted tftypes.Type, value any) bool {
 	items, isList := value.([]any)
 	if !isList || !wanted.Is(tftypes.Set{}) {
 		return false
@@ -212,12 +212,12 @@ func (f fitter) fitExactly(wanted tftypes.Type, value any, path string, patch fu
 		}
 	case tftypes.Set:
 		switch {
-		case f.staysInOrder(wanted, value):
+		case f.keepsOrderAsSet(wanted, value):
 			return f.fitItems(wanted, value, path, patch)
 		case wanted.ElementType.Is(tftypes.String) && value != (absent{}):
 			return []any{wholePrefix + jsonOf(value)}
 		case isBranch(value):
-			value = unordered{}
+			value = misfitSet{}
 		}
 	}
 	patch(path, value)
