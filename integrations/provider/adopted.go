@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// adopted records which parts of a host or a profile came into the state through an import or a refresh, and not from the
-// configuration. If that omits such a part, the provider leaves it unmanaged instead of deleting it. The next update clears the
-// record, because the state then matches the configuration.
+// adopted records the parts of a host or a profile that an import or a refresh has put into the state. If the configuration omits
+// such a part, the provider leaves it unmanaged, and does not delete it. For example, an imported host keeps its boot files although
+// its configuration names none. The next update clears the record, because the state then matches the configuration.
 type adopted struct {
 	Data bool `json:"data,omitempty"`
 	// Files stays set across updates until the configuration names boot files, because the state keeps their checksums.
@@ -36,7 +36,7 @@ func (a adopted) keepsFiles(config object) bool {
 	return a.Files && !slices.ContainsFunc(bootFileAttributes, func(name string) bool { return config[name] != nil })
 }
 
-// after returns what is still adopted after an update. Data stays adopted if `ignore_changes` has kept it in the plan.
+// after returns the parts that are still adopted after an update. Data stays adopted if `ignore_changes` has kept it in the plan.
 func (a adopted) after(planned, config object) adopted {
 	return adopted{Data: a.Data && planned["data"] != nil && config["data"] == nil, Files: a.keepsFiles(planned)}
 }

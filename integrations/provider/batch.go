@@ -12,8 +12,8 @@ import (
 	"metad/integrations/client"
 )
 
-// How long to retry a write that needs another write of the same apply, which OpenTofu may make at the same time. For example,
-// an address moves between two hosts.
+// A write may succeed only after another write of the same apply, which OpenTofu runs in parallel. For example, a host can take an
+// address only after another host has released it. `send` retries such a write for conflictWait.
 const (
 	conflictWait  = 5 * time.Second
 	conflictPause = 250 * time.Millisecond
@@ -23,11 +23,12 @@ const (
 type batch struct {
 	If []object `json:"if,omitempty"`
 	Do []object `json:"do"`
-	// retriesConflict is set if another write may resolve a conflict: it creates a profile, or takes one from a host.
+	// retriesConflict makes `send` retry after a 409. A host may be waiting for its profile to be created, or a profile for its
+	// hosts to drop it.
 	retriesConflict bool
 }
 
-// require adds the condition that a path is unchanged since `read`. If that read found nothing, the path must still be absent.
+// require adds the condition that a path is unchanged since it was read. If `read` is nil or empty, the path must still be absent.
 func (b *batch) require(tree, path string, read *remote) {
 	if read == nil || read.version == 0 {
 		b.If = append(b.If, object{"tree": tree, "path": path, "absent": true})
@@ -53,8 +54,8 @@ func (b batch) preview() client.Write {
 	return client.Write{Method: http.MethodPost, Path: "/v1/batch-preview", Body: b}
 }
 
-// send applies the batch. If another host has one of its addresses (the remedy "takeOver"), or if it has a conflict
-// and retriesConflict, it retries for conflictWait.
+// send applies the batch. It retries for conflictWait if another host has one of its addresses, which the node reports with the
+// remedy "takeOver". With retriesConflict, it does so after any other conflict too.
 func (b batch) send(ctx context.Context, api *client.Manage) (client.Answer, error) {
 	isVersioned := !slices.ContainsFunc(b.If, func(condition object) bool { return condition["version"] == nil })
 	for end := time.Now().Add(conflictWait); ; client.Sleep(ctx, conflictPause) {

@@ -25,7 +25,7 @@ var (
 	bootFileAttributes = []string{"boot_files", "boot_files_base64", "boot_files_wo", "boot_files_base64_wo"}
 )
 
-// bootFiles are the files of all attributes of a configuration.
+// bootFiles has the files of all four attributes of one configuration.
 type bootFiles struct {
 	byName map[string]bootFile
 	// hasUnknownAttribute is set if a whole attribute is unknown in the plan. There may then be more files than byName has.
@@ -37,7 +37,7 @@ type bootFile struct {
 	isKnown, isWriteOnly bool
 }
 
-// bootFilesOf leaves out a file that is null. Its errors never quote a file.
+// bootFilesOf validates and decodes the files of a configuration, and skips null ones. Its errors never quote a file's content.
 func bootFilesOf(config object) (bootFiles, error) {
 	files := bootFiles{byName: map[string]bootFile{}}
 	for _, attribute := range bootFileAttributes {
@@ -65,8 +65,8 @@ func bootFilesOf(config object) (bootFiles, error) {
 	return files, nil
 }
 
-// checkNoIgnoredFile refuses an update in which `ignore_changes` covers a file whose content is not in the state. The plan
-// can't tell that from the file's removal.
+// checkNoIgnoredFile refuses an update if `ignore_changes` covers a file whose content is not in the state. In the plan, such a
+// file looks removed, so the update would delete it.
 func checkNoIgnoredFile(plan, config, prior object) error {
 	files, err := bootFilesOf(config)
 	planned, present := asObject(plan[checksumsAttributeName]), asObject(prior[checksumsAttributeName])
@@ -106,8 +106,8 @@ func (f bootFiles) areKnown() bool {
 	return !f.hasUnknownAttribute
 }
 
-// plannedChecksums returns the checksums for the plan. That of a changed write-only file stays unknown, because an ephemeral
-// value may differ in the apply.
+// plannedChecksums returns the checksums for the plan. The checksum of a changed write-only file stays unknown, because the file
+// may come from an ephemeral value, which can differ in the apply.
 func (f bootFiles) plannedChecksums(prior object) any {
 	if !f.areKnown() {
 		return plain.Unknown{}
@@ -137,7 +137,7 @@ func (f bootFiles) mayChangeInstanceID(instanceID string, prior object) bool {
 	return yaml.Unmarshal(metaData.content, &parsed) != nil || parsed.InstanceID != instanceID
 }
 
-// document returns the member `cloudInit` of a host.
+// document returns the member `cloudInit` of a host or a profile in the API.
 func (f bootFiles) document() object {
 	document := object{}
 	for name, file := range f.byName {

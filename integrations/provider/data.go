@@ -17,7 +17,7 @@ import (
 	"metad/integrations/provider/plain"
 )
 
-// This file is the resource metad_data, which owns one path of the metadata tree and everything below it.
+// This file defines the resource metad_data, which owns one path of the metadata tree and everything below it.
 
 var dataKind = kind{
 	name: "data",
@@ -93,7 +93,7 @@ func readData(ctx context.Context, api *client.Manage, prior object) (*remote, e
 	if err != nil {
 		return nil, err
 	}
-	// An empty list or object is not stored, but its resource exists.
+	// metad stores nothing for an empty list or object. So a missing path means that the resource is gone only if its value is not empty.
 	if expected, _ := plain.Stored(prior["value"]); data.version == 0 && expected != nil {
 		return nil, nil
 	}
@@ -124,7 +124,7 @@ func writeData(ctx context.Context, api *client.Manage, c change) (writeResult, 
 	return result, err
 }
 
-// moveData changes the path in one write.
+// moveData deletes the old path and writes the new one, in one batch.
 func moveData(ctx context.Context, api *client.Manage, c change) (writeResult, error) {
 	var b batch
 	b.require(inData, c.priorKey, c.before)
@@ -137,6 +137,7 @@ func moveData(ctx context.Context, api *client.Manage, c change) (writeResult, e
 	}
 	b.remove("/v1/data" + c.priorKey)
 	b.add("post", "/v1/data"+c.key, orEmpty(c.wanted["value"]))
+	// If one path contains the other, it is enough to watch the upper one, which sorts first.
 	hiddenWarnings := watchHiddenAbove(ctx, api, min(c.key, c.priorKey))
 	otherWarnings := func() []string { return nil }
 	if c.relocates {
@@ -181,6 +182,7 @@ func readIfFree(ctx context.Context, api *client.Manage, path, own string) (*rem
 	if err != nil {
 		return nil, err
 	}
+	// The path is above `own`. It is free if all its values, hidden or not, are at or below `own`.
 	isFree := !slices.ContainsFunc(slices.Collect(maps.Keys(hidden)), func(at string) bool { return at != own && !isAncestor(own, at) })
 	tree := data.attributes["value"]
 	for name := range strings.SplitSeq(own[len(path)+1:], "/") {

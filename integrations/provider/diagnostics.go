@@ -36,7 +36,7 @@ func addWarnings(diagnostics *diag.Diagnostics, warnings []string) {
 	}
 }
 
-// causeOf returns a node's message without its advice, which is for users of the API.
+// causeOf returns a node's error message without its advice. That advice names options of the API, which the provider does not offer.
 func causeOf(err error) string {
 	if refusal, ok := errors.AsType[*client.Refusal](err); ok && refusal.Details.Cause != "" {
 		return refusal.Details.Cause
@@ -44,7 +44,7 @@ func causeOf(err error) string {
 	return err.Error()
 }
 
-// printable escapes the characters with which stored text could control a terminal.
+// printable escapes control characters, so that text from the cluster can't send commands to the terminal.
 func printable(text string) string {
 	var result strings.Builder
 	for _, character := range text {

@@ -14,12 +14,14 @@ import (
 	"metad/integrations/provider/plain"
 )
 
-// plannedWrite is a write that the provider sends as a dry run (a preview) before the apply. Only the cluster knows its limits,
-// and which names and addresses are taken.
+// This file checks a write with a dry run, which the API calls a preview. Only the cluster knows its limits, and which names and
+// addresses are taken.
+
+// plannedWrite is a write to preview.
 type plannedWrite struct {
 	// config has the known part of the configuration, and wanted its canonical forms.
 	config, wanted object
-	// prior is the resource that is updated, or replaced if isNew is set.
+	// prior is the state of the resource that the write updates. If isNew is set, it is the replaced resource, or nil.
 	prior object
 	isNew bool
 }
@@ -28,8 +30,8 @@ func (w plannedWrite) replaces() bool {
 	return w.isNew && w.prior != nil
 }
 
-// knownPart removes from a configuration what is known only after the apply, so that it can be previewed. Unknown values in data
-// become empty strings, so that their paths are still checked. Other attributes lose their unknown members.
+// knownPart returns the configuration without its unknown values, so that it can be previewed. In `value` and `data`, they become
+// empty strings, so that the cluster still checks their paths. Other attributes lose their unknown items and members.
 func knownPart(config object) object {
 	known := object{}
 	isUnknown := func(part any) bool { return !plain.IsKnown(part) }
@@ -41,7 +43,7 @@ func knownPart(config object) object {
 			known[name] = value
 		case items != nil:
 			known[name] = slices.DeleteFunc(items, isUnknown)
-		// An identity is invalid without its audiences.
+		// Omit a partly unknown identity as a whole, because it would be invalid without its audiences.
 		case members != nil && name != "identity":
 			maps.DeleteFunc(members, func(_ string, member any) bool { return isUnknown(member) })
 			known[name] = members
@@ -70,7 +72,8 @@ func withoutUnknown(value any) any {
 	return value
 }
 
-// refusal is a reason why the cluster would not accept a write.
+// refusal is the provider's verdict that a write would fail. Its cause may be a node's response (a client.Refusal), or a check of
+// the provider's own.
 type refusal struct {
 	error
 	// isInvalid is set if the configuration itself is wrong, so that no change in the cluster can make the write succeed.
@@ -103,8 +106,8 @@ func (l *lifecycle) dryRun(ctx context.Context, w plannedWrite) error {
 		return nil
 	case status != http.StatusConflict && status != http.StatusInsufficientStorage:
 		return answer
-	// Another write of the same apply may resolve a conflict, for example by releasing an address. A replacement can't take that
-	// risk.
+	// Accept a conflict, because another write of the same apply may resolve it, for example by releasing an address. A replacement
+	// can't take that risk: it removes the old resource first.
 	case !w.replaces():
 		return nil
 	case answer.Details.Remedy == "takeOver":
@@ -134,6 +137,7 @@ func (l *lifecycle) dryRunInPlan(ctx context.Context, self *owner, w plannedWrit
 	switch {
 	case isRefused && (refused.isInvalid || w.replaces()):
 		return refused
+	// Skip a creation whose key is already in the state. It replaces a tainted resource, and checkSuccessor checks it later.
 	case isRefused && (w.prior != nil || !l.owners.isAnyRefreshed(l.owns(w.config)[:1])):
 		if err := l.owners.recordFailure(self, refused); err != nil {
 			return err

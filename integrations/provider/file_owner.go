@@ -17,9 +17,10 @@ import (
 	"metad/integrations/provider/plain"
 )
 
-// fileOwner has what hosts and profiles share. Each is a named record with boot files, and may own a branch of the data.
+// fileOwner is a type of record that has boot files: hosts or profiles. Its methods do the work that metad_host and metad_profile
+// share. A record has a name, and its resource may also manage one path of the data, such as /nodes/web-1 for the host web-1.
 type fileOwner struct {
-	// tree is also the word for the record in messages. The name of a record follows route and dataRoot.
+	// tree names the type in the conditions of a batch, and in messages. route and dataRoot are prefixes for a record's name.
 	tree, route, dataRoot string
 }
 
@@ -31,7 +32,7 @@ var (
 // recordAdder adds the operation that creates or changes a record to the batch.
 type recordAdder func(c change, files bootFiles, b *batch) error
 
-// If an import id ends with this, the resource does not manage the record's data.
+// With this suffix in the import id, as in "web-1/without-data", the resource does not manage the record's data.
 const withoutDataSuffix = "/without-data"
 
 // withSharedAttributes adds the attributes that hosts and profiles have in common.
@@ -66,6 +67,7 @@ func (o fileOwner) owns(resource object) []place {
 	return places
 }
 
+// imported returns the `prior` for the first read. Its empty `data` makes that read include the data.
 func (fileOwner) imported(id string) object {
 	name, omitsData := strings.CutSuffix(id, withoutDataSuffix)
 	if omitsData {
@@ -101,7 +103,7 @@ func (o fileOwner) plan(config, prior object, a adopted) (computed object, warni
 	return computed, warnings, nil
 }
 
-// readContent adds the boot files and the data to the attributes of a record.
+// readContent reads the boot files, the data and the hidden values of a record, and adds them to its attributes.
 func (o fileOwner) readContent(ctx context.Context, api *client.Manage, prior object, record *remote) (*remote, error) {
 	path := o.dataPathOf(asString(prior["name"]))
 	err := o.readBootFiles(ctx, api, prior, record)
@@ -147,7 +149,7 @@ func (o fileOwner) readBootFiles(ctx context.Context, api *client.Manage, prior 
 
 // write creates, changes or removes a record and its data, in one batch.
 func (o fileOwner) write(ctx context.Context, api *client.Manage, c change, add recordAdder) (result writeResult, files bootFiles, err error) {
-	// Hosts may give a profile up in the same apply.
+	// A profile can't be removed while a host has it, but the same apply may be updating that host right now.
 	b := batch{retriesConflict: o == profiles && (c.wanted == nil || c.relocates)}
 	if c.relocates {
 		// A record can't be renamed, so the batch removes it and adds another.
@@ -183,8 +185,8 @@ func (o fileOwner) write(ctx context.Context, api *client.Manage, c change, add 
 	return result, files, nil
 }
 
-// addFiles adds the boot files to a record's document, but only if they differ. If the planned checksums equal the present ones,
-// the plan keeps the files, such as imported ones.
+// addFiles adds the boot files to a record's document, unless the record already has exactly these files. It also omits them if the
+// plan has kept the present checksums, as it does for imported files that the configuration does not name.
 func addFiles(c change, files bootFiles, document object) {
 	var present any = object{}
 	if c.before != nil {
@@ -204,9 +206,10 @@ func (o fileOwner) preview(w plannedWrite, add recordAdder) client.Write {
 			b.remove("/v1/data" + o.dataPathOf(old))
 		}
 	} else if !w.isNew {
+		// A preview does not read the record, so the lists of the state stand in for the stored ones.
 		c.before = &remote{attributes: w.prior, document: object{"macs": w.prior["macs"], "profiles": w.prior["profiles"]}}
 	}
-	// Neither call can fail here: the plan has already refused invalid files, and the preview knows of no leases.
+	// Ignore both errors. The plan has already refused invalid files, and `add` fails only for items that the state lacks.
 	files, _ := bootFilesOf(w.config)
 	_ = add(c, files, &b)
 	if w.config["data"] != nil {
@@ -232,7 +235,7 @@ func (o fileOwner) checkFree(ctx context.Context, api *client.Manage, w plannedW
 	return err
 }
 
-// addData adds the change of the data, if the resource owns their path before or after the write.
+// addData adds the write or the deletion of the record's data to the batch, if the resource manages them before or after this change.
 func (o fileOwner) addData(ctx context.Context, api *client.Manage, c change, b *batch) (warnings []string, err error) {
 	path, wanted := o.dataPathOf(c.key), c.wanted["data"]
 	var data *remote
@@ -243,6 +246,7 @@ func (o fileOwner) addData(ctx context.Context, api *client.Manage, c change, b 
 		if c.config["data"] == nil {
 			return nil, nil
 		}
+		// The resource starts to manage the path. That must be empty, or already have the configured data.
 		if data, err = readTree(ctx, api, path); err != nil {
 			return nil, err
 		}
@@ -260,8 +264,8 @@ func (o fileOwner) addData(ctx context.Context, api *client.Manage, c change, b 
 	return warnings, nil
 }
 
-// refuseOtherData explains why the data are in the way. If a record to be created already exists, it reports that
-// instead, so that nobody is advised to delete its data.
+// refuseOtherData returns the error for a data path that already has other content. If the record to be created exists too, it
+// reports that instead. Otherwise the error would advise the user to delete the data of an existing record.
 func (o fileOwner) refuseOtherData(ctx context.Context, api *client.Manage, c change) error {
 	if c.before == nil {
 		if err := checkAbsent(ctx, api, o.route+c.key); err != nil {

@@ -82,7 +82,7 @@ func normalizeRules(value any, _ object) (any, error) {
 	return rules, nil
 }
 
-// grantOf returns the attributes for a document of the API.
+// grantOf returns the attributes `mapping` and `rules` of a host or a range in the API. There, mode 1 allows, and mode 0 forbids.
 func grantOf(document object) object {
 	grant := object{"mapping": document["mapping"], "rules": nil}
 	if document["rules"] != nil {

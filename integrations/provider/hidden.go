@@ -17,9 +17,10 @@ import (
 	"metad/integrations/provider/plain"
 )
 
-// If /a has a value and somebody writes /a/b, metad keeps the value of /a, but hides it from guests. A write of data deletes the
-// hidden values at and below its path.
-// This computed attribute lists them, so the plan shows their deletion, and the apply stops if another has appeared since.
+// This file handles hidden values. If /a has a value and somebody writes /a/b, metad keeps the value of /a, but hides it from guests.
+// A write of data deletes the hidden values at and below its path.
+
+// This attribute lists the hidden values. So the plan shows their deletion, and the apply stops if another one has appeared since.
 const hiddenAttributeName = "hidden_sha256"
 
 var hiddenAttribute = schema.MapAttribute{
@@ -27,8 +28,8 @@ var hiddenAttribute = schema.MapAttribute{
 	Description: "A random text, by path, for each value that a branch hides in the data. It changes with that value. A change of the data deletes these values",
 }
 
-// withholdChecksums replaces the checksums of hidden values with random tokens. A plan prints the attribute, and a checksum would let
-// its reader test guesses.
+// withholdChecksums replaces the checksums of hidden values with random tokens. A plan prints the attribute, and with a checksum
+// its reader could test guesses of a secret.
 func withholdChecksums(checksums object, withholder plain.Withholder) object {
 	tokens := object{}
 	for path, checksum := range checksums {
@@ -37,7 +38,8 @@ func withholdChecksums(checksums object, withholder plain.Withholder) object {
 	return tokens
 }
 
-// plannedHidden keeps the hidden values unless the attribute with the data changes its meaning.
+// plannedHidden returns the planned hidden_sha256. It is empty if the data in `attribute` change, because their write deletes the
+// hidden values. A new spelling, such as "1" for 1, is no change.
 func plannedHidden(attribute string, config, prior object) any {
 	if len(asObject(prior[hiddenAttributeName])) == 0 {
 		return object{}

@@ -76,8 +76,8 @@ var hostSchema = schema.Schema{
 	}),
 }
 
-// checkHostName applies only to new hosts. An existing host may have any name, if it was made by a mapping with the key
-// `node`.
+// checkHostName applies only to new hosts. An existing host may have any name, because a mapping with the key `node` also creates
+// a host.
 func checkHostName(name string) error {
 	if _, err := netip.ParseAddr(name); err == nil || !hostName.MatchString(name) || strings.Trim(name, ".-") == "" {
 		return fmt.Errorf(`%q is not a host name; expected up to 253 letters, digits, ".", "_" and "-" that are not an address`, name)
@@ -117,6 +117,7 @@ func normalizeIdentity(value any, _ object) (any, error) {
 	return object{"audiences": audiences, "claims": claims}, err
 }
 
+// importedHost sets the optional lists, because a read includes only the lists that `prior` has.
 func importedHost(id string) object {
 	host := hosts.imported(id)
 	host["addresses"], host["macs"], host["profiles"] = []any{}, []any{}, []any{}
@@ -137,7 +138,7 @@ func planHost(config, prior object, a adopted) (computed object, warnings []stri
 	computed["id"] = prior["id"]
 	if config["instance_id"] == nil {
 		computed["instance_id"] = prior["instance_id"]
-		// The files were checked above.
+		// hosts.plan has already refused invalid files.
 		if files, _ := bootFilesOf(config); files.mayChangeInstanceID(asString(prior["instance_id"]), asObject(prior[checksumsAttributeName])) {
 			computed["instance_id"] = plain.Unknown{}
 		}

@@ -10,8 +10,10 @@ import (
 	"strings"
 )
 
-// A host is only in the networks that its configuration names. If the host has an address that `addresses` lacks, and
-// `networks` lists its network, that address is a DHCP lease, and stays. Any other such address is drift.
+// This file handles the IP addresses, MAC addresses and networks of a host.
+//
+// A host may have an IP address that the attribute `addresses` does not list. If `networks` lists its network, the address counts
+// as a DHCP lease, and stays. Otherwise it is drift.
 
 const defaultNetwork = "default"
 
@@ -89,6 +91,7 @@ func normalizeNetworks(value any, all object) (any, error) {
 	return normalizeSet(value, all)
 }
 
+// inNetwork appends the network, as in 10.0.0.5@red. The canonical form omits the default network.
 func inNetwork(name, network string) string {
 	if network == defaultNetwork {
 		return name
@@ -103,7 +106,7 @@ func networkOf(address string) string {
 	return defaultNetwork
 }
 
-// mayBeLease tells whether the resource lets a DHCP server bind this address.
+// mayBeLease tells whether the address is in one of the host's `networks`, where a DHCP server may have assigned it.
 func mayBeLease(address string, host object) bool {
 	return slices.Contains(asList(host["networks"]), any(networkOf(address)))
 }
@@ -140,9 +143,10 @@ func addressesAfter(c change) ([]string, error) {
 		isInSameNetwork := func(other string) bool { return networkOf(other) == networkOf(address) }
 		switch {
 		case slices.Contains(wanted, address) || (c.config["addresses"] != nil && slices.Contains(shown, address)):
+			// The configuration lists the address, or the plan has shown its removal.
 		case mayBeLease(address, c.config):
 			result = append(result, address)
-		// The host stays in this network, so the user would not expect it to lose its lease.
+		// Releasing this address would surprise the user: the plan has not shown it, and the host stays in its network.
 		case slices.ContainsFunc(wanted, isInSameNetwork):
 			return nil, fmt.Errorf("it has the address %s, which the plan has not shown. Nothing was written. "+
 				"List it in addresses, or its network in networks, or release it", address)
@@ -152,7 +156,8 @@ func addressesAfter(c change) ([]string, error) {
 	return result, nil
 }
 
-// addressWarnings says what happens to addresses that the plan does not show, or shows as removed although they stay.
+// addressWarnings warns where the plan misleads: of addresses that it shows as removed although they stay as leases, and of networks
+// that the host leaves, because it may lose leases there that the plan does not show.
 func addressWarnings(config, prior object, a adopted) (warnings []string) {
 	var kept, left []string
 	for _, address := range addressesOf(prior["addresses"]) {
@@ -178,7 +183,7 @@ func addressWarnings(config, prior object, a adopted) (warnings []string) {
 	return warnings
 }
 
-// networksOf returns the networks that a resource names, also by its addresses.
+// networksOf returns the networks that a resource names in `networks` or in `addresses`.
 func networksOf(host object) []string {
 	networks := stringsOf(host["networks"])
 	for _, address := range addressesOf(host["addresses"]) {

@@ -14,7 +14,7 @@ import (
 // version also fails if a file has changed since.
 func readHost(ctx context.Context, api *client.Manage, prior object) (*remote, error) {
 	host, err := readDocument(ctx, api, hosts.route+asString(prior["name"]))
-	// A host that somebody has added under the same name is not this resource.
+	// If the id differs, somebody has removed our host and added another with the same name.
 	if host == nil || (prior["id"] != nil && prior["id"] != host.document["id"]) {
 		return nil, err
 	}
@@ -45,8 +45,8 @@ func identityOf(stored object) any {
 	return identity
 }
 
-// differingGrants returns, as JSON by address, the grants that differ from the host's own. The grant for the next address in a
-// network has the key `@NETWORK`.
+// differingGrants returns the attribute `differs`: each address whose grant (mapping and rules) is not the host's own, with that
+// grant as JSON. The key `@NETWORK` stands for the next address that the host gets in that network.
 func differingGrants(stored object) object {
 	differs, own := object{}, grantOf(stored)
 	for member, prefix := range map[string]string{"differs": "", "macsDiffer": "", "next": "@"} {

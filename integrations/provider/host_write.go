@@ -8,6 +8,8 @@ import (
 	"metad/integrations/client"
 )
 
+// This file converts a change of metad_host to a write of the API.
+
 // writeHost creates, changes or removes a host and its data at /nodes/NAME, in one batch.
 func writeHost(ctx context.Context, api *client.Manage, c change) (writeResult, error) {
 	result, files, err := hosts.write(ctx, api, c, addHost)
@@ -57,8 +59,8 @@ func hostDocument(c change, files bootFiles) object {
 		document["identity"] = c.wanted["identity"]
 	}
 	addFiles(c, files, document)
-	// With files, always send the id, so that the node refuses a meta-data that names another. Without files, omit an
-	// unchanged id: sending it would override the id that the host gets from a mapped `cloud-init` branch.
+	// With files, always send the id, so that the node refuses a meta-data file with a different id. Without files, omit an unchanged
+	// id: it would override the id that the host may get from a `cloud-init` branch in its mapping.
 	if id := c.wanted["instance_id"]; id != nil && (id != before["instance_id"] || document["cloudInit"] != nil) {
 		document["instanceId"] = id
 	}

@@ -20,9 +20,11 @@ import (
 type object = plain.Object
 
 // kind describes one resource type, such as metad_host: its schema, and how to read and write it. `lifecycle` does the rest,
-// which is the same for all types. In this package, `prior` is a resource's state, and `config` its configuration.
+// which is the same for all types.
+//
+// In this package, `prior` is a resource's state, and `config` is its configuration. A "document" is a JSON object of the API.
 type kind struct {
-	// name follows `metad_` in the name of the type.
+	// name is the name of the type without `metad_`.
 	name string
 	// key is the attribute that identifies a resource in the cluster.
 	key    string
@@ -31,12 +33,12 @@ type kind struct {
 	normalizers map[string]normalizer
 	// read returns nil if the resource is gone. `prior` says which parts it manages, and how they are spelled.
 	read func(ctx context.Context, api *client.Manage, prior object) (*remote, error)
-	// write sends one write, which fails with 412 unless the resource is still as in `before`.
+	// write applies the change. It fails with 412 if the resource has changed since `c.before` was read.
 	write func(ctx context.Context, api *client.Manage, c change) (writeResult, error)
-	// owns returns the places that a resource owns, as far as they are known. The first is the place of its key. If the key is
-	// unknown, the list is empty.
+	// owns returns the known places that a resource owns (see `place`). The first one belongs to its key. If the key is unknown,
+	// the list is empty.
 	owns func(resource object) []place
-	// preview returns a request that the cluster refuses if it would refuse the write.
+	// preview returns the request for a dry run of the write.
 	preview func(w plannedWrite) client.Write
 	// checkFree returns a refusal if the write would overwrite something that the resource does not own.
 	checkFree func(ctx context.Context, api *client.Manage, w plannedWrite) error
@@ -49,7 +51,7 @@ type kind struct {
 	checkNew func(key string) error
 	// plan returns the computed attributes, and warnings. `prior` is nil for a new resource.
 	plan func(config, prior object, a adopted) (object, []string, error)
-	// checkPlan refuses an update whose plan can't be carried out with this configuration.
+	// checkPlan runs just before an update. It returns an error if the update would not do what the plan has shown.
 	checkPlan func(plan, config, prior object) error
 }
 
@@ -63,19 +65,19 @@ type remote struct {
 	document object
 	// attributes has the managed parts, with the names of the schema.
 	attributes object
-	// version is that of the read. It is 0 if the resource is empty, so that nothing is stored.
+	// version is the cluster's version at the read. It is 0 for a data path at which nothing is stored.
 	version uint64
-	// data is that of a host or a profile, if the resource manages it.
+	// data is the data path of a host or a profile. It is nil if the resource does not manage that path.
 	data *remote
 }
 
-// change is a write to make.
+// change is one creation, update or removal of a resource.
 type change struct {
 	// priorKey differs from key if an update moves the resource.
 	key, priorKey string
 	// relocates is set if the resource moves to an unrelated key: one that is neither above nor below priorKey.
 	relocates bool
-	// before is nil for a new resource.
+	// before is the resource as it was read just before the write. It is nil for a new resource.
 	before *remote
 	// wanted has the canonical forms of the configuration. It is nil for a removal.
 	wanted object
@@ -185,8 +187,8 @@ func documentOf(path string, answer client.Answer) (*remote, error) {
 	return &remote{document: document, version: answer.Version}, nil
 }
 
-// putDocument writes a document at the route plus its key. If the key changes, it creates the new document, and then removes
-// the old one. That takes two writes, because a batch can't contain networks.
+// putDocument writes or removes a network or a range. If the key changes, it creates the new document, and then removes the old
+// one. That takes two writes, because a batch can't contain networks.
 func putDocument(ctx context.Context, api *client.Manage, c change, route string, document object) (writeResult, error) {
 	write := client.Write{Method: http.MethodPut, Path: route + c.key, Body: document}
 	if !c.relocates {
@@ -269,7 +271,7 @@ func normalizeList(value any, _ object) (any, error) {
 	return asStrings(value)
 }
 
-// distinct removes duplicates from a list of the API, so that it can be the value of a set.
+// distinct removes duplicates from a list of the API, as a set attribute requires. A missing list becomes an empty one.
 func distinct(list any) []any {
 	items := []any{}
 	for _, item := range asList(list) {

@@ -22,8 +22,8 @@ import (
 	"metad/integrations/provider/plain"
 )
 
-// How often `apply` tries a write. It tries again if the write's condition fails although the resource is still as the plan
-// saw it.
+// maxAttempts limits how often `apply` tries a write. A write's condition can fail because of a change that the resource ignores,
+// such as a new DHCP lease. `apply` then reads the resource again, and retries.
 const maxAttempts = 5
 
 var attemptBackoff = client.Backoff{First: 50 * time.Millisecond, Max: time.Second}
@@ -36,7 +36,7 @@ type lifecycle struct {
 	cluster
 }
 
-// cluster is what the resources of one provider block share.
+// cluster has the client and the bookkeeping that all resources of one provider block share.
 type cluster struct {
 	api    *client.Manage
 	owners *owners
@@ -203,7 +203,7 @@ func (l *lifecycle) Delete(ctx context.Context, req resource.DeleteRequest, resp
 	addWarnings(&resp.Diagnostics, result.warnings)
 }
 
-// updateOrRemove updates or removes a resource. It refuses if that would empty a place that another resource of this apply owns.
+// updateOrRemove removes the resource if `config` is nil. It refuses to empty a place that another resource of this apply owns.
 func (l *lifecycle) updateOrRemove(ctx context.Context, private privateData, prior, config object) (writeResult, error) {
 	end, err := l.owners.beginRemoval(l.removedBy(prior, config), l.ownerOf(cmp.Or(private.CorrelationID, rand.Text()), prior, config))
 	if err != nil {
@@ -213,11 +213,11 @@ func (l *lifecycle) updateOrRemove(ctx context.Context, private privateData, pri
 	return l.apply(ctx, prior, config)
 }
 
-// apply creates a resource if `prior` is nil, and removes it if `config` is nil.
+// apply creates a resource if `prior` is nil, removes it if `config` is nil, and otherwise updates it.
 //
-// `prior` is what the plan has seen. The resource is read again and compared with it, and the write is conditional on the
-// version of that read. The plan's own version would not do: a node can look back only so many versions, and a lease from
-// DHCP changes a host's version.
+// `prior` is the state that the plan has seen. apply reads the resource again, compares it with `prior`, and makes the write
+// conditional on the version of that read. A condition on the plan's version would fail too often: a node keeps only a limited
+// history, and each DHCP lease changes a host's version.
 func (l *lifecycle) apply(ctx context.Context, prior, config object) (result writeResult, err error) {
 	// An interrupt must not cut a write off, or the state would miss it. The client has its own time limit.
 	ctx = context.WithoutCancel(ctx)
@@ -243,8 +243,8 @@ func (l *lifecycle) apply(ctx context.Context, prior, config object) (result wri
 			return result, err
 		}
 		if prior == nil || c.relocates {
-			// The resource to be created may exist by now. If it does not, a host's condition on its data has failed, so try
-			// again.
+			// A condition has failed. Either the new key is taken, which is final, or another part of the write has changed, such as
+			// a host's data. In that case, try again.
 			if present, err := l.read(ctx, l.api, config); err != nil || (present != nil && present.version != 0) {
 				return writeResult{}, cmp.Or(err, errExists)
 			}
@@ -267,7 +267,8 @@ func (l *lifecycle) checkUnchanged(prior object, fresh *remote) error {
 	return nil
 }
 
-// finish returns the new state. It has the planned values, so that a later change by others shows as drift.
+// newState returns the plan, with its unknown values filled in from the result. It does not read the resource again, so a later
+// change by others shows as drift. It also reports the warnings and the error in the result.
 func (l *lifecycle) newState(plan tftypes.Value, result writeResult, diagnostics *diag.Diagnostics) tftypes.Value {
 	planned, computed := objectOf(plan), object{}
 	for name, value := range planned {

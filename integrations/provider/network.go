@@ -14,7 +14,7 @@ import (
 	"metad/integrations/client"
 )
 
-// This file is the resource metad_network.
+// This file defines the resource metad_network: the settings of one network, such as its proxies and its session mode.
 
 var networkKind = kind{
 	name: "network",
@@ -66,7 +66,7 @@ func falseByDefault(description string) schema.Attribute {
 	return schema.BoolAttribute{Optional: true, Computed: true, Default: booldefault.StaticBool(false), Description: description}
 }
 
-// normalizeSeconds compares seconds as a float64, which is how a node stores them.
+// normalizeSeconds converts seconds to a float64, which is how a node stores them.
 func normalizeSeconds(value any, _ object) (any, error) {
 	if number, ok := value.(json.Number); ok {
 		return number.Float64()

@@ -7,7 +7,9 @@ import (
 	"sync"
 )
 
-// The trees in which a resource can own something. The conditions of a batch use the same names.
+// This file keeps two resources of one plan from overwriting or deleting each other's content. See `owners`.
+
+// A tree is a namespace of the cluster in which a resource can own something. The conditions of a batch use the same names.
 const (
 	inData      = "data"
 	inHosts     = "host"
@@ -44,7 +46,7 @@ func (p place) String() string {
 	return fmt.Sprintf("the %s %q", p.tree, p.name)
 }
 
-// owner is one resource of a plan or an apply. It has no label, because OpenTofu never tells that to a provider.
+// owner is one resource of a plan or an apply. Messages name it by its key, because OpenTofu never tells a provider its label.
 type owner struct {
 	// before and after name the resource in messages. They differ if its key changes.
 	before, after string
@@ -59,6 +61,7 @@ type owner struct {
 
 // placeIndex finds the owners whose places overlap with a given one.
 type placeIndex struct {
+	// `at` has the owners of each place. `below` has the owners of the paths below it.
 	at, below map[place][]*owner
 }
 
@@ -106,9 +109,9 @@ type owners struct {
 	mutex                       sync.Mutex
 	claimed, removed, refreshed placeIndex
 	byCorrelationID             map[string]*owner
-	// omitsInstanceID has the names of the hosts whose written configuration has no instance_id.
+	// omitsInstanceID has the names of the hosts whose configuration file sets no instance_id; see ignoresAll.
 	omitsInstanceID sync.Map
-	// failure says why a creation will fail, and remover is a resource that removes something. A plan with both is refused,
+	// failure says why a write will fail, and remover is a resource that removes something. A plan with both is refused,
 	// because its apply would delete something and then fail.
 	failure error
 	remover *owner
@@ -118,7 +121,7 @@ func newOwners() *owners {
 	return &owners{claimed: newPlaceIndex(), removed: newPlaceIndex(), refreshed: newPlaceIndex(), byCorrelationID: map[string]*owner{}}
 }
 
-// ownerOf returns the owner with this ticket. If there is none yet, it registers and returns `fresh`.
+// ownerOf returns the owner with this correlation id. If there is none yet, it registers and returns `fresh`.
 func (o *owners) ownerOf(correlationID string, fresh *owner) *owner {
 	o.mutex.Lock()
 	defer o.mutex.Unlock()
@@ -128,8 +131,8 @@ func (o *owners) ownerOf(correlationID string, fresh *owner) *owner {
 	return o.byCorrelationID[correlationID]
 }
 
-// claim records the places that a configuration names, and fails if another resource claims or removes one. They stay recorded
-// even then, so that nothing removes them. If their removal is already running, claim waits for its end.
+// claim records the places that a configuration names. It fails if another resource claims one of them, or plans to remove one.
+// The places stay recorded even then, so that nothing removes them. If such a removal is already running, claim waits for its end.
 func (o *owners) claim(places []place, by *owner) error {
 	o.mutex.Lock()
 	defer o.mutex.Unlock()
@@ -170,7 +173,7 @@ func (o *owners) planRemoval(places []place, by *owner) error {
 	return o.checkRemovalWithFailure()
 }
 
-// beginRemoval is called before the write that empties the places, and `end` after it.
+// beginRemoval records that a write is about to empty the places. The caller must call `end` after that write.
 func (o *owners) beginRemoval(places []place, by *owner) (end func(), err error) {
 	o.mutex.Lock()
 	defer o.mutex.Unlock()
@@ -202,7 +205,7 @@ func handoverError(p place, from, to *owner) error {
 	return fmt.Errorf("%s passes from one resource to another: %s. Nothing was written. %s", p, cause, from.advice)
 }
 
-// recordFailure records that a resource can't be created now. It returns an error only if the plan also removes something. Any
+// recordFailure records that the preview of a write has failed. It returns an error only if the plan also removes something. Any
 // other plan loses nothing if its apply fails, and the place may be free by then.
 func (o *owners) recordFailure(by *owner, cause error) error {
 	o.mutex.Lock()
@@ -211,7 +214,6 @@ func (o *owners) recordFailure(by *owner, cause error) error {
 	return o.checkRemovalWithFailure()
 }
 
-// checkRemovalWithFailure refuses a plan that both removes something and has a creation that will fail.
 func (o *owners) checkRemovalWithFailure() error {
 	if o.failure == nil || o.remover == nil {
 		return nil

@@ -29,8 +29,8 @@ func (l *lifecycle) ModifyPlan(ctx context.Context, req resource.ModifyPlanReque
 	case config == nil:
 		err = l.owners.planRemoval(l.removedBy(prior, nil), self)
 	case prior == nil:
-		// Any creation may be the replacement of a tainted resource, and OpenTofu does not say so. That resource's Delete gets
-		// this private data, and checks the successor.
+		// A creation may replace a tainted resource, and OpenTofu does not say whether it does. So always store the configuration:
+		// the Delete of a replaced resource gets this private data, and calls checkSuccessor.
 		private.Successor = knownPart(config)
 		maps.DeleteFunc(private.Successor, func(name string, _ any) bool { return l.schema.Attributes[name].IsWriteOnly() })
 		err = l.planCreation(ctx, self, private.Adopted, config, resp)
@@ -67,14 +67,16 @@ func (l *lifecycle) ownerOf(correlationID string, prior, config object) *owner {
 //
 //   - The new key is above or below the old one, or only spelled differently. The two steps of a replacement would conflict.
 //   - The new key is unknown. A replacement would remove the resource before anybody knows whether that key is free.
-//   - The resource was not refreshed. That happens when an apply plans such an update again, now with a known key, and the
-//     result must again be an update.
+//   - The resource was not refreshed. An apply refreshes nothing, and plans the previous case again once the key is known. The
+//     result must still be an update.
 func (l *lifecycle) mustReplace(prior, config object) bool {
 	return plain.IsKnown(config[l.key]) && l.relocates(prior, config) && l.owners.isAnyRefreshed(l.owns(prior)[:1])
 }
 
-// ignoresAll recognizes `ignore_changes = all` for a host. OpenTofu then passes the state as the configuration, with an instance_id
-// that the written one lacks. Boot files of which the state has only a checksum would otherwise look removed.
+// ignoresAll tells whether a host has `ignore_changes = all`. OpenTofu then passes the state as the configuration. Boot files of
+// which the state has only a checksum would look removed, so the caller must not plan an update.
+//
+// OpenTofu has no flag for this case. The sign is an instance_id in `config` that ValidateConfig has not seen.
 func (l *lifecycle) ignoresAll(config object) bool {
 	_, omitsID := l.owners.omitsInstanceID.Load(asString(config["name"]))
 	return omitsID && config["instance_id"] != nil && config["boot_files_wo"] == nil && config["boot_files_base64_wo"] == nil

@@ -20,7 +20,7 @@ type privateData struct {
 	// CorrelationID is a random id that links the calls for one resource. OpenTofu plans a replacement twice, and without this id
 	// the second call would look like another resource.
 	CorrelationID string `json:"ticket,omitempty"`
-	// Successor is the known configuration of the resource that replaces this one, without write-only attributes.
+	// Successor is the configuration of the resource that replaces this one, without unknown values and write-only attributes.
 	Successor object  `json:"successor,omitempty"`
 	Adopted   adopted `json:"adopted,omitzero"`
 	// Withheld holds possible secrets, for which the state has only random tokens; see plain.Withheld.
@@ -32,7 +32,7 @@ func (p privateData) revealed(value tftypes.Value) object {
 	return asObject(p.Withheld.Revealed(plain.Of(value)))
 }
 
-// privateState describes a type that the framework does not export.
+// privateState has the methods of the framework's type for private state, which the framework does not export.
 type privateState interface {
 	GetKey(ctx context.Context, key string) ([]byte, diag.Diagnostics)
 	SetKey(ctx context.Context, key string, value []byte) diag.Diagnostics

@@ -1,4 +1,6 @@
-// Package provider manages hosts, data, networks and ranges from OpenTofu and Terraform.
+// Package provider is the provider for OpenTofu and Terraform. It manages hosts, profiles, data, networks and ranges.
+//
+// Start with kind.go, which describes a resource type, and lifecycle.go, which runs it. integrations/README.md explains the design.
 package provider
 
 import (

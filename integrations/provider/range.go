@@ -12,7 +12,7 @@ import (
 	"metad/integrations/client"
 )
 
-// This file is the resource metad_range. It says which metadata the unregistered machines of a CIDR range see.
+// This file defines the resource metad_range. It says which metadata the unregistered machines of a CIDR range see.
 
 var rangeKind = kind{
 	name: "range",

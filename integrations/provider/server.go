@@ -18,7 +18,7 @@ func NewServer(version string) tfprotov6.ProviderServer {
 	return server{providerserver.NewProtocol6(New(version)())()}
 }
 
-// server wraps the plugin framework's server, to override PlanResourceChange.
+// server wraps the plugin framework's server, to work around OpenTofu's rounding of large numbers in PlanResourceChange.
 type server struct {
 	tfprotov6.ProviderServer
 }
@@ -27,8 +27,8 @@ type server struct {
 //
 // The plugin protocol loses precision: pow(2, 64) arrives as 18446744073709550000, exactly as that literal would. OpenTofu
 // then compares our plan with the exact number, calls the plan invalid, and prints the whole value with its secrets. We can't
-// tell the two cases apart, so we can neither correct nor refuse the number. Instead, the response turns that comparison off,
-// and has a warning.
+// tell a rounded result from a literal, so we can neither correct nor refuse the number. Instead, the response has a warning, and
+// turns that comparison off with UnsafeToUseLegacyTypeSystem.
 func (s server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanResourceChangeRequest) (*tfprotov6.PlanResourceChangeResponse, error) {
 	resp, err := s.ProviderServer.PlanResourceChange(ctx, req)
 	if err != nil || resp.PlannedState == nil {
@@ -61,7 +61,7 @@ func (s server) PlanResourceChange(ctx context.Context, req *tfprotov6.PlanResou
 	return resp, nil
 }
 
-// possiblyRoundedNumbers returns the paths of the numbers that may have been rounded on their way from OpenTofu, by their digits.
+// possiblyRoundedNumbers finds the numbers for which mayBeRounded is true. It maps the digits of each to its path.
 func possiblyRoundedNumbers(value tftypes.Value) map[string]*tftypes.AttributePath {
 	found := map[string]*tftypes.AttributePath{}
 	// The visitor returns no error.

@@ -25,7 +25,7 @@ const (
 	reportPause = time.Second
 )
 
-// source has what both data sources share.
+// source gives both data sources their client.
 type source struct {
 	api *client.Manage
 }
@@ -148,7 +148,7 @@ func (s *hostSource) readExisting(ctx context.Context, path string) (object, err
 	return found.document, nil
 }
 
-// allNetworksOf adds the networks of the MAC addresses, which a node does not list.
+// allNetworksOf returns the networks of a host, including those of its MAC addresses, which the member `networks` omits.
 func allNetworksOf(host object) []any {
 	networks := slices.Clone(asList(host["networks"]))
 	for _, mac := range macsOf(host["macs"]) {

@@ -30,7 +30,7 @@ var (
 	authorPattern = regexp.MustCompile(`^[!-~]{1,128}$`)
 )
 
-// Settings say how to reach a cluster. An empty member is not set. The tags are those of a context of metadctl.
+// Settings say how to reach a cluster. An empty field is not set. The YAML tags are the keys of a context in metadctl's file.
 type Settings struct {
 	// Endpoints are separated by commas.
 	Endpoints string        `yaml:"endpoints"`
@@ -91,12 +91,13 @@ func complete(settings Settings) (Settings, error) {
 	return settings, nil
 }
 
+// or fills in the missing settings from `other`.
 func (s Settings) or(other Settings) Settings {
 	s.Endpoints = cmp.Or(s.Endpoints, other.Endpoints)
 	s.CA = cmp.Or(s.CA, other.CA)
 	s.Insecure = cmp.Or(s.Insecure, other.Insecure)
 	s.Context = cmp.Or(s.Context, other.Context)
-	// Take all means of authentication from the same source. A token from one and a certificate from another would conflict.
+	// Take the token and the certificate from the same source, because credentials from two sources would conflict.
 	if s.Token+s.TokenFile+s.Cert+s.Key == "" {
 		s.TokenFile, s.Cert, s.Key = other.TokenFile, other.Cert, other.Key
 	}
@@ -209,6 +210,7 @@ func readFile(name string) (string, error) {
 	return string(content), err
 }
 
+// author returns the user's login name. The cluster's history records it for writes without a credential.
 func author() string {
 	for _, variable := range []string{"SUDO_USER", "USER", "LOGNAME"} {
 		if name := os.Getenv(variable); authorPattern.MatchString(name) {

@@ -9,7 +9,7 @@ import (
 
 const (
 	day = 24 * time.Hour
-	// A time.Duration ends at 292 years.
+	// A time.Duration overflows at 292 years.
 	maxTimeout = 100 * 365 * day
 )
 
@@ -21,7 +21,7 @@ var (
 	}
 )
 
-// ParseTimeout reads a positive duration as metadctl does, such as "1h30m" or "1d". It also takes Go's own forms.
+// ParseTimeout reads a positive duration as metadctl does, such as "1h30m" or "1d". It also accepts Go's own syntax.
 func ParseTimeout(text string) (time.Duration, error) {
 	timeout, err := time.ParseDuration(text)
 	if err != nil && durationPattern.MatchString(text) {

@@ -19,7 +19,7 @@ import (
 // The members of a map or a list should also keep their type. `ignore_changes` copies a member from the state into the
 // configuration, and OpenTofu crashes if its type differs from that of the other members.
 //
-// A part that does not fit its type is recorded as a patch; see placeholders.go.
+// A part that does not fit its type is recorded as a patch: its path, and a token for its value. See placeholders.go.
 
 // fit converts a value to the types of `like`, its earlier value in the state, so that OpenTofu's paths into it stay valid.
 func fit(like tftypes.Value, value any, withhold func(part any) string) tftypes.Value {
@@ -34,12 +34,13 @@ func fit(like tftypes.Value, value any, withhold func(part any) string) tftypes.
 }
 
 type fitter struct {
-	// The length of the longest list in `like`. A higher index is not made a list item, which limits the gaps in a list.
+	// maxItems is the length of the longest list in the state. A name such as "1000" becomes a list index only if it is lower, so
+	// that it can't make a huge list of gaps.
 	maxItems int
-	// The setKey of each set in `like`. For these sets, we know in which order OpenTofu returns the items.
+	// sets has the setKey of each set in the state. Only for these do we know in which order OpenTofu returns the items.
 	sets map[string]bool
-	// withhold returns a token to use in place of a patch's value. No sensitive path covers a patch, so OpenTofu would print
-	// the value.
+	// withhold returns a token to use in place of a patch's value. OpenTofu would print the value itself, because a patch is never at
+	// a path that it knows as sensitive.
 	withhold func(part any) string
 }
 
@@ -47,12 +48,12 @@ func setKey(set tftypes.Type, items any) string {
 	return fmt.Sprintf("%v %#v", set, items)
 }
 
-// misfitSet marks a branch that does not fit its set type. The set then becomes a list, which shows more in a plan than a
-// patch would.
+// misfitSet marks a branch that does not fit its set type. asCollection then uses a list instead of the set, because a plan shows
+// the items of a list, but only a token for a patch.
 type misfitSet struct{}
 
-// fitLoosely converts a value so that each collection keeps its kind. Members of objects and tuples may change their type. `like`
-// is nil for a part that the state does not have yet.
+// fitLoosely converts a value so that each map stays a map, each list a list, and so on. Members of objects and tuples may change
+// their type. `like` is nil for a part that the state does not have yet.
 func (f fitter) fitLoosely(like tftypes.Type, value any) tftypes.Value {
 	object, isObject := value.(Object)
 	switch like := like.(type) {
@@ -124,7 +125,8 @@ func (f fitter) asCollection(like tftypes.Type, value any) tftypes.Value {
 	return As(wanted, fitted)
 }
 
-// underlyingListType returns the type of a list, also of one that `asCollection` has made a tuple. It is nil for any other type.
+// underlyingListType returns `like` if it is a list. For a list that asCollection has turned into a tuple, it returns the original
+// list type. It returns nil for any other type.
 func underlyingListType(like tftypes.Type) tftypes.Type {
 	if like.Is(tftypes.List{}) {
 		return like
@@ -164,10 +166,10 @@ func (f fitter) keepsOrderAsSet(wanted tftypes.Type, value any) bool {
 	return true
 }
 
-// fitExactly returns a value of this type. It passes each part that the type can't hold to `patch`.
+// fitExactly converts a value to exactly the type `wanted`. It passes each part that this type can't hold to `patch`.
 func (f fitter) fitExactly(wanted tftypes.Type, value any, path string, patch func(path string, value any)) any {
 	object, isObject := value.(Object)
-	// A number that drifted to a text and back is still spelled as a text. Convert it back.
+	// If a number or a boolean has drifted to a text and back, it is still a string here. Convert it back.
 	if text, isText := value.(string); isText && !wanted.Is(tftypes.String) {
 		value = leafLike(text, nil)
 	}
@@ -245,8 +247,8 @@ func (f fitter) fitItems(wanted tftypes.Type, value any, path string, patch func
 	return items
 }
 
-// split divides a branch into list items, for the names that are indexes, and the other members. `rest` is nil if the items
-// alone are enough to restore the branch.
+// split divides a branch into list items and other members. For example, {"0": a, "2": b, "x": c} gives the items [a, absent, b] and
+// the rest {"x": c}. `rest` is nil if the items alone are enough to restore the branch.
 func split(branch any, maxItems int) (items []any, rest Object) {
 	object, isObject := branch.(Object)
 	if !isObject {
@@ -271,8 +273,8 @@ func split(branch any, maxItems int) (items []any, rest Object) {
 	return items, rest
 }
 
-// concreteType replaces each dynamic type inside a type by string. A null or an empty collection has such a type, which can't hold
-// stored data. Unless keepsSets is true, it also turns sets into lists.
+// concreteType replaces each dynamic type inside a type by string. OpenTofu gives a null or the items of an empty collection a dynamic
+// type, which can't hold stored data. Unless keepsSets is true, concreteType also turns sets into lists.
 func concreteType(original tftypes.Type, keepsSets bool) tftypes.Type {
 	inner := func(part tftypes.Type) tftypes.Type { return concreteType(part, keepsSets) }
 	switch original := original.(type) {

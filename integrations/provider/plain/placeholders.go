@@ -13,18 +13,18 @@ import (
 const (
 	placeholder = "(metad: "
 	absentText  = placeholder + "absent)"
-	// Precedes the JSON of a branch, where the type requires a string.
+	// jsonPrefix precedes the JSON of a branch, where the type requires a string.
 	jsonPrefix = placeholder + "JSON) "
-	// Begins the only item of a set of strings, if the cluster's value does not fit that set, as with items in another order.
-	// The JSON of that value follows.
+	// If the cluster's value does not fit a set of strings, as with items in another order, the set gets a single item: wholePrefix,
+	// and then the JSON of that value.
 	wholePrefix = placeholder + "whole) "
 	// The next two are member names. They contain a slash, so they can't collide with a stored name.
 	//
 	// restName is the only member of an extra last item of a list. It holds the members whose names are not indexes, or the
 	// list's patches.
 	restName = placeholder + "rest)/"
-	// Begins the name of a patch. A JSON array follows, with a path below the map or list, and a token for the value at that
-	// path. Without a token, the patch says that the path is absent.
+	// patchPrefix begins the name of a patch. A JSON array follows, with a path below the map or list, and a token for the value at
+	// that path, as in ["/port","(withheld …)"]. Without a token, the patch says that the path is absent.
 	patchPrefix = placeholder + "patch) "
 )
 

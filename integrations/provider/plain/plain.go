@@ -1,6 +1,7 @@
 // Package plain converts between the values of the plugin protocol, plain values as in JSON, and the trees that metad stores.
 //
-// A plain value is nil, Unknown, a string, a bool, a json.Number, a []any or an Object.
+// A plain value is nil, Unknown, a string, a bool, a json.Number, a []any or an Object. Lists and objects are branches, and all other
+// values are leaves. A dynamic attribute, such as `data`, has no type in the schema: the user's value decides its type.
 package plain
 
 import (
@@ -23,7 +24,7 @@ type Object = map[string]any
 // Unknown is a value that is known only after the apply.
 type Unknown struct{}
 
-// Of returns the plain form of a value. Lists, sets and tuples become slices.
+// Of returns the plain form of a value. Lists, sets and tuples become slices. It decodes the placeholders in dynamic attributes.
 func Of(value tftypes.Value) any {
 	var (
 		text    string
@@ -99,9 +100,9 @@ func With(object tftypes.Value, changed Object) tftypes.Value {
 	return with(object, changed, func(_ tftypes.Value, value any) tftypes.Value { return As(tftypes.DynamicPseudoType, value) })
 }
 
-// With replaces attributes after a refresh. A dynamic attribute keeps the kinds of its collections, so that its sensitive
-// parts stay hidden. A value that does not fit its type is replaced by a random token that stands for it (see Withheld). A
-// value that fits is never replaced, because other resources may read it through `ignore_changes`.
+// With replaces attributes after a refresh. In a dynamic attribute, each map stays a map and each list a list, so that OpenTofu still
+// hides the sensitive parts (see fit.go). A random token replaces a value that does not fit its type (see Withheld). A value that
+// fits is never replaced, because other resources may read it through `ignore_changes`.
 func (h Withholder) With(state tftypes.Value, changed Object) tftypes.Value {
 	return with(state, changed, func(old tftypes.Value, value any) tftypes.Value {
 		return fit(old, value, h.Token)

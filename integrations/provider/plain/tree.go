@@ -13,7 +13,7 @@ import (
 // metad stores data as a tree whose leaves are all strings, and a list as a branch with the names 0, 1, 2 and so on. This file
 // converts between such trees and typed values.
 
-// These numbers come back from OpenTofu with the same digits.
+// numberPattern matches the texts that are safe to treat as numbers: OpenTofu returns them with the same digits, unlike "007" or "1.50".
 var numberPattern = regexp.MustCompile(`^(0|-?[1-9]\d{0,14}|-?(0|[1-9]\d{0,8})\.\d{0,5}[1-9])$`)
 
 // Stored returns the tree that metad stores for a known value: a string, an Object of trees, or nil for nothing.
@@ -22,7 +22,7 @@ func Stored(value any) (any, error) {
 	case nil:
 		return "", nil
 	case json.Number:
-		// OpenTofu could not save the state after the write.
+		// Refuse infinity now. Otherwise the write would succeed, and OpenTofu would then fail to save the state.
 		if strings.HasSuffix(string(value), "Inf") {
 			return nil, errors.New("a number is infinite; look for a division by zero")
 		}
@@ -50,7 +50,7 @@ func Stored(value any) (any, error) {
 	return fmt.Sprint(value), nil
 }
 
-// CheckName refuses a text that metad would read as a path.
+// CheckName refuses a name that is not exactly one segment of a path.
 func CheckName(name string) error {
 	if name == "" || name == "." || name == ".." || strings.Contains(name, "/") {
 		return fmt.Errorf(`%q is not a single name; expected one that has no "/", and is not empty, "." or ".."`, name)
@@ -58,8 +58,8 @@ func CheckName(name string) error {
 	return nil
 }
 
-// ShapedLike converts a stored tree, in which all leaves are strings, to a value that resembles `like` as closely as possible. So
-// a plan shows only real changes. For parts that `like` lacks, it guesses lists, numbers and booleans.
+// ShapedLike converts a stored tree, whose leaves are all strings, to the types of `like`, so that a plan shows only real changes. For
+// example, "80" becomes the number 80 unless `like` has a string there. Where `like` has nothing, it guesses lists, numbers and booleans.
 func ShapedLike(tree, like any) any {
 	if stored, err := Stored(like); like != nil && err == nil && reflect.DeepEqual(stored, tree) {
 		return like

@@ -44,7 +44,7 @@ func (h Withholder) Token(part any) string {
 	return h.tokens[key]
 }
 
-// Table returns the part of the table that this state needs.
+// Table returns the entries whose tokens are in this state.
 func (h Withholder) Table(state any) Withheld {
 	return h.table.UsedBy(state)
 }
@@ -55,7 +55,7 @@ func (w Withheld) has(token any) bool {
 	return isPresent
 }
 
-// Revealed replaces each token of the table by its part.
+// Revealed replaces each token in `value` by the value that it stands for.
 func (w Withheld) Revealed(value any) any {
 	if w.has(value) {
 		return w[value.(string)]
@@ -63,7 +63,7 @@ func (w Withheld) Revealed(value any) any {
 	return mapChildren(value, func(_ string, part any) any { return w.Revealed(part) })
 }
 
-// UsedBy returns the part of the table whose tokens are in a value; nil if there are none.
+// UsedBy returns the entries whose tokens are in `value`, or nil if there are none.
 func (w Withheld) UsedBy(value any) (used Withheld) {
 	eachLeaf(value, func(leaf any) {
 		if token, _ := leaf.(string); w.has(token) {
@@ -90,7 +90,7 @@ func isToken(value any) bool {
 	return tokenPattern.MatchString(text)
 }
 
-// mapChildren converts each member or item of a branch. A leaf stays.
+// mapChildren converts each member or item of a branch. It returns a leaf unchanged.
 func mapChildren(value any, convert func(name string, part any) any) any {
 	switch value := value.(type) {
 	case []any:

@@ -1,4 +1,5 @@
-// schemajson prints the provider's schema as `tofu providers schema -json` does. With it, the reference needs no OpenTofu.
+// schemajson prints the provider's schema as `tofu providers schema -json` does, so that the provider's reference can be generated
+// without OpenTofu.
 package main
 
 import (
@@ -27,7 +28,7 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
-	// tfplugindocs looks for the short name.
+	// tfplugindocs looks for the key "metad", not for the provider's full address.
 	err = json.NewEncoder(os.Stdout).Encode(object{"format_version": "1.0", "provider_schemas": object{"metad": object{
 		"provider":            schemaOf(schemas.Provider),
 		"resource_schemas":    schemasOf(schemas.ResourceSchemas),
