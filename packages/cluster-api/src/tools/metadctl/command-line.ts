@@ -21,9 +21,9 @@ export async function runCommandLine(typed: readonly string[], options: ProgramO
     const args = withOwnNames(rest);
     const program = buildProgram({ ...options, interruption }, args[0]);
     const end = args.indexOf('--');
-    const flags = end === -1 ? args : args.slice(0, end);
-    const understood = withOptions(program, withOwnVerb(program, flags), leading);
-    const words = [...understood.map(withUnderscores), ...args.slice(flags.length)];
+    const beforeSeparator = end === -1 ? args : args.slice(0, end);
+    const understood = withOptions(program, withOwnVerb(program, beforeSeparator), leading);
+    const words = [...understood.map(withUnderscores), ...args.slice(beforeSeparator.length)];
     await program.parseAsync(words, { from: 'user' });
     return EXIT.done;
   } catch (error) {

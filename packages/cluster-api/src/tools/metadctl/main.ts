@@ -25,8 +25,8 @@ function onOutputError(error: NodeJS.ErrnoException): void {
 }
 
 /**
- * Returns an AbortSignal for SIGINT, SIGTERM and SIGHUP. After this call, such a signal no longer ends the process: it
- * aborts the command, which can clean up.
+ * Returns an AbortSignal for SIGINT, SIGTERM and SIGHUP. After this call, the first signal of each kind does not end
+ * the process: it aborts the command, which can clean up.
  */
 function abortOnSignal(): AbortSignal {
   const interrupt = new AbortController();

@@ -131,9 +131,9 @@ export async function readActualState(scope: ReadScope, session: ManageSession):
     return { hosts, addressesWithoutHost, ranges, networks, profiles, bootFiles };
   };
   try {
-    // Data and records (hosts, ranges and networks) are read concurrently: the node builds a page of one kind while
-    // this process parses a page of the other kind. The records wait for the first response, so that no page is older
-    // than `version`.
+    // Data and records (hosts, profiles, ranges and networks) are read concurrently: the node builds a page of one kind
+    // while this process parses a page of the other kind. The records wait for the first response, so that no page is
+    // older than `version`.
     const [data, records] = await Promise.all([readData(), hasVersion.promise.then(readRecords)]);
     return { version, ...data, ...records };
   } finally {

@@ -60,12 +60,13 @@ export function filesOf(actual: ActualState, exclude: readonly string[]): Folder
     for (const address of isHostName(name) ? Object.keys(differs) : allAddressesOf(host))
       addresses.push([address, grantFields(differs[address] ?? host)]);
     if (!isHostName(name)) continue;
-    // Without any profile, the files stay readable for metadctl 0.6.0.
+    // metadctl 0.6.0 refuses the key `profiles`, so it is written only if the cluster has a profile.
     const { profiles, ...fields } = hostFields(host);
     add('hosts', name, { ...fields, ...(actual.profiles.size > 0 && { profiles }) }, hasFile(name));
   }
   const profileHasFile = fileNamesAmong([...actual.profiles.keys(), ...BOOT_FILES]);
-  // A host may be called "profiles", so the folder of a profile can't have the name of a boot file.
+  // A profile with the name of a boot file gets no files of its own: cloud-init/profiles/user-data would be its folder,
+  // and also a boot file of a host called "profiles".
   for (const { name, tenant = '' } of actual.profiles.values())
     add('profiles', name, { tenant }, profileHasFile(name));
   const ranges = [...actual.ranges].map(([range, grant]): Entry => [range, grantFields(grant)]);

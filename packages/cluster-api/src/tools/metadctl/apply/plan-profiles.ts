@@ -11,8 +11,8 @@ import { stepOf } from './plan-hosts.ts';
 import { PHASE, type Step, VERSION_PLACEHOLDER } from './steps.ts';
 
 /**
- * Returns the paths of `--prune` that also remove profiles. `/` is not among them, because files with nothing but data
- * use it. A table alone can't list profiles.
+ * Returns the paths of `--prune` that also remove profiles: those at or below /profiles. `--prune /` removes none,
+ * because it is also used with files that have only data. A table without files for profiles removes none either.
  */
 export function prunedProfilePaths({ isTable, profiles }: DesiredState, prune: readonly string[]): string[] {
   return isTable && profiles.size === 0 ? [] : prune.filter((path) => isAtOrBelow(path, PROFILES));
@@ -41,7 +41,8 @@ export function planProfiles(
       const stored = actual.bootFiles.get(path) ?? new Map();
       const content = wanted.cloudInit ?? (prunesFiles ? new Map() : null);
       const boot = content && planBootFiles(path, { record: null, stored }, { content, isSingleFile: false });
-      // A new profile must precede its hosts. New files of an old one must not reach a host that is to lose it.
+      // A new profile is written early, before the hosts that get it. An existing one changes in the later phase
+      // `data`, so that its new files don't reach a host that loses the profile in the phase `access`.
       const step = stepOf(before ? PHASE.data : PHASE.access, planProfile(present, { ...wanted, boot }));
       if (step.differences.length > 0) steps.push({ ...step, subject: `profiles/${name}` });
     } else if (isPruned) {

@@ -26,7 +26,7 @@ import {
 
 // A plan is the list of writes that take the cluster from its actual state to the desired one. Each write is a part. A
 // part is either a batch of steps (see steps.ts) or the settings of one network. A small plan is a single atomic batch.
-// "Records" are hosts, addresses and ranges, as opposed to the data tree.
+// "Records" are hosts, profiles, addresses and ranges, as opposed to the data tree.
 
 export interface PlanOptions {
   /** Paths of the data and names of networks, in which everything is removed that the files omit. */

@@ -17,8 +17,11 @@ import {
 } from './backup-target.ts';
 
 /**
- * Holds the name of the place. A path can't be that name: it means one share or a disk of each machine, and the disk
- * below the mount point when the share is not mounted. Nor can the host name, which changes with each container.
+ * This file in the folder holds the name under which the cluster records its backups: the name of the "place".
+ *
+ * The path alone can't be that name. On several machines, one path may be the same share or separate disks, and it
+ * leads to the local disk while a share is not mounted. Adding the host name is not enough, because each container has
+ * a new one.
  */
 const PLACE_FILE = '.metad-place';
 const MAX_PLACE_FILE_BYTES = 1024;
@@ -38,7 +41,10 @@ export class Folder implements BackupTarget {
     createDirectory(resolve(this.location), 'the folder');
   }
 
-  /** A folder without a name gets `PATH@HOST`. It never takes over a record, which may be that of an unmounted share. */
+  /**
+   * A folder without a name gets `PATH@HOST`. If the cluster has that name already, it gets `PATH@HOST#2` and so on,
+   * because the recorded place may be a share that is not mounted now.
+   */
   placeName(recorded: readonly string[]): Promise<string> {
     const file = this.location + PLACE_FILE;
     return withFileErrors(file, async () => {

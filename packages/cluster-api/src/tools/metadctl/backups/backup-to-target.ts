@@ -133,7 +133,7 @@ async function storeUnlessNeedless(
     const other = await findInPeriod(manifest.cluster, planned);
     if (other !== undefined) return { backup: other };
     const name = backupNameOf(manifest, planned);
-    // It comes first, so that no other job takes the backup for a confirmed one.
+    // The marker is stored first, so that no other job takes the backup for a confirmed one.
     if (planned.isUnconfirmed) await target.store(markerOf(name), Readable.from([MARKER]), warn);
     const bytes = await target.store(name, packed(copy, options), warn);
     const verdict = `${describeChecks(manifest)}, ${encrypt ? 'encrypted' : 'not encrypted'}`;
@@ -180,7 +180,8 @@ async function prune(
   if (keep === null) return counts;
   try {
     if (now === undefined) throw new CommandError("the node has not told the cluster's time");
-    // Asked only now, as the comparison before this backup may have found the dispute.
+    // The status is read again, because the nodes have compared their data for this backup, and may have found that
+    // they differ.
     const [status] = await Promise.allSettled([cluster.lastBackup({ signal })]);
     if (status.status === 'fulfilled' && status.value.disputed)
       throw new CommandError(

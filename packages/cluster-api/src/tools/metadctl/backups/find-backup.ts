@@ -137,7 +137,8 @@ function chooseNewest(
       `metadctl: warning: the newest backup is unconfirmed, and may have the damage of its node; ${remedy} ${location}${other.name}\n`,
     );
   if (newest.isUnconfirmed) warn('to use the last confirmed one, name');
-  // Where one marker is missing, others may be too.
+  // The newest backup may be unconfirmed although it has no `.unconfirmed` marker file. Then the same may hold for
+  // `other`, so this warning does not call it confirmed.
   const onManifest = (manifest: SnapshotManifest) => {
     if (!newest.isUnconfirmed && lacksConfirmation(manifest))
       warn('to see whether an older one is confirmed, run metadctl verify');

@@ -78,7 +78,8 @@ export async function recordBackup(
   const { cluster, everyMs, signal, print, warn } = options;
   const name = await choosePlace(status, options);
   const own = status.places?.find((place) => place.name === name);
-  // A folder without a record of its own may hide the mount point of a share that has one.
+  // If this place has no record yet, all records are checked: the folder may be the empty mount point of a share that
+  // has one.
   warnOfMissing(own ? [own] : [status.last ?? [], status.places ?? []].flat(), backup, status, options);
   const every_seconds = everyMs === undefined ? usualPeriodOf(own, status) : everyMs / 1000;
   const record = { ...backup.record, every_seconds };

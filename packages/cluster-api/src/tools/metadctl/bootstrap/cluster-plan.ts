@@ -97,13 +97,17 @@ export function withNodesAt(addresses: readonly string[], record: ClusterRecord,
   return { nodes, record: { ...record, non_members: others } };
 }
 
-/** Returns the status of the member that knows most. After a restore by hand, it is of another cluster than the recorded one. */
+/**
+ * Asks the known endpoints and `more`, and returns the status of the member that has applied the most entries. It
+ * prefers the recorded cluster, but accepts another one, because a restore by hand gives the cluster a new id.
+ */
 export async function findMember(
   record: ClusterRecord,
   sources: Sources,
   more: readonly string[] = [],
 ): Promise<ClusterStatus | undefined> {
-  // A learner has a certificate for its address, and must not get the token.
+  // An invited learner is untrusted, and must not get the manage token. TLS would not prevent that, because the learner
+  // has a valid certificate for its address.
   const learners = [...sources.keys.learnerKeys().keys()].map((address) => endpointOf({ address }));
   const further = more.filter((endpoint) => !learners.includes(endpoint));
   const endpoints = [...new Set([...sources.context.endpoints, ...record.nodes.map(endpointOf), ...further])];
@@ -115,7 +119,7 @@ export async function findMember(
   return members.find(({ cluster }) => cluster === record.cluster) ?? members[0];
 }
 
-/** Members may have been added or moved, or a backup restored, without `init`. */
+/** Updates the record from a member's status. Members may have been added or moved, or a backup restored, by hand. */
 export function updated(record: ClusterRecord, status: ClusterStatus): ClusterRecord {
   const cluster = status.cluster ?? record.cluster;
   const hasLeft = ({ id }: RecordedLearner) =>
@@ -132,7 +136,7 @@ export function withMembers(record: ClusterRecord, nodes: readonly RecordedNode[
   return { ...record, nodes: [...nodes], non_members: others.length > 0 ? others : undefined };
 }
 
-/** All but the invited learners, and nodes with other ports than `init` gives them. */
+/** Leaves out the invited learners, and the members whose cluster port is not the one that `init` sets. */
 function membersOf({ membership_config: { membership }, invited }: ClusterStatus): RecordedNode[] {
   return Object.entries(membership.nodes).flatMap(([id, { addr }]) => {
     const found = parseDialAddress(addr);

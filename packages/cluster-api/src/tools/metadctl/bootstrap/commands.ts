@@ -67,7 +67,7 @@ It needs root and the Debian package. It writes only the files that /etc/metad
 lacks, and refuses a machine with the keys, settings or data of another node.
 After a failure, run it again.`;
 
-/** It names no address of one machine, because it holds for all nodes. */
+/** The value applies to all nodes, so it may have a loopback address or none, but not that of one machine. */
 function listenOption(): Option {
   return new Option('--listen <:port>', 'Metadata port of new nodes. Default: :80').argParser((raw) => {
     const address = parseAddress(raw);

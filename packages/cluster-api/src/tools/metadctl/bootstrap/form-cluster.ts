@@ -160,7 +160,7 @@ function findLowLevel(statuses: readonly ClusterStatus[]): string | null {
     : `waiting for feature level ${level}`;
 }
 
-/** An empty node may only lack its mount, so the operator decides. */
+/** The node's disk may just be unmounted, so metadctl does not replace the node by itself. */
 export function emptyNode(node: RecordedNode): CommandError {
   return conflict(
     `node ${node.id} has an empty data directory. Check whether its disk is mounted. ` +

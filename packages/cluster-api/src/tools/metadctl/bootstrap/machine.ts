@@ -5,12 +5,15 @@ import { type Ended, type RunOptions, reasonIn, run } from './run-program.ts';
 
 const MAX_PACKAGE_BYTES = 256 * 1024 * 1024;
 const MAX_FILE_BYTES = 1024 * 1024;
-/** Everything else, such as ports, keys and jump hosts, comes from the user's ~/.ssh/config. A learner must not get the SSH agent. */
+/**
+ * `-a` forwards no SSH agent, because the machine may be an untrusted learner. Everything else, such as ports, keys and
+ * jump hosts, comes from the user's ~/.ssh/config.
+ */
 const SSH_OPTIONS = ['-T', '-a', '-x', '-o', 'ConnectTimeout=20', '-o', 'ServerAliveInterval=15'];
 const SSH_FAILED = 255;
 /** A script goes on when metadctl is killed. With this lock, those of the next run wait for it. */
 const LOCK = ['umask 077', 'exec 9> /run/metadctl.lock', 'umask 022', 'flock 9'];
-/** Ends what the user's shell prints at a login. */
+/** A script prints this line first. It separates the script's output from what the user's shell prints at login. */
 const BEGIN = '-- metadctl --';
 
 /** The commands of a script, which stops at the first that fails. The user's shell parses it first, so it has no single quote. */
@@ -93,7 +96,7 @@ export class Machine {
         'cd $dir',
         'cat > metad.deb',
         `echo "${hash('sha256', bytes)}  metad.deb" | sha256sum --check --quiet`,
-        // It takes seconds to unpack, so that only serves to explain a failure.
+        // After a failure, this trap tests whether the package is damaged. Not earlier, because the test takes seconds.
         'trap "[ \\$? = 0 ] || dpkg-deb --fsys-tarfile metad.deb > /dev/null 2>&1 || echo --package is cut off or damaged >&2; rm -r $dir" EXIT',
         'name=$(dpkg-deb --field metad.deb Package)',
         '[ "$name" = metad ] || { echo "--package is $name, not metad; pass metad_VERSION_ARCH.deb" >&2; exit 1; }',

@@ -83,9 +83,10 @@ export function movedSettings(text: string, node: RecordedNode, record: ClusterR
   const old = addressIn(settings);
   const changes: Record<string, unknown> = {};
   if (old !== node.address) {
-    // A node behind NAT has an address that it can't listen on.
-    const isWildcard = old !== null && isIP(old) !== 0 && hostOf(settings, 'listen_cluster') !== old;
-    Object.assign(changes, isWildcard ? {} : addressesOf(node));
+    // A node behind NAT advertises an address that it can't listen on. Then only the settings that have the old address
+    // change.
+    const listensElsewhere = old !== null && isIP(old) !== 0 && hostOf(settings, 'listen_cluster') !== old;
+    Object.assign(changes, listensElsewhere ? {} : addressesOf(node));
     for (const name of ['listen', 'listen_manage', 'advertise_cluster', 'advertise_manage']) {
       const found = parseAddress(String(settings.get(name)));
       if (found?.host === old && !(name in changes))

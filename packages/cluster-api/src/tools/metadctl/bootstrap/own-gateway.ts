@@ -50,7 +50,10 @@ export async function checkGateway(wanted: Bridged, { keys, options }: Job): Pro
     );
 }
 
-/** `metad-gateway setup` replaces the installed file, which the operator may have changed. So that file wins. */
+/**
+ * `metad-gateway setup FILE` replaces the installed file, which the operator may have changed. So if one is installed,
+ * that one is passed as FILE.
+ */
 export async function installGateway({ bridge, network }: Bridged, job: Job): Promise<void> {
   const { options } = job;
   const signal = options.interruption();
@@ -65,8 +68,9 @@ export async function installGateway({ bridge, network }: Bridged, job: Job): Pr
 }
 
 /**
- * Gives the gateway's file the present nodes, and the cluster its key, which a restored one may lack. Only with `network`
- * does it make a missing file. That names no bridge, so that a wrong one can be corrected by the next run.
+ * Writes the present nodes into the gateway's file in the key directory, and registers its key, which a restored
+ * cluster may lack. A missing file is created only if `network` is given. It names no bridge, so that the next run can
+ * correct a wrong `--bridge`.
  */
 export async function registerOwnGateway(
   { keys, context, options }: Omit<Job, 'installer' | 'choices'>,

@@ -40,7 +40,8 @@ export async function setup(
   if (flags.network !== undefined && flags.bridge === undefined) throw usage('--network needs --bridge');
   if (path === undefined) {
     const signal = options.interruption();
-    // The locks have the order of `init --add`, which takes that of the keys before it runs `setup`.
+    // `init --add` locks the key directory, and then runs `setup`, which locks the settings. The same order here
+    // prevents a deadlock.
     return await withLock(OWN_KEYS, signal, () =>
       withLock(SETTINGS_DIR, signal, () => setUpAlone(flags, options)),
     );

@@ -120,7 +120,8 @@ async function imposeRows(
   if (!yes) await confirm(`${output === 'table' ? '' : `${plan} `}Trust the data of node ${trust}?`, signal);
   const imposed = await compare(session, trust);
   refuseUntrusted(imposed, trust, session);
-  // An outvoted node answers at once, so it may lack the reports of others that differ too.
+  // If the node that metadctl asks is outvoted, it answers at once, and may lack the hashes of other nodes. For those
+  // `absent` nodes, the first comparison tells whether they differ.
   const replaced = all.filter((one) => {
     const verdict = imposed.comparison.nodes[one.id]?.verdict;
     return verdict === 'outvoted' || (verdict === 'absent' && differing.includes(one));
@@ -135,7 +136,11 @@ async function imposeRows(
   report(result, session, { trusted: trust, replaced: idsOf(replaced) });
 }
 
-/** The status of a member can be hidden, and its peers learn of its repair a moment late. Then it is missed at first. */
+/**
+ * Waits for the repairs, and compares again. The wait can end too early if a member's status can't be read, because its
+ * peers report its repair a moment late. The comparison then lacks that member, so both steps run up to
+ * `MAX_FINAL_COMPARISONS` times.
+ */
 async function compareAfterRepairs(replaced: readonly Member[], session: ManageSession): Promise<Checked> {
   for (let attempt = 1; ; attempt += 1) {
     await waitForRepairs(replaced, session);
@@ -163,7 +168,7 @@ function refuseUntrusted(checked: Checked, trust: number, { output, print }: Man
 async function waitForRepairs(replaced: readonly Member[], { client, signal }: ManageSession): Promise<void> {
   const readPending = async () => {
     const { members } = await readCluster(client.cluster, { signal });
-    // No comparison waits for a node as long as its peers list it here.
+    // A comparison does not wait for a node that its peers still list as `repairing`, so such a node is not ready.
     const repairing = members.flatMap(({ status }) => status?.repairing ?? []);
     return members.filter((member) => {
       const { id, role, isConnected, isStale, status, damage } = member;

@@ -110,7 +110,8 @@ export class MemberChanges {
     if (old === id) return this.add({ id, address, votes });
     await this.add({ id, address, votes: false });
     if (votes) await this.#setVoters((voters) => [...new Set([...without(voters, old), id])]);
-    // A voter has left the cluster with its vote. It may be the node that answers, and then refuses further steps.
+    // `#setVoters` has already removed an old voter from the cluster. Removing it again could fail: it may be the node
+    // that answers metadctl, and a removed node refuses changes.
     if (!votes || !member?.isVoter) await this.#removeMember(old);
     this.#say(`node ${id} has replaced node ${old}`);
     await this.#printTolerance(old);

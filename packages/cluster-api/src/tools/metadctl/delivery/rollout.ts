@@ -173,7 +173,8 @@ async function follow(
       limit,
       signal,
       activeSeconds: activeMs && Math.ceil(activeMs / 1000),
-      // This one does not grow. Otherwise a restart within the window would keep a range unknown for the whole wait.
+      // Tells the node that each guest asks at least this often, so a range is unknown only for this long after a
+      // restart. Unlike `activeSeconds`, it must not grow, or the range would stay unknown for the whole wait.
       pauseSeconds: active && Math.ceil(active / 1000),
     };
     // One poll may take as long as the whole wait, so that the command outlasts a lost quorum.

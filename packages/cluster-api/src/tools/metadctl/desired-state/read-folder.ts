@@ -67,7 +67,8 @@ export function readFolder(folder: string, flags: TableFlags): DesiredState {
     desired.isTable = tops.every(
       (top) => TABLE.test(top) || /^(?:data|profiles|exclude|cloud-init)\b/.test(top),
     );
-    // A table can't state boot files. So without any in the folder, `--prune` must not remove those of the cluster.
+    // A table states boot files only with `--cloud-init-column`. So if cloud-init/ has none for any host, `--prune`
+    // must not remove those of the cluster.
     if (![...bootFiles.keys()].some((owner) => desired.hosts.has(owner))) desired.exclude.push(CLOUD_INIT);
   }
   return desired;

@@ -111,13 +111,17 @@ export type HostSettings = {
 /** Returns the settings of a network after some changes, as the body of a write. It keeps unknown settings. */
 export function changedNetwork(before: NetworkSettings | null, changes: NetworkSettings): NetworkSettings {
   const after = { ...before, ...changes };
-  // An older node refuses a later setting, even if it is unset.
+  // An older node refuses a setting of a later release (`since`), even as null or false. So such a value is left out,
+  // unless the network has that setting already.
   for (const [name, { since }] of NETWORK_SETTINGS)
     if (since && before?.[name] === undefined && (after[name] ?? false) === false) delete after[name];
   return after;
 }
 
-/** The settings of a host, also the unset ones. A member with `since` is there only if it is set. */
+/**
+ * The settings of a host, also the unset ones. But a field with `since` in `HOST_MEMBERS`, which older nodes don't
+ * know, is there only if it is set.
+ */
 export function settingsOfHost(host: ManagedHost | null) {
   return {
     networks: [...(host?.networks ?? [])],

@@ -33,8 +33,8 @@ export async function expectLevel(feature: string, { client, signal }: ManageSes
 }
 
 /**
- * Awaits a request that has no mistake, and names this address. A node up to release 0.5.0 refuses a MAC address as
- * invalid. A newer one names the feature level itself.
+ * Awaits a request about `address`. A node up to release 0.5.0 refuses a MAC address as invalid (400), which becomes
+ * the advice to upgrade. So the request must be valid in all else. A newer node names the feature level itself.
  */
 export async function unlessMacsAreUnknown<T>(address: string, asking: Promise<T>): Promise<T> {
   try {

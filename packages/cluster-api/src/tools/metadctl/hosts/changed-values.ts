@@ -10,8 +10,10 @@ import type { PlannedWrite } from '../framework/write.ts';
 import type { HostFlags } from './host-flags.ts';
 import { readExistingProfile } from './profiles.ts';
 
-// A plan shows only a list of profiles, and the hash of a meta-data. The node's preview adds the values that a host may
-// newly read, but not which layer wins. This file works that out, without regard to the host's forbidding rules.
+// For `--profile` and `--meta`, a plan shows only the new list of profiles and the hash of the meta-data file. The
+// node's preview adds the values that the host gains or loses, but not those that another layer now overrides. The
+// layers are the host's profiles and its own files, and later ones win. This file merges them before and after the
+// change, and lists the differences. It ignores the host's forbidding rules.
 
 /** Returns a function that adds the values that `--profile` and `--meta` change to the plan of a host. */
 export function changedValuesAdder({ profile: list, meta }: HostFlags, session: ManageSession) {
@@ -39,7 +41,7 @@ export function changedValuesAdder({ profile: list, meta }: HostFlags, session: 
         await valuesOf(after, files ?? stored),
         (path) => ({ kind: 'data', place: `${path} of host ${record.name}` }),
       );
-      // The preview lists the data that come or go with a profile.
+      // If the set of profiles changes, the node's preview already lists the values that /self gains or loses.
       const hasSameProfiles = String(before.toSorted()) === String(after.toSorted());
       const shown = changes.filter(
         ({ place, from, to }) =>

@@ -107,7 +107,11 @@ interface BootEdits {
   readonly removes?: readonly BootFile[] | undefined;
 }
 
-/** Also warns if a folder lacks one of the stored files that `matter`. With profiles, `meta-data` has a host's values. */
+/**
+ * Returns the warnings of the given boot files. A folder replaces all stored files, so it also warns if the folder
+ * lacks a stored file that is listed in `matter`. For a host with profiles, `meta-data` holds its own values, and so
+ * matters too, unless `--meta` sets new ones.
+ */
 export function warningsOfFiles(
   owner: 'host' | 'profile',
   stored: StoredFiles,

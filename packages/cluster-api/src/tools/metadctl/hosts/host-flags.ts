@@ -136,7 +136,7 @@ export function settingsOf(
     networkNameOf,
   );
   const networks = network && [...new Set([...network, ...networksOfAddresses])].sort();
-  // Only a change is sent, because a node up to release 0.6.0 refuses this member.
+  // Only a change is sent, because a node up to release 0.6.0 refuses the field `profiles`.
   const profiles = flags.profile?.join() === (record?.profiles ?? []).join() ? undefined : flags.profile;
   return { ...members, networks, profiles, identity: identityOf(flags, record) };
 }

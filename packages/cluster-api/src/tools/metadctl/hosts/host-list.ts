@@ -107,12 +107,15 @@ async function listHosts(flags: ListFlags, session: ManageSession): Promise<void
     process.stderr.write(`For more, add --cursor ${position.list}.${printable(position.cursor ?? '')}\n`);
 }
 
-/** Without this, a list would look clean while no gateway reports, or on a node of release 0.6.0. */
+/**
+ * Warns of the hosts whose reboot risk is unknown. Otherwise `--reboot at-risk` would suggest that all hosts are safe
+ * while no gateway reports, or on a node of release 0.6.0.
+ */
 async function warnOfUnknown(
   { network, tenant, prefix: search }: ListFlags,
   { client, signal, warn }: ManageSession,
 ): Promise<void> {
-  // Only the default order has no total.
+  // `descending` is set only to get `total`, which the node omits in the default order.
   const options = {
     network,
     tenant,
@@ -193,7 +196,10 @@ async function readPage(
   return { hosts, next: listsAddressesWithoutHost ? { list: 'clients', cursor: null } : null };
 }
 
-/** Reads a page of the host list, which has the filters by tenant, state and reboot, but none by prefix, profile or instance id. */
+/**
+ * Reads a page of `/v1/roster`, which can filter by tenant, state and reboot. It has no filters by prefix, profile or
+ * instance id, so those are applied here.
+ */
 async function readPageWithStates(
   cursor: string | null,
   pageSize: number,

@@ -7,7 +7,10 @@ import type { ManageSession } from '../framework/manage-command.ts';
 
 const MAX_NAMED = 20;
 
-/** Reads the first profiles. Throws a CommandError if the node's release has none. */
+/**
+ * Reads enough profiles for `describeMissing`. Throws a CommandError if the node's release has no profiles; some
+ * callers need only this check.
+ */
 export async function firstProfiles({ client, signal }: ManageSession): Promise<readonly ManagedProfile[]> {
   const page = await nullBelowLevel3(client.profiles.page({ pageSize: MAX_NAMED + 1, signal }));
   if (page === null) throw needsUpgrade('a profile', PROFILES_LEVEL);

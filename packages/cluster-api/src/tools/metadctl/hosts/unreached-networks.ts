@@ -3,7 +3,10 @@ import { printable } from '../../shared/text.ts';
 import { unlessMacsAreUnknown } from '../framework/feature-level.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 
-/** Each takes a request. */
+/**
+ * At most this many addresses are checked, because each takes a request. One IP or MAC address stands for all of its
+ * kind in its network.
+ */
 const MAX_CHECKED = 16;
 
 /**

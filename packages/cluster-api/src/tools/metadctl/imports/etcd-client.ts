@@ -25,7 +25,7 @@ const PAGE = z.object({
 });
 
 const FAILURE = z.object({ code: z.number(), message: z.string() });
-/** The status codes of gRPC, which the gateway passes on. */
+/** The status codes of gRPC, which etcd's JSON gateway passes on. */
 const CODE = { invalid: 3, denied: 7, precondition: 9, outOfRange: 11, unauthenticated: 16 } as const;
 
 type Login = { readonly name: string; readonly password: string };

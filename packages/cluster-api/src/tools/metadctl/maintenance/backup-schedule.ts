@@ -26,7 +26,7 @@ const ROOT_SECRET = ['root:root', '600'] as const;
 const TOKEN = 'backup-token';
 export const KEY = 'backup.key';
 const OF_BUCKET = /^(AWS_(?!PROFILE|DEFAULT_PROFILE|PAGER)\w+|(HTTPS?|NO)_PROXY)$/i;
-/** The unit can't write there. */
+/** The sandbox of metad-backup.service makes these folders read-only, inaccessible or temporary. */
 const HIDDEN_FOLDER = /^\/(home|root|tmp|var\/tmp|usr|etc|boot|var\/lib\/metad)(\/|$)/;
 
 export interface ScheduleFlags {
@@ -101,7 +101,10 @@ async function checkTarget(schedule: Schedule, machine: Machine): Promise<void> 
   );
 }
 
-/** A machine's file comes first, as the operator may have edited it. The guide of release 0.6.0 left one beside the keys. */
+/**
+ * Reads the backup.env of the first machine that has one, because the operator may have edited it there. Otherwise it
+ * reads the one in the key directory, or the one beside `pki`, where the guide of release 0.6.0 put it.
+ */
 export async function findSchedule(
   machines: readonly Machine[],
   { keys }: KnownCluster,
@@ -116,7 +119,7 @@ export async function findSchedule(
   return file === undefined ? null : parse(readUserText(file));
 }
 
-/** Gives the voters the schedule, runs the timer's service once on each, and sees to a new backup. */
+/** Gives the voters the schedule, runs the timer's service once on each, and makes sure of a new backup. */
 export async function installSchedule(
   schedule: Schedule,
   voters: readonly RecordedNode[],
@@ -150,7 +153,7 @@ export async function installSchedule(
       ?.last_backup;
     return last && last.age_ms <= performance.now() - startedMs ? last : null;
   };
-  // The service skips a period that has a backup, although that may be for another key.
+  // The service does nothing if this period has a backup already. But that one may be encrypted for another key.
   if ((await findNew()) === null) await (await cluster.machineAt(voters[0]?.address ?? '')).run(BACK_UP_NOW);
   const last = await findNew();
   if (last === null) throw new CommandError('the cluster has recorded no backup; run metadctl check data');
@@ -170,7 +173,7 @@ export async function moveSchedule(node: RecordedNode, machine: Machine): Promis
   if (text !== '') await machine.write(path, moved, ROOT_SECRET);
 }
 
-/** A restored cluster has no credentials. */
+/** Returns the token of the backups. Makes a new one if it is missing or refused, as it is after a restore. */
 async function workingToken(cluster: KnownCluster): Promise<string> {
   const { keys, options, record } = cluster;
   const connection = {

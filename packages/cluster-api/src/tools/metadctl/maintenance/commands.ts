@@ -131,7 +131,10 @@ see metadctl backup --help. What you leave out stays as it was.`;
 
 const MEMBERSHIP_CHANGES = ['add', 'promote', 'demote', 'remove', 'replace', 'move'];
 
-/** Lets the `member` commands keep the key directory of their token true, if `init` has made it. */
+/**
+ * After a `member` command has changed the members, updates the record and the context. It does so only if the token
+ * file is in a key directory that `init` has made.
+ */
 export function updatingKeys(member: Command, options: ProgramOptions): Command {
   return member.hook('postAction', async (_, command) => {
     const { token_file, endpoints } = connectionFlagsOf(command);
@@ -151,7 +154,10 @@ export function updatingKeys(member: Command, options: ProgramOptions): Command 
   });
 }
 
-/** The nodes don't know that a restore has further steps, so their health would seem final. */
+/**
+ * Lets the `check` commands warn of an unfinished `cluster restore`. Only the key directory records that, so the nodes
+ * may look healthy.
+ */
 export function warningOfRestore(check: Command): Command {
   return check.hook('preAction', (_, command) => {
     const { token_file } = connectionFlagsOf(command);

@@ -12,7 +12,7 @@ type Gateway = Pick<GatewayStatus, 'name' | 'state' | 'release'>;
 
 const MAX_NAMES = 20;
 
-/** A node of release 0.6.0 knows only their names. */
+/** From a node of release 0.6.0, it gets only the names of the gateways, without their state and release. */
 export function listGateways(cluster: KnownCluster): Promise<readonly Gateway[]> {
   return cluster.withSession(async ({ client, signal }) => {
     try {
@@ -35,7 +35,10 @@ export function namesOf(gateways: readonly Gateway[]): string {
   );
 }
 
-/** Prints the command that leads a gateway to the voters, and sees to the gateway of `setup --bridge` itself. */
+/**
+ * Prints the command that points a gateway at the voters. If this machine is a voter with the gateway of
+ * `setup --bridge`, it also runs the command here. `condition` continues the words "On each hypervisor".
+ */
 export async function tellHypervisors(condition: string, cluster: KnownCluster): Promise<void> {
   const voters = votersOf(cluster.record);
   const endpoints = voters.map(endpointOf).join();

@@ -30,7 +30,10 @@ export class InstalledNode {
   readonly text: string;
   readonly settings: Settings;
   readonly dataDir: string;
-  /** The address for which a learner has got its key. Unlike its settings, that is nothing it can make up. */
+  /**
+   * For a learner: the address under which the key directory has its private key. An untrusted learner can fake its
+   * settings, but not that key.
+   */
   readonly learnerAddress: string | undefined;
 
   constructor(machine: Machine, text: string, learnerAddress?: string) {
@@ -79,7 +82,7 @@ export class InstalledNode {
     return idIn(this.settings);
   }
 
-  /** `hostname` leaves out the addresses on `lo`. */
+  /** Also reads `fib_trie`, because `hostname -I` leaves out the addresses on `lo`. */
   async hasAddress(ip: string): Promise<boolean> {
     return await this.machine.test(`{ hostname -I; cat /proc/net/fib_trie; } | grep -qwF ${ip}`);
   }
@@ -107,8 +110,9 @@ export class InstalledNode {
   }
 
   /**
-   * Stops the node, and moves its data into a new folder of the data directory, which may be a mount point. The folder gets
-   * its name last, so a second run adds the rest to it.
+   * Stops the node, and moves its data into a new folder inside the data directory, because that directory may be a
+   * mount point. The folder is called `old-part` until it is complete, so a run after an interruption adds the rest to
+   * it.
    */
   async setDataAside(print: (text: string) => void): Promise<void> {
     const files = 'find . -mindepth 1 -maxdepth 1 ! -name "old-*" ! -name "restor*" ! -name "lost+found"';
@@ -132,7 +136,7 @@ export class InstalledNode {
   async #hasKeysOf({ keys }: KnownCluster): Promise<boolean> {
     const tokens = await this.machine.read(this.#path('cluster_token_file', `${SETTINGS_DIR}/cluster-token`));
     const trusted = readCertificates(await this.machine.read(this.#path('tls_ca'))).certificates;
-    // With keys from before a rotation of the CA, it would get a certificate that no node trusts.
+    // The key directory may be older than a rotation of the CA. It would then issue certificates that no node trusts.
     const [authority] = keys.authorities();
     return sharesClusterToken(keys.path, tokens) && trusted.some(({ raw }) => authority?.raw.equals(raw));
   }
@@ -147,7 +151,7 @@ export class InstalledNode {
 /** Returns the nodes at these addresses. By default, those of all members and learners, which must then all be reached. */
 export async function findNodes(addresses: readonly string[], cluster: KnownCluster) {
   const { nodes, learners = [] } = cluster.record;
-  // One that has never joined may not exist.
+  // A learner without an id has never joined, and its machine may not exist.
   const holders: readonly Holder[] = [...nodes, ...learners.filter(({ id }) => id !== undefined)];
   const all = holders.map(({ address }) => address);
   if (all.length + addresses.length === 0)
@@ -170,8 +174,9 @@ export async function findNodes(addresses: readonly string[], cluster: KnownClus
 }
 
 /**
- * Checks machines that are to become these nodes, and makes their keys and files. Changes no machine but for its package.
- * Returns a step for each, which sets it up with the addresses of `record`. They start only those that had no node.
+ * Checks the machines that are to become these nodes, and makes their keys and files in the key directory. Changes no
+ * machine. Returns one step for each node, which sets it up with the addresses in `record`. On a new machine, the step
+ * installs and starts the node. On one with a node, it only writes the certificate and the settings.
  */
 export async function planSetup(
   nodes: readonly RecordedNode[],

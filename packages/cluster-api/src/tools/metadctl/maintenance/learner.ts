@@ -107,7 +107,7 @@ export async function setUpLearner(
       const former = invitation && (await client.cluster.revokeInvitation(invitation.id, { signal }));
       for (const id of former?.learners ?? []) await new MemberChanges(session).remove(id);
       const made = await client.cluster.invite({ uses: 1, removeAfter: null, reports, tokens }, { signal });
-      // Before the machine can join with it, so that the next run finds it.
+      // The invitation is recorded before the machine gets it, so that a run after an interruption finds it.
       await save(made);
       await machine.write(`${SETTINGS_DIR}/invitation`, `${made.invitation}\n`, NODE_SECRET);
       return made;

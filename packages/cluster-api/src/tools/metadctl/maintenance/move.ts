@@ -39,7 +39,8 @@ export async function move(addresses: readonly string[], cluster: KnownCluster):
   if (new Set(planned.nodes.map(({ address }) => address)).size < before.length)
     throw conflict('another member has one of these addresses; name its new address too');
 
-  // Where each node that works answers now. One that is to leave that address is restarted alone.
+  // `present` has the address at which each node answers now. The `live` nodes still serve at their old address, so
+  // they are restarted one at a time, which keeps the quorum. The others move together.
   const present = new Map((await cluster.answering(before)).map(({ id, address }) => [id, address]));
   const live = moved.filter(({ id, address }) => present.has(id) && present.get(id) !== address);
   const down = moved.filter(({ id }) => !present.has(id));
@@ -92,7 +93,8 @@ export async function move(addresses: readonly string[], cluster: KnownCluster):
     await setUpLearner(learner, installed.get(learner.address) ?? null, cluster);
     tellToPrefer(learner.address, cluster);
   }
-  // Its restart must wait, because it may be the only node that the gateways reach.
+  // A learner that has not moved still dials the old addresses of the voters. It is not restarted here, because it may
+  // be the only node that the gateways reach until the operator has run `metad-gateway use`.
   for (const { address } of canFollow ? [] : (planned.learners ?? []))
     if (!addresses.includes(address))
       cluster.warn(`a learner serves old data until you then run metadctl cluster add-learner ${address}`);

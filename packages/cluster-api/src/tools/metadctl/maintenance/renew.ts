@@ -19,7 +19,7 @@ export async function renew(
   const members = found.flatMap(({ holder }) => (isInvited(holder) ? [] : [holder]));
   for (const { holder, node } of found) {
     await node.writeCertificate(holder, cluster);
-    // A node with an expired certificate does not start.
+    // The node may be down, because it can't start with an expired certificate.
     await node.machine.run([
       `if systemctl is-active --quiet metad; then systemctl reload metad; else ${START}; fi`,
     ]);
@@ -27,13 +27,13 @@ export async function renew(
     cluster.print(`${holder.address}: the certificate lasts until ${end}`);
   }
   for (const node of members) await keys.makeNodeFile(node, cluster.record);
-  // A member may show another certificate than that of the cluster port.
+  // A member with `tls_manage_cert` shows that certificate on its manage port, and not the renewed one.
   for (const { holder, node } of found)
     if (node.isLearner || !node.settings.has('tls_manage_cert'))
       await waitForPort(holder, 'certificate', cluster);
   await cluster.refresh(members.map(endpointOf));
   await cluster.save();
-  // An expired cluster could not say who its members are.
+  // With expired certificates, no node answered the first `refresh`, so the record may have lacked some members.
   const missed = cluster.record.nodes.filter(({ id }) => !members.some((one) => one.id === id));
   if (addresses.length === 0 && missed.length > 0)
     return await renew(

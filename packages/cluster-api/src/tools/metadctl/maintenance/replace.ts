@@ -29,7 +29,8 @@ export async function replace(
   if (!isSame && view.voters.includes(id) && view.voters.includes(node.id))
     throw conflict(`${address} is the voter ${node.id}; choose another machine`);
   const isMember = (wanted: number): boolean => view.members.some((one) => one.id === wanted);
-  // After `member remove`, or an interruption, the number of voters is even.
+  // If neither node is a member, an even number of voters means that one is missing, as after `member remove` or an
+  // interrupted run. With an odd number, there is nothing to replace.
   if (!isMember(id) && !isMember(node.id) && view.voters.length % 2 === 1)
     throw conflict(`node ${id} is not a member; to add a voter, run metadctl init --add ${address}`);
   cluster.record = record;

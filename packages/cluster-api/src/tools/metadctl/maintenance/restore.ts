@@ -49,7 +49,8 @@ export async function restore(
   if (typeof view !== 'string' && view.hasQuorum) {
     const state = `the cluster has a quorum${isSame ? ', and was restored from there already' : ''}`;
     const text = `${state}. A restore drops all writes since the backup; if you want that, pass --force`;
-    // Without a checksum, the source may stand for another backup by now.
+    // Repeating a finished restore is no error, but only with `--checksum`: a folder or a bucket may have a newer
+    // backup by now.
     if (isSame && flags.checksum !== undefined && !last.unfinished) return cluster.print(text);
     throw conflict(text);
   }
@@ -67,7 +68,7 @@ export async function restore(
     cluster,
   );
   const before = cluster.record;
-  // With a cluster in the record, a new node waits to be added.
+  // The record needs some cluster id, even 'unknown': a new node then waits to be added, and founds no cluster.
   cluster.record = {
     ...withMembers(before, chooseNodes(installed, cluster)),
     cluster: before.cluster ?? 'unknown',
@@ -120,12 +121,12 @@ async function begin(
     throw conflict('the machines have different releases of metad; install the newest package on all');
   const steps = await planSetup(nodes, installed, cluster);
   const [first] = nodes as [RecordedNode];
-  // `setup` would refuse a new machine that has the folder already.
+  // A new first machine is set up now, because `setup` would refuse it once its data directory has the restored folder.
   if (installed.get(first.address) === null) await steps.shift()?.();
 
   const { machine, dataDir } =
     installed.get(first.address) ?? (await InstalledNode.expect(first.address, cluster));
-  // Release 0.6.0 lacks this flag, so it is passed only if it matters.
+  // Release 0.6.0 lacks `--after_version`, so it is passed only if it matters.
   const isAhead = Math.floor(floor / VERSION_STEP) > Math.floor(manifest.version / VERSION_STEP);
   const flags = `--id ${first.id} --advertise_cluster "${clusterAddressOf(first)}" ${isAhead ? `--after_version ${floor}` : ''}`;
   const output = await machine.run(
@@ -142,7 +143,7 @@ async function begin(
   await machine.run([`mv -T ${dataDir}/restoring ${dataDir}/restoring-${id}`]);
   for (const [, warning = ''] of output.matchAll(/^WARNING: (.*)/gm)) cluster.warn(warning);
 
-  // A copy of the keys may be older than the backup.
+  // The key directory may be a copy that is older than the backup. Then the backup names members that the record lacks.
   const unknown = [...manifest.meta.membership.nodes].flatMap(([id, { addr }]) => {
     const address = parseDialAddress(addr)?.host;
     return address === undefined || [...nodes, ...non_members].some((one) => one.id === id)
@@ -158,7 +159,7 @@ async function begin(
       version: Number(version),
       unfinished: { old_nodes, emptied: [] },
     },
-    // Their ids are those of the old cluster.
+    // The learners lose their ids, which belong to the old cluster. One whose machine becomes a voter is dropped.
     learners: before.learners?.flatMap((one) =>
       installed.has(one.address) ? [] : [{ ...one, id: undefined }],
     ),

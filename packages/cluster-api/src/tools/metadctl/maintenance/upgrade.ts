@@ -49,7 +49,7 @@ export async function upgrade(
   for (const one of found) {
     cluster.print(`${one.holder.address}: checking the package`);
     const [version = '', installed] = (await one.node.machine.withPackage(bytes, CHECK)).split('\n');
-    // A learner is not believed, so the first member says it.
+    // A learner is untrusted, so the version that it reports counts only if no member reports one.
     if (release === '' || !one.node.isLearner) release = printable(version);
     // A package may be installed while the old process still runs.
     if (installed === undefined || (!one.node.isLearner && !runs(before, one.node.id))) due.push(one);
