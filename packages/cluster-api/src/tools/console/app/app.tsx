@@ -19,7 +19,7 @@ type State =
 export function App() {
   const [state, setState] = useState<State>({ type: 'starting' });
   const signOut = (error: unknown): void => {
-    // A token that was not refused stays, so that a reload can try it again.
+    // A sign-out or a refusal removes the stored token. After any other error it stays, so that a reload can retry it.
     if (error === null || isKind(error, 'forbidden')) writeStored('sessionStorage', 'token', null);
     setState({ type: 'signedOut', error });
   };

@@ -4,7 +4,7 @@ import type { PlanContext } from './review.tsx';
 /**
  * Warns of each network in these addresses or ranges that does not exist yet. `10.0.0.5@red` names the network `red`;
  * without `@`, it is `default`. A network is created by its first address or range, so a typing error would create one
- * unnoticed.
+ * unnoticed. It warns of nothing if the node's list of networks is truncated, because the name may be in the rest.
  */
 export async function newNetworkWarnings(
   addresses: readonly string[],

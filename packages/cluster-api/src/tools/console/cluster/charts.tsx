@@ -85,7 +85,8 @@ function Chart({ title, scope, times, values }: Series) {
 }
 
 function optionsFor(element: HTMLElement, onPoint: (index: number | null) => void): uPlot.Options {
-  // A canvas knows no style sheet, so the colours are read for each drawing.
+  // CSS can't style a canvas, so each drawing reads its colours from the element (`.plot` in styles/pages.css): `color`
+  // for the line, `caret-color` for the labels, and `border-bottom-color` for the grid.
   const colour = () => getComputedStyle(element).color;
   const axis: uPlot.Axis = {
     stroke: () => getComputedStyle(element).caretColor,
@@ -123,7 +124,7 @@ function optionsFor(element: HTMLElement, onPoint: (index: number | null) => voi
   };
 }
 
-/** The x axis has the seconds since the last sample, which are negative. */
+/** Labels a tick of the x axis. `seconds` is 0 at the newest sample, and negative before it. */
 function ageText(seconds: number): string {
   if (seconds === 0) return 'now';
   return seconds % 60 === 0 ? `−${-seconds / 60} min` : `−${-seconds} s`;

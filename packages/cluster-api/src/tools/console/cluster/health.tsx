@@ -9,11 +9,11 @@ import { count } from '../parts/text.tsx';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 
-/** Each read makes the node query the request logs of all members, so it is rare. */
+/** Each read makes the node query the request logs of all members, so the interval is long. */
 const GUESTS = { everyMs: 10_000, isCostly: true };
 const GATEWAYS = { everyMs: 5000, isCostly: true };
 
-/** The text for each test in shared/health.ts when it passes. */
+/** The text for each test when it passes. */
 const PASSED: Readonly<Record<string, string>> = {
   leader: 'There is a leader',
   writes: 'The cluster takes writes',
@@ -38,7 +38,7 @@ export function useGatewayFindings(): readonly Finding[] {
   );
 }
 
-/** The card with the tests and warnings of `metadctl check health`. All results come from shared/health.ts. */
+/** The card with the tests and warnings of `metadctl check health`. Both use the checks in `shared/`. */
 export function Health({ view }: { readonly view: ClusterView }) {
   const { client } = useSession();
   const guests = useRead('guests', (options) => readGuestFaults(client.fleet, options), GUESTS);

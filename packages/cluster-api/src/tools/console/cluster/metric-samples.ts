@@ -1,4 +1,4 @@
-/** Five minutes. */
+/** Five minutes of samples, at one per `SAMPLE_MS`. */
 export const MAX_SAMPLES = 150;
 export const SAMPLE_MS = 2000;
 
@@ -6,7 +6,7 @@ export const SAMPLE_MS = 2000;
 export interface Sample {
   readonly seconds: number;
   readonly reads: number | null;
-  /** Each write makes one version, whichever node received it. */
+  /** The version of the state. Each write raises it by one, so it counts the writes of the whole cluster. */
   readonly writes: number | null;
   /** The number of waiting requests, such as long polls. Unlike the other two, it is a gauge. */
   readonly waits: number | null;

@@ -50,7 +50,7 @@ export function Topology({ view }: { readonly view: ClusterView }) {
   const healthRank = (member: Member): number => Number(toneOf(member, view) === 'plain');
   const chosen = learners.toSorted((a, b) => healthRank(a) - healthRank(b)).slice(0, MAX_LEARNERS);
   const drawn = grid(learners.filter((learner) => chosen.includes(learner)));
-  // The links of learners are drawn to the leader, or else to the node that was asked if it votes.
+  // Each learner gets a line to the leader. If no leader answers, it goes to the console's node, if that is a voter.
   const learnerSource = voters.find(({ member }) => member.id === (view.leader ?? view.asked).id);
   const pairs = [
     ...voters.flatMap((one, i) => voters.slice(i + 1).map((other) => [one, other] as const)),
@@ -117,7 +117,10 @@ function linkClass(a: Member, b: Member): string {
   return a.role === 'leader' || b.role === 'leader' ? 'leading' : 'up';
 }
 
-/** Returns the note below a member that is absent or does not answer, or else null. */
+/**
+ * Returns the note for a member that is absent or does not answer, or else null. `noLink` gets no note: it only means
+ * that the console's node has no link with this invited learner, and so could not ask it.
+ */
 function noteOf(member: Member): string | null {
   if (isInvited(member) && member.isAbsent) return 'absent';
   return member.noAnswer === null || member.noAnswer.cause === 'noLink' ? null : 'no answer';

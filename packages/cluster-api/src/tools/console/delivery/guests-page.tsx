@@ -114,7 +114,8 @@ function WithoutHost({ of }: { readonly of: FleetStates['withoutHost'] }) {
 }
 
 /**
- * One tile for each state, which links to the hosts in that state. In `states`, `silent` lists the unreachable nodes.
+ * One tile for each state, which links to the hosts in that state. `silent` has two meanings here: it is a state of
+ * hosts, and `states.silent` lists the nodes that did not answer.
  */
 function Totals({ states }: { readonly states: FleetStates | undefined }) {
   const of = states?.total;

@@ -15,7 +15,7 @@ export function useListedHost(name: string): RosterHost | null {
     everyMs: REQUESTS_REFRESH_MS,
   });
   const hosts = read.error === undefined ? read.value?.hosts : undefined;
-  // A node of release 0.5.0 ignores the filter.
+  // A node of release 0.5.0 ignores the filter `name`, so the page may have other hosts.
   return hosts?.find((host) => host.name === name) ?? null;
 }
 

@@ -28,8 +28,8 @@ const STATES: Readonly<Record<AppliedState, { readonly tone: Tone; readonly mean
 };
 const ORDER = Object.keys(STATES) as AppliedState[];
 /**
- * Replaces `STATES.delivered` when the user asks whether hosts have applied the change. Then delivery is no success
- * yet.
+ * Replaces `STATES.delivered` while the rollout shows whether hosts have applied the change. A delivery alone is then
+ * not yet a success.
  */
 const UNAPPLIED = {
   tone: 'plain',
@@ -43,7 +43,7 @@ const UNAPPLIED = {
 export function Rollout({ version, limit }: { readonly version: number; readonly limit: number }) {
   const { client } = useSession();
   const [countsOnlyRecent, setCountsOnlyRecent] = useState(false);
-  /** Null until the user chooses. */
+  /** Whether to show which hosts have applied the version. Null until the user clicks the checkbox. */
   const [choice, setChoice] = useState<boolean | null>(null);
   const activeSeconds = countsOnlyRecent ? ACTIVE_SECONDS : undefined;
   const read = useRead(
@@ -52,8 +52,9 @@ export function Rollout({ version, limit }: { readonly version: number; readonly
       const ask = (applied: boolean) =>
         client.audience.rollout(version, { ...options, limit, activeSeconds, applied });
       if (choice !== null) return await ask(choice);
-      // Hosts that have failed were sent the version too, so a bar of deliveries would be green. Only a fleet without
-      // agents has no claims, and is better shown by its deliveries.
+      // By default, count the guests' claims: their statements that they have applied a version, or failed to. Counting
+      // deliveries would show a failed host as green, because it was sent the version too. If there are no claims, as
+      // when no guest runs the agent, count deliveries instead.
       const byClaims = await ask(true);
       const { counts, hosts } = byClaims;
       return counts.applied || counts.failed || hosts.some(({ claim }) => claim)
@@ -113,10 +114,7 @@ export function Rollout({ version, limit }: { readonly version: number; readonly
   );
 }
 
-/**
- * The bar and the counts of hosts by state. `counts.applied` is present only if the user has asked for the guests'
- * claims: their statements that they have applied a version, or failed to.
- */
+/** The bar and the counts of hosts by state. `counts.applied` is present only if the rollout counts claims. */
 function Bar({ rollout: { counts } }: { readonly rollout: RolloutResult<AppliedState> }) {
   const byClaims = counts.applied !== undefined;
   const present = ORDER.filter((state) => counts[state]);
@@ -145,7 +143,7 @@ function Bar({ rollout: { counts } }: { readonly rollout: RolloutResult<AppliedS
   );
 }
 
-/** Says what the counts by claims don't show. */
+/** Warns if a rollout is complete although no host has applied it, or if hosts were failing before this version. */
 function ClaimNotes({ rollout }: { readonly rollout: RolloutResult<AppliedState> }) {
   const { counts, complete, failingBefore = 0 } = rollout;
   if (complete && counts.applied === 0 && counts.idle > 0)

@@ -47,8 +47,8 @@ export function UnknownClients() {
 }
 
 /**
- * If the request is not `identified`, `address` is that of a proxy, so the row does not offer to make it a host. A NIC
- * has the names of its VM and its gateway.
+ * If the request is not `identified`, `address` is that of a proxy, so the row does not offer to make it a host. If it
+ * came through a gateway, the VM's name and UUID prefill the form of the new host.
  */
 function UnknownClientRow({ request }: { readonly request: GuestRequest }) {
   const { address, identified, time, path, reason, vm, uuid } = request;

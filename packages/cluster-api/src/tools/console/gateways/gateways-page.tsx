@@ -9,7 +9,7 @@ import { comparePaths, count, GatewayLink, Text } from '../parts/text.tsx';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 
-/** A gateway's condition changes without a version. For each read, the node asks all members. */
+/** Gateways are polled, because a change of their status makes no new version. Each read asks all members. */
 export const GATEWAYS_POLL = { everyMs: 3000, isCostly: true };
 const MAX_ROWS = 100;
 
@@ -100,7 +100,7 @@ function Row({ gateway }: { readonly gateway: GatewayStatus }) {
   );
 }
 
-/** The state, and each problem that says more. */
+/** A badge for the gateway's state, and one for each problem except `silent`, which would only repeat the state. */
 export function GatewayBadges({ of }: { readonly of: GatewayStatus }) {
   const tone = of.state === 'up' ? 'good' : of.problems.length > 0 ? 'bad' : 'plain';
   return (

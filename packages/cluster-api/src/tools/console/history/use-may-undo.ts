@@ -4,8 +4,8 @@ import { useSession } from '../state/session.ts';
 import { type ReadOptions, useRead } from '../state/use-read.ts';
 
 /**
- * The most hosts, and the most addresses, that are looked up; each takes one request. Beyond them, Undo may be offered
- * and then refused by the node.
+ * At most this many hosts, this many addresses and this many profiles are looked up; each takes one request. Beyond
+ * them, Undo may be offered and then refused by the node.
  */
 const MAX_HOSTS = 5;
 /** Identities rarely change, and a page has many versions. */
@@ -14,7 +14,8 @@ const REFRESH_MS = 60_000;
 /**
  * Returns whether to offer Undo for a version. Besides the scopes, this depends on the hosts that the version changed:
  * only `admin` may undo a change of a host with an identity, which is a host that can get identity tokens (JWTs). The
- * history does not say which hosts have an identity now, so this hook looks them up.
+ * history does not say which hosts have an identity now, so this hook looks them up. It also looks up new profiles;
+ * see `removesProfileFiles`. If a lookup fails, Undo is offered, and the node decides.
  */
 export function useMayUndo(entry: HistoryEntry): boolean {
   const { client, scopes } = useSession();

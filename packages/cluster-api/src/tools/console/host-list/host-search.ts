@@ -18,7 +18,7 @@ const NOTHING: RosterPage = { hosts: [], cursor: null, surveyed: null, silent: [
 
 /** One page of the host list, with what the search has learnt about the query. */
 export interface HostSearchResult extends RosterPage {
-  /** Set if the query is an address, and no host has exactly this address. */
+  /** Set on the first page if the query is an address, and no host has exactly this address. */
   readonly address: string | null;
   /** Whether the cluster supports hosts. False below feature level 3. */
   readonly hasHosts: boolean;

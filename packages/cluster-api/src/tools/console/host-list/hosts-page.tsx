@@ -77,7 +77,7 @@ export function HostsPage({
         <LikelyCauses hosts={read.value?.hosts ?? []} network={filter.network} />
       )}
       <div class="card" aria-busy={read.isOutdated}>
-        {/* The list shows a failure of the same read. */}
+        {/* A failure of `openFirst` is only logged: the list makes the same read, and shows its error. */}
         <HostFilters filter={filter} onEnter={() => void openFirst().catch(console.warn)} />
         {read.value && <Failure error={read.error} />}
         <UnreachableNodes of={read.value?.silent ?? []} />

@@ -8,7 +8,7 @@ import { Card } from '../parts/layout.tsx';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 
-/** Each suspect takes searches of the history. One change usually explains many hosts. */
+/** The node searches the history for each suspect. A few are enough, because one change usually explains many hosts. */
 const MAX_SUSPECTS = 3;
 const SEARCHED_VERSIONS = 20;
 
@@ -16,7 +16,7 @@ const SEARCHED_VERSIONS = 20;
 interface Suspect {
   readonly kind: 'host' | 'profile' | 'network';
   readonly name: string;
-  /** For a network, the name of a setting. Otherwise the kinds of change that count, or `profiles`. */
+  /** What to look for in the history: kinds of change, such as `mapping`, or fields of records, such as `proxies`. */
   readonly parts: readonly string[];
 }
 
@@ -107,7 +107,7 @@ function changesSuspect({ changed, records = [] }: HistoryEntry, { kind, parts }
   );
 }
 
-/** The undo of such a version would remove the host, which serves its guest no better. */
+/** A version that added a host is not shown as a cause: its undo would remove the host, and not help its guest. */
 function addsHost({ records = [] }: HistoryEntry): boolean {
   return records.some(({ kind, before }) => kind === 'host' && before === null);
 }

@@ -38,7 +38,7 @@ type AddHostParameters = Readonly<Record<'address' | 'like' | 'name' | 'uuid', s
 
 /**
  * The page that adds a host (the record of a VM), like `metadctl host add`. Its parameters come from the link, and
- * prefill their fields.
+ * prefill their fields. `uuid` is the UUID of the VM, and prefills the instance id.
  */
 export function AddHostPage(given: AddHostParameters) {
   const { scopes } = useSession();

@@ -25,7 +25,7 @@ export function firstUserData(host: string, text: string): BootChange {
   return { differences, warnings: [], cloudInit: { 'user-data': text }, operations: [] };
 }
 
-/** Plans the change of one boot file, such as cloud-init's `user-data`, of a host or of the profile with this path. */
+/** Plans the change of one boot file, such as `user-data`. `owner` is a host's name or a profile's path. */
 export async function planFile(owner: string, edit: FileEdit, context: PlanContext): Promise<BatchPlan> {
   const name = profileNameOf(owner);
   if (name !== null) {

@@ -41,7 +41,7 @@ export function Details({
           ['MAC addresses', lines(macs)],
           ['Networks', lines(allNetworksOf(host))],
           ['Profiles', profiles && <ProfileLinks key="profiles" of={profiles} />],
-          // The instance id stands beside the UUID of the VM.
+          // The first of `members` is the instance id. It comes before the VM's rows, so that it is near the VM's UUID.
           ...members.slice(0, 1),
           ['VM', vm && lines([vm.name])],
           ['Hypervisor', vm && <GatewayLink key="gateway" name={vm.gateway} />],

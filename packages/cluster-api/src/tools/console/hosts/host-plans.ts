@@ -63,7 +63,7 @@ export interface HostEdit {
   readonly removed: readonly string[];
   /** The keys of the mapping to set or remove, for all addresses of the host. */
   readonly mappingEdits: readonly MappingKeyEdit[];
-  /** The new list of profiles. Undefined if it stays, because a cluster without profiles may refuse the member. */
+  /** The new list of profiles. Undefined if unchanged: the write then omits the field, which old nodes may refuse. */
   readonly profiles: readonly string[] | undefined;
   /** Whether added addresses may be taken from their present owners. */
   readonly takesOver: boolean;
@@ -238,7 +238,7 @@ export async function withDataRemoved(
   path: string,
   { client, signal }: PlanContext,
 ): Promise<BatchPlan> {
-  // The page has space for the addresses of the host itself, which are filtered out.
+  // The host's own addresses are readers too, and are filtered out below. The page size allows for them.
   const { items } = await client.audience.readersPage(path, {
     signal,
     pageSize: MAX_HOST_ADDRESSES + MAX_NAMED_READERS,

@@ -8,7 +8,7 @@ import { type Difference, signOf } from '../../shared/differences.ts';
 export const VERBS = ['added', 'changed', 'removed'] as const;
 export type Verb = (typeof VERBS)[number];
 
-/** The kinds of things, in the order in which they are shown: the largest first. */
+/** The kinds of things, in the order in which they are shown: hosts and profiles come before their parts. */
 const NOUNS = [
   'host',
   'profile',

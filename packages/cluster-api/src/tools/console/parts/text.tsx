@@ -86,7 +86,7 @@ export function GatewayLink({ name }: { readonly name: string }) {
   );
 }
 
-/** Puts item 10 of a list after item 9. */
+/** Sorts paths and names with their numbers in numeric order: `/list/9` comes before `/list/10`. */
 export const comparePaths = new Intl.Collator('en', { numeric: true }).compare;
 
 /** Formats a number with its noun: `1 host`, `1,200 hosts`. */
