@@ -32,7 +32,7 @@ const MAX_LIMIT = 1000;
 const MAX_AUTHOR_CHARACTERS = 1024;
 
 const TREE = z
-  .enum(HISTORY_TREES, 'expected "data", "mapping", "rule", "host", "range" or "network"')
+  .enum(HISTORY_TREES, 'expected "data", "mapping", "rule", "host", "range", "network" or "profile"')
   .optional();
 const PARTIAL = SWITCH.describe(
   'List the changes that the credential may read, even if it may not read the whole path',
