@@ -175,8 +175,8 @@ export function isHiddenPage(document: unknown): document is HiddenPage {
   return (
     isRecord(document) &&
     isRecord(document.values) &&
-    Object.values(document.values).every(isText) &&
-    isText(document.cursor)
+    Object.values(document.values).every(isTextOrNull) &&
+    isTextOrNull(document.cursor)
   );
 }
 
@@ -184,7 +184,7 @@ export function isNamePage(document: unknown): document is NamePage {
   return (
     isRecord(document) &&
     isList(document.names, (name) => typeof name === 'string') &&
-    isText(document.cursor)
+    isTextOrNull(document.cursor)
   );
 }
 
@@ -237,7 +237,7 @@ export function isLeafPage(document: unknown): document is LeafPage {
     isRecord(document) &&
     isRecord(document.leaves) &&
     Object.values(document.leaves).every((value) => typeof value === 'string') &&
-    isText(document.cursor)
+    isTextOrNull(document.cursor)
   );
 }
 
@@ -265,7 +265,7 @@ function isKind(kind: unknown): kind is Change['kind'] {
 
 function isChange(change: unknown): change is Change {
   if (!isRecord(change) || typeof change.path !== 'string') return false;
-  const isContent = change.kind === 'rule' ? isRules : isText;
+  const isContent = change.kind === 'rule' ? isRules : isTextOrNull;
   return (
     isKind(change.kind) && isContent(change.before) && (change.after === undefined || isContent(change.after))
   );
@@ -283,8 +283,8 @@ function isBranch(branch: unknown): branch is ExplainedBranch {
     isRecord(branch) &&
     typeof branch.path === 'string' &&
     typeof branch.data === 'string' &&
-    isOptional(branch.key, isText) &&
-    isOptional(branch.target, isText) &&
+    isOptional(branch.key, isTextOrNull) &&
+    isOptional(branch.target, isTextOrNull) &&
     isList(branch.leaves, isExplainedLeaf)
   );
 }
@@ -297,7 +297,7 @@ function isExplainedLeaf(leaf: unknown): leaf is ExplainedLeaf {
     typeof leaf.visible === 'boolean' &&
     isOptional(leaf.rule, isRule) &&
     isOptional(leaf.target, isRecord) &&
-    isOptional(leaf.reason, isText)
+    isOptional(leaf.reason, isTextOrNull)
   );
 }
 
@@ -317,7 +317,7 @@ export function isRules(document: unknown): boolean {
   return document === null || isList(document, isRule);
 }
 
-export function isText(document: unknown): document is string | null {
+export function isTextOrNull(document: unknown): document is string | null {
   return document === null || typeof document === 'string';
 }
 

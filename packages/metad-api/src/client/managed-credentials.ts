@@ -1,4 +1,4 @@
-import { isRecord, isText } from './documents.ts';
+import { isRecord, isTextOrNull } from './documents.ts';
 import { targetOf } from './exchange.ts';
 import {
   expectDocument,
@@ -110,7 +110,7 @@ function isCredential(document: unknown): document is CreatedCredentialBody {
 export type OwnCredentialBody = Omit<OwnCredential, 'version'>;
 
 function isOwnCredential(document: unknown): document is OwnCredentialBody {
-  return isRecord(document) && isText(document.name) && isRecord(document.scopes);
+  return isRecord(document) && isTextOrNull(document.name) && isRecord(document.scopes);
 }
 
 /** The response body of `GET /v1/credentials`. */

@@ -1,4 +1,4 @@
-import { type AccessRule, isList, isRecord, isRules, isText } from './documents.ts';
+import { type AccessRule, isList, isRecord, isRules, isTextOrNull } from './documents.ts';
 import { type Query, targetOf } from './exchange.ts';
 import { expectDocument, type ManageCalls, type ManageReadOptions, type WriteResult } from './manage-call.ts';
 import type { TreeWriteOptions } from './managed-tree.ts';
@@ -96,7 +96,7 @@ export class ManagedList<Item, Options extends PageOptions = PageOptions> {
     const page = expectDocument(document, isRecord, expected);
     return {
       items: expectDocument(page[name], (items) => isList(items, isItem), expected),
-      cursor: expectDocument(page.cursor, isText, expected),
+      cursor: expectDocument(page.cursor, isTextOrNull, expected),
       version,
     };
   }
