@@ -243,9 +243,8 @@ export async function withDataRemoved(
     signal,
     pageSize: MAX_HOST_ADDRESSES + MAX_NAMED_READERS,
   });
-  const others = items
-    .filter(({ host }) => host === null || dataPathOf(host) !== path)
-    .map(({ host, address, range }) => host ?? address ?? range);
+  const readers = items.filter(({ host }) => host === null || dataPathOf(host) !== path);
+  const others = [...new Set(readers.map(({ host, address, range }) => host ?? address ?? range))];
   return {
     ...plan,
     warnings:
