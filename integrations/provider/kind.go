@@ -81,7 +81,8 @@ type change struct {
 	before *remote
 	// wanted has the canonical forms of the configuration. It is nil for a removal.
 	wanted object
-	// config is the configuration as the user has spelled it. Unlike `wanted`, it distinguishes null from empty.
+	// config has the attributes in the user's spelling. Unlike `wanted`, it distinguishes null from empty. In an update, it has
+	// the values of the plan, including computed ones: see `plannedConfig`.
 	config object
 }
 

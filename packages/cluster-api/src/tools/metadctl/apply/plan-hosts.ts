@@ -276,6 +276,7 @@ export class HostPlanner {
     // The API refuses to create a host whose instance id contradicts its meta-data file. But an edited host can have
     // both, so such a host is created first, and gets its instance id in a second operation.
     const setsIdSeparately = instanceId !== undefined && boot !== null && record === null;
+    // With boot files, even an unchanged id is sent, so that the node refuses a meta-data file with another one.
     const id = boot === null ? instanceId : wanted.settings?.instanceId;
     const plan = planChange({
       before,
@@ -355,7 +356,8 @@ export class HostPlanner {
         record.name,
         `${record.name} exists in the network ${networks.join(', ')}; choose another name, or add --take-over to give that host to ${network}, if it is the same machine`,
       );
-    // A new host that a gateway names by its MAC address awaits no address from a DHCP hook.
+    // `networks` lists where a DHCP hook may later give the host an address. That is not needed if the file gives the
+    // addresses, or if the host is new and has a MAC address, by which a gateway finds it.
     return addresses === undefined && (macs.length === 0 || record !== null) ? { networks: [network] } : {};
   }
 
@@ -409,7 +411,7 @@ export class HostPlanner {
     const change = planBootFiles(
       name,
       { record, stored: this.#actual.bootFiles.get(name) ?? new Map() },
-      { content: cloudInit ?? new Map(), isSingleFile: cloudInit ? keepsOtherFiles : !isPruned, meta },
+      { content: cloudInit ?? new Map(), keepsOtherFiles: cloudInit ? keepsOtherFiles : !isPruned, meta },
     );
     for (const { place: label, to } of change.differences)
       if (to === null && cloudInit === undefined)

@@ -40,7 +40,8 @@ export function planProfiles(
         desired.expectSafeToPrune(`/${bootFolderOf(path)}`, `the boot files of ${name}`);
       const stored = actual.bootFiles.get(path) ?? new Map();
       const content = wanted.cloudInit ?? (prunesFiles ? new Map() : null);
-      const boot = content && planBootFiles(path, { record: null, stored }, { content, isSingleFile: false });
+      const boot =
+        content && planBootFiles(path, { record: null, stored }, { content, keepsOtherFiles: false });
       // A new profile is written early, before the hosts that get it. An existing one changes in the later phase
       // `data`, so that its new files don't reach a host that loses the profile in the phase `access`.
       const step = stepOf(before ? PHASE.data : PHASE.access, planProfile(present, { ...wanted, boot }));

@@ -40,7 +40,7 @@ export function bootFolderOf(owner: string): string {
   return `${CLOUD_INIT}/${owner.replace(/^\//, '')}`;
 }
 
-/** The reverse of `bootFolderOf`, for the names in the path of a file. Null if it is in no such folder. */
+/** The reverse of `bootFolderOf`, for the path of a file below `cloud-init/`. Null if the file is at the wrong depth. */
 export function bootOwnerOf(names: readonly string[]): string | null {
   const [, first = '', second = ''] = names;
   if (names.length === 3) return first;

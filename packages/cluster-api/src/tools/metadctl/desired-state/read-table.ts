@@ -363,7 +363,7 @@ class RowReader {
       ...(macs.length > 0 && { macs }),
       ...((tenant ?? profiles) && { settings: { ...(tenant && { tenant }), ...(profiles && { profiles }) } }),
       ...(meta.size > 0 && { meta }),
-      ...(bootFiles && { cloudInit: bootFiles.content, keepsOtherFiles: bootFiles.isSingleFile }),
+      ...(bootFiles && { cloudInit: bootFiles.content, keepsOtherFiles: bootFiles.keepsOtherFiles }),
     });
     if (tenant !== undefined) this.#checkSpelling(tenant, line);
     if (bootFiles === undefined) return;

@@ -15,8 +15,8 @@ const MAX_FILE_BYTES = 64 * 1024 * 1024;
 export interface BootFiles {
   /** The folder or the files that the user has named. */
   readonly source: string;
-  /** A folder replaces all boot files of a host. A single file leaves the others, which may have its SSH keys. */
-  readonly isSingleFile: boolean;
+  /** False for a folder, which replaces all boot files of a host. A single file keeps the others, which may have its SSH keys. */
+  readonly keepsOtherFiles: boolean;
   readonly content: ReadonlyMap<BootFile, Buffer>;
   readonly warnings: readonly string[];
 }
@@ -27,8 +27,8 @@ export interface BootFiles {
  */
 export function readFlaggedBootFiles(sources: readonly string[] = []): BootFiles | null {
   const all = sources.map((one) => (isPipe(one) ? singleFile(one, readUserBytes(one)) : readBootFiles(one)));
-  const folder = all.findLast(({ isSingleFile }) => !isSingleFile);
-  const singles = all.filter(({ isSingleFile }) => isSingleFile);
+  const folder = all.findLast(({ keepsOtherFiles }) => !keepsOtherFiles);
+  const singles = all.filter(({ keepsOtherFiles }) => keepsOtherFiles);
   for (const [name, [first, second]] of Map.groupBy(singles, ({ content }) => [...content.keys()][0]))
     if (second !== undefined)
       throw new CommandError(
@@ -39,7 +39,7 @@ export function readFlaggedBootFiles(sources: readonly string[] = []): BootFiles
   if (used.length === 0) return null;
   return {
     source: used.map(({ source }) => source).join(' with '),
-    isSingleFile: folder === undefined,
+    keepsOtherFiles: folder === undefined,
     content: new Map(used.flatMap(({ content }) => [...content])),
     warnings: used.flatMap(({ warnings }) => warnings),
   };
@@ -70,7 +70,7 @@ export function hostNameIn(files: ReadonlyMap<BootFile, Uint8Array>): string | n
 
 function singleFile(source: string, bytes: Buffer): BootFiles {
   const name = bootFileNamed(basename(source), () => bytes) ?? 'user-data';
-  return { source, isSingleFile: true, content: new Map([[name, bytes]]), warnings: [] };
+  return { source, keepsOtherFiles: true, content: new Map([[name, bytes]]), warnings: [] };
 }
 
 /**
@@ -114,7 +114,7 @@ function readFolder(folder: string): BootFiles {
     if (bytes !== null) content.set(name, bytes);
   }
   const warnings = misnamedIn(folder, content);
-  if (content.size > 0) return { source: folder, isSingleFile: false, content, warnings };
+  if (content.size > 0) return { source: folder, keepsOtherFiles: false, content, warnings };
   const advice = warnings[0] ?? `write at least ${join(folder, 'user-data')}`;
   throw new CommandError(`${folder} has no file for cloud-init; ${advice}`);
 }

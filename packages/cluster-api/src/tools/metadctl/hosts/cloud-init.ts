@@ -115,10 +115,10 @@ interface BootEdits {
 export function warningsOfFiles(
   owner: 'host' | 'profile',
   stored: StoredFiles,
-  { source, content, isSingleFile, warnings }: BootFiles,
+  { source, content, keepsOtherFiles, warnings }: BootFiles,
   matter: readonly BootFile[] = ['user-data'],
 ): readonly string[] {
-  const lost = isSingleFile ? [] : matter.filter((file) => stored.has(file) && !content.has(file));
+  const lost = keepsOtherFiles ? [] : matter.filter((file) => stored.has(file) && !content.has(file));
   return [
     ...warnings,
     ...lost.map(
@@ -135,10 +135,12 @@ export function warningsOfFiles(
 export function planBootFiles(
   name: string,
   { record, stored }: { readonly record: ManagedHost | null; readonly stored: StoredFiles },
-  { content = new Map(), isSingleFile = true, ...wanted }: Partial<BootFiles> & BootEdits,
+  { content = new Map(), keepsOtherFiles = true, ...wanted }: Partial<BootFiles> & BootEdits,
 ): BootChange {
   const kept = new Map(
-    isSingleFile ? [...stored].filter(([file]) => !content.has(file) && !wanted.removes?.includes(file)) : [],
+    keepsOtherFiles
+      ? [...stored].filter(([file]) => !content.has(file) && !wanted.removes?.includes(file))
+      : [],
   );
   const files = new Map([...kept, ...content]);
   if (wanted.meta !== undefined) {
@@ -181,7 +183,7 @@ function summaryOf(bytes: Uint8Array): string {
 /** Builds the seed for the files. The default instance id is the host's name, so that metadctl 0.2.0 keeps that id. */
 function seedOf(files: BootFiles, host: Host, instanceId: string | undefined): MetadataTree {
   const { source: folder, content } = files;
-  if (files.isSingleFile) throw needsUpgrade('--cloud-init with a single file');
+  if (files.keepsOtherFiles) throw needsUpgrade('--cloud-init with a single file');
   const texts = [...content].map(([name, bytes]) => {
     if (isUtf8(bytes)) return [name, bytes.toString()];
     throw needsUpgrade(`${join(folder, name)} is not UTF-8 text, and a binary file`);
