@@ -33,7 +33,7 @@ export class ForeignProfiles {
   /** The tenants of the profiles that were looked up so far. */
   readonly #owners: Map<string, string>;
   readonly #warnings = new Set<string>();
-  #allProfiles: string[] | undefined;
+  #profilesWithTenants: string[] | undefined;
 
   constructor(feed: ChangeFeed, newTenants: NewTenants) {
     this.#feed = feed;
@@ -50,7 +50,7 @@ export class ForeignProfiles {
     }
     const changedHosts = new Set(changes.flatMap((one) => (one.type === 'host' ? one.name : [])));
     for (const [profile, owner] of this.#newTenants)
-      if (owner !== '') yield* this.#checkUsers(profile, changedHosts);
+      if (owner !== '' && this.#warnings.size < MAX_WARNINGS) yield* this.#checkUsers(profile, changedHosts);
     return [...this.#warnings].slice(0, MAX_WARNINGS);
   }
 
@@ -75,7 +75,7 @@ export class ForeignProfiles {
       const named = profilesNamedBy(after);
       if (named.length === 0) continue;
       const [was, is] = [before && accessOf(before), accessOf(after)];
-      for (const profile of named.includes(ANY) ? yield* this.#readAllProfiles() : named) {
+      for (const profile of named.includes(ANY) ? yield* this.#readProfilesWithTenants() : named) {
         if (this.#meter.shouldYieldAfter(QUERY_COST)) yield;
         const path = profilePathOf(profile);
         if (
@@ -105,17 +105,17 @@ export class ForeignProfiles {
     }
   }
 
-  *#readAllProfiles(): Steps<string[]> {
-    if (this.#allProfiles !== undefined) return this.#allProfiles;
+  *#readProfilesWithTenants(): Steps<string[]> {
+    if (this.#profilesWithTenants !== undefined) return this.#profilesWithTenants;
     const all = [...this.#newTenants.keys()];
     for (let after: string | undefined = ''; after !== undefined; yield) {
       const page: string[] = this.#feed.read((view) =>
         view.registry().names('profile', { after, limit: NAMES_PER_STEP }),
       );
-      all.push(...page);
+      all.push(...page.filter((profile) => this.#isForeign(profile, '')));
       after = page[NAMES_PER_STEP - 1];
     }
-    this.#allProfiles = all;
+    this.#profilesWithTenants = all;
     return all;
   }
 
