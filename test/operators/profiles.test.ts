@@ -91,6 +91,9 @@ test('a dry run and a question show the values that an order of profiles or --me
     '~ /nocloud/meta-data/role of host web-1 front → none',
     '+ /nocloud/meta-data/rack of host web-1 7',
   ]);
+  expect(await valuesIn('web-1 --profile base --dry-run')).toContain(
+    '+ /self/profile/keys/1 of host web-1 y',
+  );
   await site.must('host edit web-1 --profile web,base');
   expect(await site.read('10.0.0.1', '/self/profile/keys/1')).toBe('y');
 });

@@ -11,7 +11,7 @@ import type { HostFlags } from './host-flags.ts';
 import { readExistingProfile } from './profiles.ts';
 
 // For `--profile` and `--meta`, a plan shows only the new list of profiles and the hash of the meta-data file. The
-// node's preview adds the values that the host gains or loses, but not those that another layer now overrides. The
+// node's preview adds the paths that the host may newly read, but not which layer wins at each of them. The
 // layers are the host's profiles and its own files, and later ones win. This file merges them before and after the
 // change, and lists the differences. It ignores the host's forbidding rules.
 
@@ -41,13 +41,7 @@ export function changedValuesAdder({ profile: list, meta }: HostFlags, session: 
         await valuesOf(after, files ?? stored),
         (path) => ({ kind: 'data', place: `${path} of host ${record.name}` }),
       );
-      // If the set of profiles changes, the node's preview already lists the values that /self gains or loses.
-      const hasSameProfiles = String(before.toSorted()) === String(after.toSorted());
-      const shown = changes.filter(
-        ({ place, from, to }) =>
-          hasSameProfiles || !place.startsWith('/self') || (from !== null && to !== null),
-      );
-      return { ...plan, differences: [...plan.differences, ...shown] };
+      return { ...plan, differences: [...plan.differences, ...changes] };
     } catch (error) {
       if (statusOf(error) !== 403) throw error;
       const warning =
