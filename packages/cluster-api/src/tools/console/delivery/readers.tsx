@@ -67,7 +67,7 @@ function ReaderRow({ reader }: { readonly reader: Reader }) {
         {rule !== null ? (
           <Text of={rule} />
         ) : (
-          <span class="muted">{value === null ? '–' : 'its mapping'}</span>
+          <span class="muted">{value === null ? '–' : 'its mapping or profile'}</span>
         )}
       </td>
       <td>{value === null ? bootFiles.join(', ') : <DataLink path={value} />}</td>
