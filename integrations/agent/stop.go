@@ -33,8 +33,8 @@ func (a *Agent) shutDown(ctx context.Context) {
 	}
 }
 
-// mayRestart guesses whether a reload restarts the agent. It probably does if the command mentions metad-agent, if it belongs
-// to a resource file, or if the agent was stopped during its last attempt.
+// mayRestart guesses whether a reload restarts the agent. It probably does in three cases: the command mentions
+// metad-agent; a replaced file is one of the agent's own resource files; or the agent was stopped during the last attempt.
 func (a *Agent) mayRestart(line string, replaced []*target) bool {
 	writesResource := func(t *target) bool { return a.folder.IsWrittenBy(t.Resource) }
 	return strings.Contains(line, "metad-agent") || slices.ContainsFunc(replaced, writesResource) || a.stops.Count(replaced[0].Dest) > 0

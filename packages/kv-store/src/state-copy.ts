@@ -55,8 +55,8 @@ export class StateCopy {
   }
 
   /**
-   * Replays some entries. Resolves to true if none were left at the call. Rejects with a StoreError if the copy can
-   * never catch up.
+   * Replays some entries. Resolves to true if the copy has reached the entry at which the source was when this was
+   * called. Rejects with a StoreError if the copy can never catch up.
    */
   async advance(): Promise<boolean> {
     if (this.#cannotCatchUp) throw new StoreError('io', 'the log has moved on while the state was copied');

@@ -9,7 +9,7 @@ import type {
 } from '@metad/metad-api/client';
 import { readStoredFiles, type StoredFiles } from '../../shared/hosts/stored-files.ts';
 import { isForbidden, valueAbove } from '../data/selection.ts';
-import { needsUpgrade, nullBelowLevel3 } from '../framework/feature-level.ts';
+import { needsUpgrade, nullIfUnsupported } from '../framework/feature-level.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { hideProgress, showProgress } from '../framework/progress.ts';
 
@@ -79,7 +79,10 @@ export async function readActualState(scope: ReadScope, session: ManageSession):
     nameOf: (item: Item) => string,
   ) => {
     const found = new Map<string, Item>();
-    if (isWanted && (await nullBelowLevel3(consume(items, (item) => found.set(nameOf(item), item)))) === null)
+    if (
+      isWanted &&
+      (await nullIfUnsupported(consume(items, (item) => found.set(nameOf(item), item)))) === null
+    )
       throw needsUpgrade('reading hosts, ranges and networks');
     return found;
   };
@@ -102,7 +105,7 @@ export async function readActualState(scope: ReadScope, session: ManageSession):
     const found = new Map<string, ManagedProfile>();
     if (!scope.profiles) return found;
     const reading = consume(client.profiles.list({ signal }), (one) => found.set(one.name, one));
-    const read = await nullBelowLevel3(reading).catch((error: unknown) => {
+    const read = await nullIfUnsupported(reading).catch((error: unknown) => {
       if (scope.profiles === 'needed' || !isForbidden(error)) throw error;
     });
     if (read === null && scope.profiles === 'needed') throw needsUpgrade('a profile', PROFILES_LEVEL);

@@ -7,10 +7,10 @@ import type { ManageSession } from './manage-command.ts';
 // that a command can fall back or say what to do.
 
 /**
- * Awaits a list of hosts, ranges or networks. Returns null if the cluster is below feature level 3 (409), or if the
- * node's release has no such list (404).
+ * Awaits a list of records, such as hosts or profiles. Returns null if the cluster's feature level is too low for them
+ * (409), or if the node's release has no such list (404).
  */
-export async function nullBelowLevel3<T>(listing: Promise<T>): Promise<T | null> {
+export async function nullIfUnsupported<T>(listing: Promise<T>): Promise<T | null> {
   try {
     return await listing;
   } catch (error) {
@@ -28,7 +28,7 @@ export function needsUpgrade(feature: string, level = 3): CommandError {
 
 /** Throws a CommandError below feature level 3. */
 export async function expectLevel(feature: string, { client, signal }: ManageSession): Promise<void> {
-  if ((await nullBelowLevel3(client.networks.page({ pageSize: 1, signal }))) === null)
+  if ((await nullIfUnsupported(client.networks.page({ pageSize: 1, signal }))) === null)
     throw needsUpgrade(feature);
 }
 

@@ -12,7 +12,7 @@ import {
 } from '../../shared/hosts/host.ts';
 import { printable } from '../../shared/text.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
-import { needsUpgrade, nullBelowLevel3, unlessMacsAreUnknown } from '../framework/feature-level.ts';
+import { needsUpgrade, nullIfUnsupported, unlessMacsAreUnknown } from '../framework/feature-level.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 
 // Finds the host that a command's argument refers to: by its name, its id or one of its addresses. A host is the
@@ -85,7 +85,7 @@ export async function readHost(name: string, session: ManageSession): Promise<Ho
   const { client, signal } = session;
   // This uses the list of hosts, because a read by name returns 404 both for a missing host and on a node whose release
   // has no hosts.
-  const page = await nullBelowLevel3(client.hosts.page({ prefix: name, pageSize: 1, signal }));
+  const page = await nullIfUnsupported(client.hosts.page({ prefix: name, pageSize: 1, signal }));
   if (page === null) return readHostBelowLevel3(name, session);
   const [record] = page.items;
   return record?.name === name ? hostOf(record, page.version) : missingHost(name);
@@ -97,7 +97,7 @@ export async function readHost(name: string, session: ManageSession): Promise<Ho
  */
 export async function readOwner(address: string, session: ManageSession): Promise<Host> {
   const { client, signal } = session;
-  const page = await nullBelowLevel3(
+  const page = await nullIfUnsupported(
     unlessMacsAreUnknown(address, client.hosts.page({ address, pageSize: 1, signal })),
   );
   // `ADDRESS@NETWORK` is an address outside the default network, and networks need feature level 3.

@@ -9,7 +9,7 @@ import { describeReboot } from '../../shared/hosts/reboots.ts';
 import { plural, printable } from '../../shared/text.ts';
 import { collect, parseNetwork, parseProfileName } from '../framework/argument-parsers.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
-import { needsUpgrade, nullBelowLevel3 } from '../framework/feature-level.ts';
+import { needsUpgrade, nullIfUnsupported } from '../framework/feature-level.ts';
 import { Listing, parseLimit } from '../framework/listing.ts';
 import {
   type ManageSession,
@@ -184,7 +184,7 @@ async function readPage(
       next: page.cursor === null ? null : { list, cursor: page.cursor },
     };
   }
-  const page = await nullBelowLevel3(
+  const page = await nullIfUnsupported(
     client.hosts.page({ prefix, network, profile, instanceId, cursor, pageSize, signal }),
   );
   if (page === null) return { hosts: await readHostsBelowLevel3(flags, session), next: null };

@@ -2,7 +2,7 @@ import { PROFILES_LEVEL } from '@metad/kv-store/internal';
 import type { ManagedProfile } from '@metad/metad-api/client';
 import { printable } from '../../shared/text.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
-import { needsUpgrade, nullBelowLevel3 } from '../framework/feature-level.ts';
+import { needsUpgrade, nullIfUnsupported } from '../framework/feature-level.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 
 const MAX_NAMED = 20;
@@ -12,7 +12,7 @@ const MAX_NAMED = 20;
  * callers need only this check.
  */
 export async function firstProfiles({ client, signal }: ManageSession): Promise<readonly ManagedProfile[]> {
-  const page = await nullBelowLevel3(client.profiles.page({ pageSize: MAX_NAMED + 1, signal }));
+  const page = await nullIfUnsupported(client.profiles.page({ pageSize: MAX_NAMED + 1, signal }));
   if (page === null) throw needsUpgrade('a profile', PROFILES_LEVEL);
   return page.items;
 }
