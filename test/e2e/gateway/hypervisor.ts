@@ -53,6 +53,7 @@ export interface Port {
 export class Hypervisor {
   readonly #init: ChildProcess;
   readonly #path: string;
+  #nodeFlags = '';
 
   private constructor(init: ChildProcess, gateway: string) {
     this.#init = init;
@@ -73,11 +74,8 @@ export class Hypervisor {
     const hypervisor = await Hypervisor.startEmpty();
     const { flags, ca } = await writeManageCertificate(folder);
     const ports = `--listen 127.0.0.1:${METADATA_PORT} --listen_manage 127.0.0.1:9611 --listen_cluster 127.0.0.1:9613`;
-    await hypervisor.run(
-      `${process.execPath} ${METAD} --id 1 --data_dir ${folder}/data --xff ${ports} ${flags.join(' ')} &> /run/node.log &`,
-    );
-    const hasGateways = `curl -sf ${MANAGE}/metrics | grep -E '^metad_feature_level ([6-9]|[0-9]{2})'`;
-    await waitUntil(() => hypervisor.run(`${hasGateways} || { cat /run/node.log; false; }`), 'the node');
+    hypervisor.#nodeFlags = `--id 1 --xff ${ports} ${flags.join(' ')}`;
+    await hypervisor.startNode(join(folder, 'data'));
     await hypervisor.run(
       `${process.execPath} ${METADCTL} gateway add hv1 ${networks.map((one) => `--network ${one}`).join(' ')} \
         --out ${FILE} --endpoints https://127.0.0.1:9611 --ca ${ca}`,
@@ -123,6 +121,15 @@ export class Hypervisor {
     await this.run(`curl -sS --fail-with-body -X PUT -d '${JSON.stringify(body)}' ${MANAGE}/v1/${path}`);
   }
 
+  /** Starts the node, and waits until it can serve gateways. `stopService('node')` stops it. */
+  async startNode(dataDir: string, ...flags: readonly string[]): Promise<void> {
+    await this.run(
+      `${process.execPath} ${METAD} ${this.#nodeFlags} --data_dir ${dataDir} ${flags.join(' ')} &>> /run/node.log & echo $! > /run/node.pid`,
+    );
+    const hasGateways = `curl -sf ${MANAGE}/metrics | grep -E '^metad_feature_level ([6-9]|[0-9]{2})'`;
+    await waitUntil(() => this.run(`${hasGateways} || { cat /run/node.log; false; }`), 'the node');
+  }
+
   /** Starts a service, and waits until it is ready. Its process id is then in /run/COMMAND.pid. */
   async startService(command: 'run' | 'guard'): Promise<void> {
     await this.run(`
@@ -132,7 +139,7 @@ export class Hypervisor {
     await waitUntil(() => this.run(isReady), `metad-gateway ${command}`);
   }
 
-  async stopService(command: 'run' | 'guard', signal: 'TERM' | 'KILL' = 'TERM'): Promise<void> {
+  async stopService(command: 'run' | 'guard' | 'node', signal: 'TERM' | 'KILL' = 'TERM'): Promise<void> {
     await this.run(`kill -${signal} $(< /run/${command}.pid)`);
     await waitUntil(() => this.run(`test ! -e /proc/$(< /run/${command}.pid)`), `the end of ${command}`);
   }

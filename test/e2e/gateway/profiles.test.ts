@@ -5,6 +5,7 @@ import { Random } from '@metad/raft-core/simulation';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { SEED } from '../../effort.ts';
 import { GO_LIMIT_MS } from '../../harness/go.ts';
+import { METADCTL } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { skipFor } from '../../skips.ts';
 import { Hypervisor, MANAGE, whyNoHypervisor } from './hypervisor.ts';
@@ -15,6 +16,8 @@ import { Hypervisor, MANAGE, whyNoHypervisor } from './hypervisor.ts';
 const TENANTS = ['red', 'blue'];
 const MAC = '52:54:00:00:00:01';
 const ROUNDS = 8;
+/** The round in which each event follows the write. */
+const AT = { backup: 1, outage: 2, gatewayRestart: 4, restore: 5 };
 
 let folder: string;
 let hypervisor: Hypervisor;
@@ -42,6 +45,21 @@ function randomWrite(random: Random, round: number) {
   return { lists, profiles, operations };
 }
 
+/** Kills the node, lets each guest ask for its user-data, and starts the node. Returns what these requests get. */
+async function bootInOutage(dataDir: string, ...flags: string[]): Promise<string[]> {
+  await hypervisor.stopService('node', 'KILL');
+  const answers = Promise.all(
+    TENANTS.map((vm) =>
+      hypervisor.run(`on ${vm} curl -sSf -m 60 http://169.254.169.254/nocloud/user-data`).catch(String),
+    ),
+  );
+  // In /proc/net/tcp, this is an established connection to 169.254.169.254:80.
+  for (const vm of TENANTS)
+    await waitUntil(() => hypervisor.run(`on ${vm} grep 'FEA9FEA9:0050 01' /proc/net/tcp`), `${vm} to ask`);
+  await hypervisor.startNode(join(folder, dataDir), ...flags);
+  return await answers;
+}
+
 describe('profiles behind a gateway', skipFor(whyNoHypervisor()), () => {
   beforeAll(async () => {
     folder = mkdtempSync(join(tmpdir(), 'metad-gateway-'));
@@ -60,8 +78,9 @@ describe('profiles behind a gateway', skipFor(whyNoHypervisor()), () => {
 
   test('a guest gets the file and the data of the profile that the node names', async () => {
     const random = new Random(SEED);
-    const contents = new Map<string, string>();
-    let lists: string[][] = [];
+    const backup = join(folder, 'metad.backup');
+    let state = { lists: [] as string[][], contents: {} as Record<string, string> };
+    let saved = state;
     for (let round = 0; round < ROUNDS; round += 1) {
       const write = randomWrite(random, round);
       const body = JSON.stringify({ do: write.operations });
@@ -69,23 +88,33 @@ describe('profiles behind a gateway', skipFor(whyNoHypervisor()), () => {
       if (round > 0 && write.profiles.length > 0 && random.chance(0.4)) {
         await manage('undo', `-d '{"version": ${version}}'`);
       } else {
-        lists = write.lists;
-        for (const name of write.profiles) contents.set(name, `#!${name} ${round}`);
+        const written = Object.fromEntries(write.profiles.map((name) => [name, `#!${name} ${round}`]));
+        state = { lists: write.lists, contents: { ...state.contents, ...written } };
       }
-      if (round === ROUNDS / 2) {
+      let held: string[] | undefined;
+      if (round === AT.backup) {
+        await hypervisor.run(`${process.execPath} ${METADCTL} backup ${backup} --endpoints ${MANAGE}`);
+        saved = state;
+      } else if (round === AT.outage) {
+        held = await bootInOutage('data');
+      } else if (round === AT.restore) {
+        held = await bootInOutage('restored', '--restore', backup);
+        state = saved;
+      } else if (round === AT.gatewayRestart) {
         await hypervisor.stopService('run');
         await hypervisor.startService('run');
       }
       for (const [at, vm] of TENANTS.entries()) {
-        const last = lists[at]?.at(-1) ?? '';
+        const last = state.lists[at]?.at(-1) ?? '';
         const { profileFiles } = JSON.parse(await manage(`hosts/${vm}`));
         const got = [await ask(vm, '/nocloud/user-data'), await ask(vm, '/self/profile/value')];
-        const content = contents.get(last);
+        const content = state.contents[last];
         expect([profileFiles, ...got], `${vm} in round ${round}`).toEqual([
           { 'user-data': [last] },
           content,
           content,
         ]);
+        if (held) expect(held[at], `${vm} in the outage of round ${round}`).toBe(content);
       }
     }
   });
