@@ -98,6 +98,26 @@ test('a dry run and a question show the values that an order of profiles or --me
   expect(await site.read('10.0.0.1', '/self/profile/keys/1')).toBe('y');
 });
 
+test('a dry run shows only the values that the rules let a host read', async () => {
+  const site = await siteWithProfiles();
+  await site.must(
+    `profile set base --data ${fileOf(site, 'data.yaml', 'port: 1\nntp: a\ndb: {password: b}')}`,
+    'put /profiles/web/db none',
+    'host edit web-1 --forbid /profiles/*/db/password',
+  );
+  const valuesIn = async (flags: string) =>
+    (await site.must(`host edit web-1 ${flags} --dry-run`))
+      .replace(/ +/g, ' ')
+      .match(/^. \/self\/.*/gm)
+      ?.sort();
+  expect(await valuesIn('--profile web,base')).toEqual(['~ /self/profile/port of host web-1 80 → 1']);
+  const forbidding = '--profile web,base --forbid /profiles/base';
+  expect(await valuesIn(forbidding)).toEqual(['- /self/profile/ntp of host web-1 a']);
+  await site.must(`host edit web-1 ${forbidding}`);
+  expect(await site.read('10.0.0.1', '/self/profile/port')).toBe('80');
+  expect(await site.read('10.0.0.1', '/self/profile/db')).toBe('none');
+});
+
 test('concurrent values all arrive, and the instance id and the other files stay', async () => {
   const site = await Site.open();
   await site.must(

@@ -1,6 +1,7 @@
 import { profilePathOf } from '@metad/kv-store/internal/host-model';
-import type { ManagedHost, MetadataTree, MetadataValue } from '@metad/metad-api/client';
+import type { AccessRule, ManagedHost, MetadataTree, MetadataValue } from '@metad/metad-api/client';
 import { readMetaData } from '@metad/metad-api/internal';
+import { Access } from '@metad/metad-api/internal/access';
 import { differencesBetween } from '../../shared/differences.ts';
 import { readStoredFiles, type StoredFiles } from '../../shared/hosts/stored-files.ts';
 import { statusOf } from '../framework/command-error.ts';
@@ -13,32 +14,44 @@ import { readExistingProfile } from './profiles.ts';
 // For `--profile` and `--meta`, a plan shows only the new list of profiles and the hash of the meta-data file. The
 // node's preview adds the paths that the host may newly read, but not which layer wins at each of them. The
 // layers are the host's profiles and its own files, and later ones win. This file merges them before and after the
-// change, and lists the differences. It ignores the host's forbidding rules.
+// change, and lists the differences. As on a node, the rules apply to each layer before the merge, so a forbidden value
+// hides nothing.
+
+/** The rules of a host. Null if it has none. */
+type Rules = readonly AccessRule[] | null;
 
 /** Returns a function that adds the values that `--profile` and `--meta` change to the plan of a host. */
 export function changedValuesAdder({ profile: list, meta }: HostFlags, session: ManageSession) {
   const { client, signal } = session;
-  const profiles = new Map<string, MetadataTree>();
+  const profiles = new Map<string, (rules: Rules) => MetadataTree>();
   const readProfile = async (name: string) => {
     const { value: record } = await readExistingProfile(name, session);
     const path = profilePathOf(name);
     const data = list && (await client.data.get(path, { signal }));
     const layer = layerOf(`profile ${name}`, await readStoredFiles(path, record.files, session));
-    return data?.found ? { ...layer, self: { profile: data.value } } : layer;
+    return (rules: Rules) => {
+      const profile = data?.found ? readable(data.value, path, Access.ofRules(rules ?? [], [path])) : null;
+      return profile === null ? layer : { ...layer, self: { profile } };
+    };
   };
-  const valuesOf = async (names: readonly string[], own: StoredFiles) => {
+  const valuesOf = async (names: readonly string[], own: StoredFiles, rules: Rules) => {
     for (const name of names) if (!profiles.has(name)) profiles.set(name, await readProfile(name));
-    const layers = [...names.map((name) => profiles.get(name) ?? {}), layerOf('its own', own)];
+    const layers = [...names.map((name) => profiles.get(name)?.(rules) ?? {}), layerOf('its own', own)];
     return new Map(leavesOf(layers.reduce<MetadataValue>(merge, {})));
   };
-  return async (plan: PlannedWrite, record: ManagedHost, files?: StoredFiles): Promise<PlannedWrite> => {
+  return async (
+    plan: PlannedWrite,
+    record: ManagedHost,
+    rules: readonly [before: Rules, after: Rules],
+    files?: StoredFiles,
+  ): Promise<PlannedWrite> => {
     if ((list ?? meta) === undefined || plan.differences.length === 0) return plan;
     const [before, after] = [record.profiles ?? [], list ?? record.profiles ?? []];
     try {
       const stored = await readStoredFiles(record.name, record.files, session);
       const changes = differencesBetween(
-        await valuesOf(before, stored),
-        await valuesOf(after, files ?? stored),
+        await valuesOf(before, stored, rules[0]),
+        await valuesOf(after, files ?? stored, rules[1]),
         (path) => ({ kind: 'data', place: `${path} of host ${record.name}` }),
       );
       return { ...plan, differences: [...plan.differences, ...changes] };
@@ -64,6 +77,15 @@ function layerOf(origin: string, files: StoredFiles): MetadataTree {
     .filter((file) => file !== 'meta-data')
     .map((file) => [file === 'network_data.json' ? 'network-config' : file, origin]);
   return { nocloud: Object.fromEntries([...origins, ...values]) };
+}
+
+/** The part of the data at `path` that a host may read, or null if there is none. */
+function readable(data: MetadataValue, path: string, access: Access): MetadataValue | null {
+  if (typeof data === 'string') return access.allows(path) ? data : null;
+  const children = Object.entries(data)
+    .map(([name, one]) => [name, readable(one, `${path}/${name}`, access)])
+    .filter(([, one]) => one !== null);
+  return children.length === 0 ? null : Object.fromEntries(children);
 }
 
 /** Merges two layers as a node does: only branches merge, and a list is no branch. */

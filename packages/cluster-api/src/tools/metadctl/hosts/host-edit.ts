@@ -1,6 +1,6 @@
 import { isMacClient, networkNameOf } from '@metad/kv-store/internal';
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { type Grant, grantForNewAddress } from '../../shared/grant.ts';
+import { type Grant, grantForNewAddress, grantOf } from '../../shared/grant.ts';
 import { editGrant } from '../../shared/grant-edit.ts';
 import { type AddressGrant, grantsDiffer, networksAfterMove } from '../../shared/hosts/host.ts';
 import { planChange } from '../../shared/hosts/host-changes.ts';
@@ -139,7 +139,10 @@ async function planEdit(
   if (grantsDiffer(addressGrants))
     warnings.push(`the addresses of ${name} differ; see metadctl host show ${name}`);
   const warned = { ...plan, warnings };
-  return addValues && before.record ? await addValues(warned, before.record, boot?.files) : warned;
+  if (!addValues || !before.record) return warned;
+  // If the addresses differ, the first selected one stands for the host.
+  const grant = selected.addressGrants[0] ?? grantOf(before.record);
+  return await addValues(warned, before.record, [grant.rules, edit(grant).rules], boot?.files);
 }
 
 /** Returns the grant (the mapping and rules) of the address in `--like`, or undefined without that flag. */
