@@ -1,5 +1,12 @@
 import { type Operations, type StateView, segmentsOf } from '@metad/kv-store';
-import { type AccessChange, type Grant, PROFILES, profilePathOf } from '@metad/kv-store/internal';
+import {
+  type AccessChange,
+  type Grant,
+  PROFILES,
+  profilePathOf,
+  type RecordPage,
+  type RegistryView,
+} from '@metad/kv-store/internal';
 import { quote } from '../../render/quote.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../steps.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
@@ -42,6 +49,8 @@ export class ForeignProfiles {
   }
 
   *describe(changes: readonly AccessChange[]): Steps<string[]> {
+    const hasProfiles = this.#feed.read((view) => view.registry().names('profile', { limit: 1 }).length > 0);
+    if (!hasProfiles && this.#newTenants.size === 0) return [];
     for (const change of changes) {
       if (this.#warnings.size >= MAX_WARNINGS) break;
       if (change.type === 'host') this.#checkList(change);
@@ -93,30 +102,34 @@ export class ForeignProfiles {
    * which `#checkList` has checked.
    */
   *#checkUsers(profile: string, changed: ReadonlySet<string>): Steps<void> {
-    for (let after: string | undefined = ''; after !== undefined; yield) {
-      const page: string[] = this.#feed.read((view) =>
-        view.registry().hostsBy('user', profile, { after, limit: NAMES_PER_STEP }),
-      );
+    for (const page of this.#pagesOf((registry, range) => registry.hostsBy('user', profile, range))) {
       for (const name of page.filter((one) => !changed.has(one))) {
         const host = this.#feed.read((view) => view.registry().host(name));
         if (host && this.#isForeign(profile, host.tenant)) return this.#warn(profile, name, host.tenant);
       }
-      after = page[NAMES_PER_STEP - 1];
+      yield;
     }
   }
 
   *#readProfilesWithTenants(): Steps<string[]> {
     if (this.#profilesWithTenants !== undefined) return this.#profilesWithTenants;
     const all = [...this.#newTenants.keys()];
-    for (let after: string | undefined = ''; after !== undefined; yield) {
-      const page: string[] = this.#feed.read((view) =>
-        view.registry().names('profile', { after, limit: NAMES_PER_STEP }),
-      );
+    for (const page of this.#pagesOf((registry, range) => registry.names('profile', range))) {
       all.push(...page.filter((profile) => this.#isForeign(profile, '')));
-      after = page[NAMES_PER_STEP - 1];
+      yield;
     }
     this.#profilesWithTenants = all;
     return all;
+  }
+
+  *#pagesOf(list: (registry: RegistryView, range: RecordPage) => string[]): Generator<string[]> {
+    for (let after: string | undefined = ''; after !== undefined; ) {
+      const page: string[] = this.#feed.read((view) =>
+        list(view.registry(), { after, limit: NAMES_PER_STEP }),
+      );
+      yield page;
+      after = page[NAMES_PER_STEP - 1];
+    }
   }
 
   #isForeign(profile: string, tenant: string): boolean {
