@@ -111,6 +111,8 @@ interface AskRequest extends Pick<CallPlan<unknown>, 'isUnrepeatable'> {
   readonly method: 'GET' | 'POST' | 'DELETE';
   readonly target: string;
   readonly body?: unknown;
+  /** Default: true, unless the method is GET. */
+  readonly isWrite?: boolean;
   /** Whether the request makes a version, whose author is the client's. */
   readonly hasAuthor?: boolean;
   /** Rates the document of a node. If it knows too little, the other nodes are asked. */
@@ -228,10 +230,17 @@ export class ManageCalls {
    * has no idempotency key, so it must not be sent to a hung node, which would apply it on waking up.
    */
   ask(
-    { method, target, body, hasAuthor = false, knowledgeOf, isUnrepeatable }: AskRequest,
+    {
+      method,
+      target,
+      body,
+      isWrite = method !== 'GET',
+      hasAuthor = false,
+      knowledgeOf,
+      isUnrepeatable,
+    }: AskRequest,
     { attemptTimeoutMs, ...options }: CallOptions & { readonly attemptTimeoutMs?: number },
   ): Promise<unknown> {
-    const isWrite = method !== 'GET';
     const author =
       hasAuthor && this.#author !== undefined ? { 'x-metad-author': headerText(this.#author) } : {};
     const outgoing = { method, target, headers: { ...JSON_HEADERS, ...author }, body: JSON.stringify(body) };

@@ -209,7 +209,7 @@ export class MetadManageClient {
   /** Counts what `erase` would remove. */
   async previewErase(path: string, options: CallOptions = {}): Promise<ErasePreview> {
     const document = await this.#calls.ask(
-      { method: 'POST', target: '/v1/erase-preview', body: { path } satisfies EraseBody },
+      { method: 'POST', target: '/v1/erase-preview', body: { path } satisfies EraseBody, isWrite: false },
       options,
     );
     return expectDocument(document, isErasePreview, 'the preview of an erase');

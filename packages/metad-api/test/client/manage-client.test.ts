@@ -283,3 +283,9 @@ test('a node of release 0.4.0 gives settings no reach, and has no preview of ses
     '/v1/sessions-preview',
   ]);
 });
+
+test('the preview of an erase fails as a read does, without an unknown outcome', async () => {
+  const node = await StubNode.start((_, response) => refuse(response, 504));
+  const error = await failure(clientOf([node.url], ONE_ROUND).previewErase('/a'));
+  expect(error).toMatchObject({ kind: 'unavailable', mayHaveApplied: false });
+});
