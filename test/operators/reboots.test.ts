@@ -61,6 +61,11 @@ describe('host show and host list', () => {
     expect(listed).toMatch(new RegExp(`^web +${NIC} +vm on hv +${VM_UUID} +at risk: the instance id`, 'm'));
     expect(warningsIn(listed)).toEqual(['the risk of 2 more hosts is unknown; see --reboot unknown']);
     expect(await site.must('host list --reboot at-risk -o json')).toContain(VM_UUID);
+    await site.must('profile set base', 'host edit a --profile base');
+    for (const filter of ['--profile base', '--prefix b'])
+      expect(warningsIn(await site.must(`host list --reboot at-risk ${filter}`)), filter).toEqual([
+        'the risk of 1 more host is unknown; see --reboot unknown',
+      ]);
   });
 
   test.each(['version: v1alpha1\nmachine: {}', '{"ignition": {"version": "3.0.0"}}', '#ps1\ndir'])(

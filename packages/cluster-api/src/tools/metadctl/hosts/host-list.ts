@@ -111,22 +111,19 @@ async function listHosts(flags: ListFlags, session: ManageSession): Promise<void
  * Warns of the hosts whose reboot risk is unknown. Otherwise `--reboot at-risk` would suggest that all hosts are safe
  * while no gateway reports, or on a node of release 0.6.0.
  */
-async function warnOfUnknown(
-  { network, tenant, prefix: search }: ListFlags,
-  { client, signal, warn }: ManageSession,
-): Promise<void> {
-  // `descending` is set only to get `total`, which the node omits in the default order.
-  const options = {
-    network,
-    tenant,
-    search,
-    reboot: 'unknown',
-    descending: true,
-    pageSize: 1,
-    signal,
-  } as const;
-  const { total = 0 } = await client.fleet.roster(options);
-  if (total > 0) warn(`the risk of ${plural(total, 'more host')} is unknown; see --reboot unknown`);
+async function warnOfUnknown(flags: ListFlags, session: ManageSession): Promise<void> {
+  // The node lacks some of the filters, so the hosts are counted here, up to about a page. The list has already warned of
+  // unresponsive nodes.
+  const quiet = { ...session, warn: () => undefined };
+  let count = 0;
+  let position: ListPosition | null = { list: 'hosts', cursor: null };
+  while (position !== null && count < MAX_PAGE_HOSTS) {
+    const page: HostPage = await readPage(position, MAX_PAGE_HOSTS, { ...flags, reboot: 'unknown' }, quiet);
+    count += page.hosts.length;
+    position = page.next;
+  }
+  const hosts = `${position === null ? '' : 'at least '}${plural(count, 'more host')}`;
+  if (count > 0) session.warn(`the risk of ${hosts} is unknown; see --reboot unknown`);
 }
 
 async function printerFor(flags: ListFlags, session: ManageSession) {
