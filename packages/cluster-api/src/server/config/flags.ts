@@ -64,6 +64,9 @@ export function helpText(): string {
 const REPEATABLE_FLAGS: ReadonlySet<string> = new Set([
   'join',
   'trusted_proxies',
+  'allowed_hosts',
+  'allowed_origins',
+  'network_listen',
   'initial_cluster',
   'nodes',
 ]);

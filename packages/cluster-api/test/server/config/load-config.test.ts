@@ -155,6 +155,14 @@ describe('flags', () => {
     expect(config(['--join', 'a:1,b:2', '--join', 'c:3']).start).toEqual({ type: 'join', members });
   });
 
+  test.each([
+    ['--allowed_hosts', 'one', 'two'],
+    ['--allowed_origins', 'https://one', 'https://two'],
+    ['--network_listen', 'red=127.0.0.1:81', 'blue=127.0.0.1:82'],
+  ])('%s can be repeated too', (flag, one, two) => {
+    expect(config([flag, one, flag, two])).toEqual(config([flag, `${one},${two}`]));
+  });
+
   test('any other flag that is repeated is an error, with hyphens too', () => {
     expect(errors(['--data_dir', 'a', '--data-dir', 'b'])).toEqual(['--data_dir: given more than once']);
     expect(errors(['--id', '1', '--id', '2'])).toEqual(['--id: given more than once']);
