@@ -8,6 +8,8 @@
 export { REPAIR_AUTHOR } from './apply/command-applier.ts';
 export { ERASED } from './apply/history/history-changes.ts';
 export type { AccessPrior, EarlierAccess } from './apply/hosts/earlier-access.ts';
+export { DEFAULT_ENROLL_LIMIT, findEnrollmentObstacle, type VmFacts } from './apply/hosts/enrollment.ts';
+export { isUnset } from './apply/hosts/network-record.ts';
 export { firstGrantOf, hostsToRegister } from './apply/hosts/registration.ts';
 export {
   type BootFileRow,
@@ -36,6 +38,7 @@ export {
   COMPARISON_LEVEL,
   CORRECTED_TIME_LEVEL,
   DIGEST_VERSIONS_LEVEL,
+  ENROLLMENT_LEVEL,
   ERASES_HIDDEN_LEVEL,
   GATEWAY_NOTES_LEVEL,
   GATEWAYS_LEVEL,

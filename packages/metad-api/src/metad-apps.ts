@@ -3,6 +3,7 @@ import type { Socket } from 'node:net';
 import type { GatewayStatus } from './client/managed-gateways.ts';
 import { GatewayQueries } from './delivery/gateways/gateway-queries.ts';
 import { GatewayWatch } from './delivery/gateways/gateway-watch.ts';
+import { Inventories } from './delivery/gateways/inventories.ts';
 import { VmReports } from './delivery/gateways/vm-reports.ts';
 import { type DeliveryOptions, DeliveryTracker } from './delivery/peer-queries/delivery-tracker.ts';
 import { type MalformedRequest, UNPARSED } from './delivery/request-log/recorder.ts';
@@ -24,6 +25,7 @@ import { IsolationWarnings } from './manage/isolation/isolation-warnings.ts';
 import { createManageApp } from './manage/manage-app.ts';
 import type { MetricsPage } from './manage/routes/node-routes.ts';
 import { type BudgetAccounts, createBudgetAccounts } from './metadata/budget-accounts.ts';
+import { Enroller } from './metadata/enroller.ts';
 import { EventStreams } from './metadata/event-stream.ts';
 import { GatewayConnections } from './metadata/gateway-connections.ts';
 import { GatewayRequests } from './metadata/gateway-requests.ts';
@@ -172,12 +174,13 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   const networks = new Networks(feed);
   const maxRecords = RECORDS_PER_ENTITLEMENT * settings.maxCachedClients;
   const owners = createOwners(feed, maxRecords);
-  const gateways = new Gateways(feed, () => clusterTimeOf(replica));
+  const gateways = new Gateways(feed, () => clusterTimeOf(replica), maxRecords);
   const gatewayConnections = new GatewayConnections({ gateways, feed, clock });
   const callers = new Callers({ ...dependencies, settings, feed, networks, gateways });
   const claimants = createBudgetAccounts({ feed, entitlements, callers, maxRecords });
   const common = { feed, clock };
   const vmReports = new VmReports(clock);
+  const inventories = new Inventories(vmReports, clock);
   const heard = { ...common, replica, gateways, vmReports };
   const gatewayQueries = new GatewayQueries(heard);
   const deliveryTracker = new DeliveryTracker({
@@ -229,6 +232,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     ...parts,
     reports,
     unregistered: new UnregisteredGuests({ networks, owners }),
+    enroller: new Enroller({ ...parts, ...heard, callers, networks, owners }),
     tokens: new IdentityTokens({ ...parts, callers, clock, signer: dependencies.signer }),
     feedCatchUp,
     waiters,
@@ -247,7 +251,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     observer,
     recorder,
     vmReports,
-    maxRecords,
+    inventories,
     describeNode: dependencies.describeNode,
   });
   const manage = createManageApp({
@@ -266,6 +270,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
       deliveryTracker,
       stateReports,
       vmReports,
+      inventories,
       gatewayWatch,
       scans: new Scans(replica.state, feed),
       settings,

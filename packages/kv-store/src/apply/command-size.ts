@@ -50,6 +50,7 @@ export class CommandSize {
   /** An estimate of the rows that an operation writes. */
   #rowsOf(operation: ContentCommand): number {
     if (standsAlone(operation)) return 1;
+    if (operation.type === 'enrollHost') return ROWS_PER_HOST * operation.nics.length;
     if (operation.type === 'initSettings' || !isRegistryCommand(operation))
       return namesIn(operation) * ('tree' in operation && operation.tree === 'mapping' ? ROWS_PER_HOST : 1);
     const { clients, records } = this.#parts;

@@ -5,6 +5,7 @@ import {
   BACKUPS_LEVEL,
   COMPARISON_LEVEL,
   CORRECTED_TIME_LEVEL,
+  ENROLLMENT_LEVEL,
   FIRST_FEATURE_LEVEL,
   HOST_TEXTS_LEVEL,
   HOSTS_LEVEL,
@@ -97,6 +98,7 @@ export const COMMANDS = {
   retireBackupPlace: { code: 51, level: BACKUP_PLACES_LEVEL, family: 'admin', isAlone: true, grows: false },
   putProfile: { code: 52, level: PROFILES_LEVEL, family: 'registry', isAlone: false, grows: true },
   deleteProfile: { code: 53, level: PROFILES_LEVEL, family: 'registry', isAlone: false, grows: false },
+  enrollHost: { code: 54, level: ENROLLMENT_LEVEL, family: 'registry', isAlone: false, grows: true },
 } as const satisfies { readonly [Type in CommandType]: CommandRow<Type> };
 
 /** The commands whose row has `isAlone`. */

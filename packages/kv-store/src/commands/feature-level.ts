@@ -98,6 +98,9 @@ export const HOST_TEXTS_LEVEL = 7;
 /** Hosts may share boot files and data: see profile.ts. */
 export const PROFILES_LEVEL = 7;
 
+/** A VM may get a host by asking for it: see `EnrollHost`. */
+export const ENROLLMENT_LEVEL = 7;
+
 /**
  * The highest level that this release knows. Raise it for a new feature, unless no release has this level yet. A new
  * command also needs a row in command-table.ts. Tests replace this value.

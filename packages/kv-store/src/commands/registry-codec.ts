@@ -62,6 +62,10 @@ export function registryFields(command: RegistryCommand): Plain[] {
       ];
       return [code, name, Number(creates), Number(takesOver), ...parts.map(partField)];
     }
+    case 'enrollHost': {
+      const { network, uuid, vm, nics, tags, files } = command;
+      return [code, network, uuid, vm, [...nics], [...tags], files.flat()];
+    }
     case 'addReport':
       return [code, command.address, command.tenure, command.instanceId, command.part, command.value];
     case 'putProfile':
@@ -130,6 +134,16 @@ export function readRegistryFields(
         session: readPart(next(), readSession),
         identity: readPart(next(), readHostIdentity),
         ...readLaterParts(next, hasMore),
+      };
+    case COMMANDS.enrollHost.code:
+      return {
+        type: 'enrollHost',
+        network: readName(next()),
+        uuid: readText(next()),
+        vm: readText(next()),
+        nics: readMacs(next()),
+        tags: readList(next()).map(readText),
+        files: readNamedTexts(next()),
       };
     case COMMANDS.putProfile.code:
       return {

@@ -104,6 +104,8 @@ export interface HostRecord {
   readonly texts?: Readonly<Record<string, string>> | undefined;
   /** The names of its profiles, of which later ones win. Absent if it has none. */
   readonly profiles?: readonly string[] | undefined;
+  /** Set if `EnrollHost` has made the host. It never changes. */
+  readonly enrolled?: Pick<EnrollHost, 'network' | 'uuid' | 'vm'> | undefined;
 }
 
 /** The owner of an address. */
@@ -150,6 +152,20 @@ export interface PutHost {
   readonly profiles?: readonly string[] | undefined;
 }
 
+/** Creates the host of a VM, with the profiles that its network names. No effect if `findEnrollmentObstacle` finds one. */
+export interface EnrollHost {
+  readonly type: 'enrollHost';
+  readonly network: string;
+  /** In lower case. Through gateways, the host serves only the VM with this UUID. */
+  readonly uuid: string;
+  /** The hypervisor's name for the VM. Its owner chooses it, so it can be any text. */
+  readonly vm: string;
+  /** All NICs of the VM, as clients. The host gets those in `network`. */
+  readonly nics: readonly string[];
+  readonly tags: readonly string[];
+  readonly files: NonNullable<PutHost['files']>;
+}
+
 /** See profile.ts. */
 export interface ProfileRecord {
   /** The owner of the profile; empty for none. */
@@ -165,7 +181,7 @@ export interface PutProfile {
   readonly tenant?: string | undefined;
 }
 
-/** `deleteProfile` is refused while a host has the profile. */
+/** `deleteProfile` is refused while a host has the profile, or a network enrolls with it. */
 export type ProfileCommand = PutProfile | { readonly type: 'deleteProfile'; readonly name: string };
 
 /**
@@ -208,6 +224,7 @@ export type ReportCommand =
 /** The commands on hosts, their reports, profiles, ranges and networks. */
 export type RegistryCommand =
   | PutHost
+  | EnrollHost
   | ProfileCommand
   | ReportCommand
   | { readonly type: 'deleteHost'; readonly name: string }
@@ -266,6 +283,9 @@ export const CONFLICT_CAUSES = [
   'profileInUse',
   /** `host` would have both profiles and a mapping key `profile` of its own. */
   'ownProfileKey',
+  /** Like `noProfile` and `profileInUse`, where `host` is a network that enrolls with the profile. */
+  'noProfileToEnroll',
+  'profileEnrolls',
 ] as const;
 
 /** Why the hosts in the state forbid a write. */

@@ -56,7 +56,7 @@ export interface RosterHost extends ManagedHost {
 export interface RosterOptions extends PageOptions {
   /** Lists only the host with exactly this name. */
   readonly name?: string | undefined;
-  /** Any part of the name, of an address or of the instance id, in any case. */
+  /** Any part of the name, of an address, of the instance id or of an enrolled VM's name, in any case. */
   readonly search?: string | undefined;
   /** Lists only the hosts of this network. Only their addresses in this network then decide their status. */
   readonly network?: string | undefined;

@@ -100,6 +100,7 @@ export {
 export type {
   BootFile,
   ClientListOptions,
+  Enrolled,
   HostIdentity,
   HostListOptions,
   HostPatch,
@@ -107,6 +108,7 @@ export type {
   HostWriteResult,
   ManagedHost,
   ManagedHosts,
+  OrphanList,
   UnnamedClient,
 } from './managed-hosts.ts';
 export type {

@@ -1,7 +1,9 @@
 import { toBase64 } from '#platform';
 import { isString } from './answer.ts';
+import type { CallOptions } from './call.ts';
 import type { JsonValue } from './documents.ts';
 import { isList, isRecord } from './documents.ts';
+import { targetOf } from './exchange.ts';
 import type { HostMemberChanges, HostMembers } from './host-members.ts';
 import { expectDocument, type ManageCalls, type ManageReadOptions, type WriteResult } from './manage-call.ts';
 import {
@@ -14,6 +16,7 @@ import {
   segmentOf,
 } from './managed-records.ts';
 import type { TreeWriteOptions } from './managed-tree.ts';
+import { MetadError } from './metad-error.ts';
 
 export type BootFile = 'user-data' | 'vendor-data' | 'meta-data' | 'network-config' | 'network_data.json';
 
@@ -23,6 +26,22 @@ export interface HostIdentity {
   readonly audiences: readonly string[];
   /** Further JWT claims of its tokens. */
   readonly claims: Readonly<Record<string, string>>;
+}
+
+/** The VM for which a host was enrolled. No write changes it. */
+export interface Enrolled {
+  readonly network: string;
+  /** Through gateways, the host serves only the VM with this UUID. */
+  readonly uuid: string;
+  /** The VM's name at that time. Its owner has chosen it, so it is untrusted text, and need not be unique. */
+  readonly vm: string;
+}
+
+/** The enrolled hosts whose VM no hypervisor has any more. */
+export interface OrphanList {
+  readonly hosts: readonly { readonly name: string; readonly id: string; readonly enrolled: Enrolled }[];
+  /** How many enrolled hosts were checked. */
+  readonly enrolled: number;
 }
 
 /**
@@ -36,6 +55,8 @@ export interface ManagedHost extends Grant, HostMembers {
   /** The `instance-id` of cloud-init. */
   readonly instanceId: string;
   readonly identity?: HostIdentity;
+  /** Present if a gateway has enrolled it. */
+  readonly enrolled?: Enrolled;
   /** Its IP addresses: `10.0.0.5` in the default network, or `10.0.0.5@red` in the network `red`. */
   readonly addresses: readonly string[];
   /** Its MAC addresses, such as `52:54:00:00:00:13@red`, under which a gateway asks for it. Absent if it has none. */
@@ -103,7 +124,7 @@ export interface HostWriteResult extends WriteResult {
 export interface HostListOptions extends PageOptions {
   /** Only hosts whose name starts with this. */
   readonly prefix?: string | undefined;
-  /** Any part of the name or of an address, in any case. A node of release 0.3.0 ignores it. */
+  /** Any part of the name, of an address or of an enrolled VM's name, in any case. A node of release 0.3.0 ignores it. */
   readonly search?: string | undefined;
   readonly network?: string | undefined;
   /** Only hosts that have this profile. */
@@ -160,6 +181,12 @@ export class ManagedFileOwners<
   }
 }
 
+const ORPHANS_TIMEOUT_MS = 60_000;
+
+function isOrphanList(document: unknown): document is OrphanList {
+  return isRecord(document) && isList(document.hosts, isRecord);
+}
+
 /** The hosts, in byte order of their names: `manage.hosts`. */
 export class ManagedHosts extends ManagedFileOwners<ManagedHost, HostSettings, HostListOptions> {
   constructor(calls: ManageCalls) {
@@ -214,6 +241,25 @@ export class ManagedHosts extends ManagedFileOwners<ManagedHost, HostSettings, H
   ): Promise<WriteResult> {
     const target = this.target(name, {}, `addresses/${segmentOf(address)}`);
     return this.calls.write({ method: 'DELETE', target, condition: onlyIf }, options);
+  }
+
+  /**
+   * Lists the enrolled hosts whose VM no hypervisor has any more, running or stopped. It asks each gateway of their
+   * networks, and fails with status 409 unless all send a complete list. Make a removal conditional on `version`.
+   * Needs feature level 7.
+   */
+  async orphans({
+    network,
+    timeoutMs = ORPHANS_TIMEOUT_MS,
+    ...options
+  }: CallOptions & { readonly network?: string | undefined } = {}): Promise<
+    OrphanList & { readonly version: number }
+  > {
+    const target = targetOf('/v1/orphans', '/', { network });
+    const { document, version } = await this.calls.read(target, { ...options, timeoutMs });
+    if (document === null)
+      throw new MetadError('notFound', 'this node has no /v1/orphans; upgrade it', { status: 404, version });
+    return { ...expectDocument(document, isOrphanList, 'a list of hosts'), version };
   }
 
   async #write(

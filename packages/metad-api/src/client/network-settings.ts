@@ -7,6 +7,9 @@ export type SessionMode = 'off' | 'reported' | 'required';
 /** The values of each type of setting. */
 interface Values {
   readonly proxies: readonly string[];
+  /** Names of profiles. */
+  readonly profiles: readonly string[];
+  readonly count: number | null;
   readonly seconds: number | null;
   readonly session: SessionMode | null;
   readonly switch: boolean;
@@ -36,6 +39,11 @@ export interface NetworkSetting {
 
 export const MAX_PROXIES = 32;
 export const MAX_LAG_SECONDS = 86_400;
+/** The most profiles in one setting, and the highest `count`. */
+export const MAX_LISTED_PROFILES = 64;
+export const MAX_COUNT = 10_000;
+
+const ENROLLMENT = { level: 7, feature: 'enrollment' };
 
 const TABLE = {
   proxies: {
@@ -90,6 +98,36 @@ const TABLE = {
     label: 'A guest without a host waits for its boot files',
     term: 'waiting of unregistered guests',
     states: ['wait', 'get 404'],
+  },
+  enroll: {
+    type: 'profiles',
+    description:
+      'A VM without a host gets one with these profiles, when it asks a gateway for boot files. Empty: no enrollment',
+    since: ENROLLMENT,
+    flag: '--enroll',
+    help: 'Give each new VM a host with these profiles, separated by commas; empty for no enrollment',
+    heading: 'Enrollment',
+    hint: 'A new VM behind a gateway gets a host with these profiles. Empty: no enrollment.',
+  },
+  enrollChoices: {
+    type: 'profiles',
+    description: 'Further profiles. A VM that is enrolled gets each one for which it has a tag of that name',
+    since: ENROLLMENT,
+    flag: '--enroll_choices',
+    column: 'CHOICES',
+    help: 'Further profiles that a new VM may choose by its tags, separated by commas',
+    heading: 'Profiles by tag',
+    hint: 'Further profiles that the owner of a new VM may choose by its tags.',
+  },
+  enrollLimit: {
+    type: 'count',
+    description: 'How many enrolled hosts it may have. null: 1000',
+    since: ENROLLMENT,
+    flag: '--enroll_limit',
+    column: 'LIMIT',
+    help: 'How many enrolled hosts it may have, or "default" for 1000',
+    heading: 'Enrollment limit',
+    hint: 'How many enrolled hosts it may have. Empty: 1000.',
   },
 } as const satisfies Record<string, NetworkSetting>;
 

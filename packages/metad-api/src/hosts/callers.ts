@@ -12,6 +12,7 @@ import {
 } from '../http/ip-address.ts';
 import { NOT_FOUND, type Problem } from '../http/problem.ts';
 import type { MetadSettings } from '../settings.ts';
+import { isOtherVm } from './enrollment.ts';
 import type { Gateways } from './gateways.ts';
 import { isProxyOf, type Networks } from './networks.ts';
 import { findInstance, INSTANCE_HEADER, isSigned } from './neutron.ts';
@@ -61,6 +62,9 @@ const NETWORK_HEADER = 'x-metad-network';
 const FORWARDED_HEADER = 'x-forwarded-for';
 
 const UNSIGNED: Problem = { reason: 'forbidden', message: 'X-Instance-ID-Signature is not accepted' };
+
+/** For a VM with the MAC address of another VM's enrolled host. It is not `NOT_FOUND` itself, so no long poll stays open. */
+const OTHER_VM: Problem = { ...NOT_FOUND };
 
 interface CallerParts {
   readonly feed: Feed;
@@ -209,10 +213,13 @@ export class Callers {
    * answer would make the guest believe that it has lost its host.
    */
   #identifyNic(request: Sender, fingerprint: string): Caller {
-    const named = this.#parts.gateways.findNic(request, fingerprint);
-    return named.type === 'ok'
-      ? { via: 'gateway', ...named.value }
-      : { client: null, via: 'gateway', refusal: named.problem, fault: named.problem.message };
+    const { gateways } = this.#parts;
+    const named = gateways.findNic(request, fingerprint);
+    if (named.type === 'problem')
+      return { client: null, via: 'gateway', refusal: named.problem, fault: named.problem.message };
+    return isOtherVm(gateways.holders.get(named.value.client), named.value.uuid)
+      ? { via: 'gateway', ...named.value, refusal: OTHER_VM }
+      : { via: 'gateway', ...named.value };
   }
 
   #identifyInstance(request: Sender): Caller {

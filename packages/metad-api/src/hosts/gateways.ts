@@ -1,4 +1,5 @@
 import type { StateView, Version } from '@metad/kv-store';
+import { type EnrollHost, PROFILE_NAME } from '@metad/kv-store/internal';
 import {
   type GatewayKey,
   gatewayKeyAt,
@@ -12,13 +13,16 @@ import {
   GUEST_ADDRESS_HEADER,
   MAX_VM_NAME_BYTES,
   NIC_HEADER,
+  OTHER_NICS_HEADER,
+  TAGS_HEADER,
   UUID,
   UUID_HEADER,
   VM_HEADER,
 } from '../http/gateway-protocol.ts';
 import { canonicalAddress } from '../http/ip-address.ts';
 import { badRequest, type Checked, ok, refuse } from '../http/problem.ts';
-import type { Feed } from './record-cache.ts';
+import { type Holder, readHolder } from './enrollment.ts';
+import { type Feed, RecordCache } from './record-cache.ts';
 
 const UNKNOWN_KEY = refuse({
   reason: 'unauthorized',
@@ -27,6 +31,9 @@ const UNKNOWN_KEY = refuse({
 
 const NIC = /^((?:[0-9a-f]{2}:){5}[0-9a-f]{2})@(.*)$/;
 const NO_NIC = refuse(badRequest('X-Metad-Gateway-Nic: expected a NIC such as 52:54:00:00:00:13@lan'));
+
+/** A node ignores further NICs and tags of a VM. */
+const MAX_FACTS = 64;
 
 /** What a gateway says about the guest that sent a request. See `Caller`. */
 interface NamedNic {
@@ -39,6 +46,8 @@ interface NamedNic {
 
 /** The gateways in the state of this node. A gateway runs on a hypervisor, and names each guest by its NIC. */
 export class Gateways {
+  /** The host of each NIC. */
+  readonly holders: RecordCache<Holder | null>;
   readonly #feed: Feed;
   readonly #now: () => number;
   /** The keys that were found at `#version`. Misses are not cached, so unknown keys can't fill it. */
@@ -49,7 +58,8 @@ export class Gateways {
     null;
 
   /** `now` returns the cluster's time. */
-  constructor(feed: Feed, now: () => number) {
+  constructor(feed: Feed, now: () => number, maxEntries: number) {
+    this.holders = new RecordCache({ feed, maxEntries, changedBy: ['owner'], load: readHolder });
     this.#feed = feed;
     this.#now = now;
     feed.listen((changes) => {
@@ -93,6 +103,20 @@ export class Gateways {
       ...(UUID.test(uuid) && { uuid }),
     };
     return ok({ client: client.value, gateway: key.name, ...notes });
+  }
+
+  /** Returns the NICs of a request's VM that the key allows, beginning with `nic`, and the tags that could name a profile. */
+  describeVm(request: Sender, nic: string): Pick<EnrollHost, 'nics' | 'tags'> {
+    const key = this.#find(request.gatewayKey ?? '');
+    const listed = (header: string) => request.header(header)?.split(',', MAX_FACTS) ?? [];
+    const others = listed(OTHER_NICS_HEADER).flatMap((text) => {
+      const other = key && readNic(text, key);
+      return other?.type === 'ok' ? other.value : [];
+    });
+    return {
+      nics: [...new Set([nic, ...others])],
+      tags: listed(TAGS_HEADER).filter((tag) => PROFILE_NAME.test(tag)),
+    };
   }
 
   /** Whether a gateway with a valid key may name NICs of this network. It reads all keys. */

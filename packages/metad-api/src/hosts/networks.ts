@@ -1,8 +1,15 @@
 import type { StateView } from '@metad/kv-store';
 import { isMacClient, networkNameOf, SESSION_MODES, UNSET_NETWORK } from '@metad/kv-store/internal';
+import { PROFILE_NAME } from '@metad/kv-store/internal/host-model';
 import { z } from 'zod';
 import type { NetworkSettings, SessionMode } from '../client/managed-records.ts';
-import { MAX_LAG_SECONDS, MAX_PROXIES, NETWORK_SETTINGS } from '../client/network-settings.ts';
+import {
+  MAX_COUNT,
+  MAX_LAG_SECONDS,
+  MAX_LISTED_PROFILES,
+  MAX_PROXIES,
+  NETWORK_SETTINGS,
+} from '../client/network-settings.ts';
 import { isAddressRange } from '../http/ip-address.ts';
 import { isAmong, PrefixSet, prefixLengthOf } from '../http/prefix-set.ts';
 import type { Problem } from '../http/problem.ts';
@@ -14,13 +21,26 @@ export const MAX_NETWORKS = 10_000;
 
 const EXPECTED_PROXY = 'expected an IP address, or a range such as 10.0.9.0/28';
 const EXPECTED_LAG = `expected null, or 0 to ${MAX_LAG_SECONDS} seconds`;
+const EXPECTED_COUNT = `expected null, or a whole number from 1 to ${MAX_COUNT}`;
 
 const PROXY = z
   .string(EXPECTED_PROXY)
   .refine(isAddressRange, { error: EXPECTED_PROXY, abort: true })
   .refine((text) => prefixLengthOf(text) > 0, 'this range would trust every address; list only the proxies');
 
+export const PROFILE = z
+  .string()
+  .regex(
+    PROFILE_NAME,
+    'expected the name of a profile: up to 63 letters, digits, ".", "_" and "-", first a letter or digit',
+  );
+
 const SCHEMAS = {
+  profiles: z
+    .array(PROFILE)
+    .max(MAX_LISTED_PROFILES, `expected at most ${MAX_LISTED_PROFILES} profiles`)
+    .refine((names) => new Set(names).size === names.length, 'a profile occurs twice'),
+  count: z.int(EXPECTED_COUNT).min(1, EXPECTED_COUNT).max(MAX_COUNT, EXPECTED_COUNT).nullable(),
   proxies: z.array(PROXY).max(MAX_PROXIES, `expected at most ${MAX_PROXIES} addresses or ranges`),
   seconds: z.number(EXPECTED_LAG).min(0, EXPECTED_LAG).max(MAX_LAG_SECONDS, EXPECTED_LAG).nullable(),
   session: z.enum(SESSION_MODES).nullable(),
@@ -36,7 +56,7 @@ export function networkShape(defaults: NetworkSettings) {
   const fields = NETWORK_SETTINGS.map(([name, { type, description, since }]) => {
     const schema: z.ZodType = SCHEMAS[type];
     const field = name in defaults ? schema.default(defaults[name]) : schema.optional();
-    const note = `. Shown only if true. A write that omits it keeps it. Needs feature level ${since?.level}`;
+    const note = `. Shown only if ${type === 'switch' ? 'true' : 'set'}. A write that omits it keeps it. Needs feature level ${since?.level}`;
     return [name, field.describe(since ? description + note : description)];
   });
   return Object.fromEntries(fields) as ShapeOf<NetworkSettings>;

@@ -15,14 +15,20 @@ export const GUEST_ADDRESS_HEADER = 'x-metad-gateway-address';
 export const VM_HEADER = 'x-metad-gateway-vm';
 /** The UUID of the VM, in lower case. */
 export const UUID_HEADER = 'x-metad-gateway-uuid';
+/** The other NICs of the VM, as `MAC@NETWORK`, separated by commas. */
+export const OTHER_NICS_HEADER = 'x-metad-gateway-nics';
+/** The tags of the VM, separated by commas. */
+export const TAGS_HEADER = 'x-metad-gateway-tags';
 /** The digest of the gateway's report of its running VMs. A node that lacks it answers the probe with `wantsVms`. */
 export const REPORT_HEADER = 'x-metad-gateway-vms';
 /** Present if the guest sent `X-Forwarded-For`. */
 export const GUEST_FORWARDED_HEADER = 'x-metad-gateway-forwarded';
-/** Marks a gateway's own request: `status` for a probe, or `vms` for the POST of its report. */
+/** Marks a gateway's own request: `status` for a probe, or `vms` or `inventory` for the POST of that list. */
 export const QUERY_HEADER = 'x-metad-gateway-query';
 /** In an answer: the name of the host that has the NIC, percent-encoded. */
 export const HOST_HEADER = 'x-metad-gateway-host';
+/** In an answer: why the VM is not enrolled, percent-encoded. */
+export const REASON_HEADER = 'x-metad-gateway-reason';
 /** In an answer over HTTP/2: the node is about to stop. Over HTTP/1.1, `Connection: close` says that. */
 export const DRAINING_HEADER = 'x-metad-gateway-draining';
 

@@ -29,6 +29,7 @@ import { hostRoutes } from './routes/host-routes.ts';
 import { identityRoutes } from './routes/identity-routes.ts';
 import { networkRoutes } from './routes/network-routes.ts';
 import { type MetricsPage, nodeRoutes } from './routes/node-routes.ts';
+import { orphanRoute } from './routes/orphan-route.ts';
 import { profileRoutes } from './routes/profile-routes.ts';
 import { rangeRoutes } from './routes/range-routes.ts';
 import { reportRoutes } from './routes/report-routes.ts';
@@ -108,6 +109,7 @@ export function createManageApp(options: {
   profileRoutes(app, parts);
   rangeRoutes(app, parts);
   hostRoutes(app, parts);
+  orphanRoute(app, parts);
   activityRoutes(app, parts);
   stateRoutes(app, parts);
   reportRoutes(app, parts);

@@ -1,9 +1,9 @@
 import { MAX_REPORT_BYTES, readReport } from '../delivery/gateways/gateway-report.ts';
+import type { Inventories } from '../delivery/gateways/inventories.ts';
 import type { VmReports } from '../delivery/gateways/vm-reports.ts';
 import type { Recorder } from '../delivery/request-log/recorder.ts';
-import type { Callers } from '../hosts/callers.ts';
+import type { Caller, Callers } from '../hosts/callers.ts';
 import type { Gateways } from '../hosts/gateways.ts';
-import { RecordCache } from '../hosts/record-cache.ts';
 import { type Answer, answerOf, CONNECTION_RESET, withFields } from '../http/answer.ts';
 import type { ApiRequest, EventSink, ResponseWriter } from '../http/api-request.ts';
 import { HOST_HEADER, NIC_HEADER, QUERY_HEADER, REPORT_HEADER } from '../http/gateway-protocol.ts';
@@ -13,26 +13,26 @@ import { badRequest, type Checked, ok, refuse, STATUS_OF } from '../http/problem
 import { readBody } from '../http/read-body.ts';
 import type { Transfers } from '../http/transfers.ts';
 import type { Freshness } from '../read/freshness.ts';
-import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { MetadataApi } from './metadata-api.ts';
 import { errorAnswer } from './reply.ts';
 
 /** The name in metrics of a gateway's probes, and of its requests that are for no guest. */
 const GATEWAY_ROUTE = 'gateway';
 
-const UNKNOWN_QUERY = badRequest('X-Metad-Gateway-Query: expected "status", or "vms" in a POST');
+const UNKNOWN_QUERY = badRequest(
+  'X-Metad-Gateway-Query: expected "status", or "vms" or "inventory" in a POST',
+);
 
 interface RequestParts {
   readonly metadata: MetadataApi;
   readonly gateways: Gateways;
   readonly callers: Callers;
   readonly freshness: Freshness;
-  readonly feed: ChangeFeed;
   readonly observer: Observer;
   readonly recorder: Recorder;
   readonly vmReports: VmReports;
   readonly transfers: Transfers;
-  readonly maxRecords: number;
+  readonly inventories: Inventories;
   readonly describeNode: ((gateways: number) => object) | undefined;
 }
 
@@ -43,17 +43,9 @@ interface RequestParts {
  */
 export class GatewayRequests {
   readonly #parts: RequestParts;
-  /** The name of the host that has a NIC. */
-  readonly #hosts: RecordCache<string | null>;
 
   constructor(parts: RequestParts) {
     this.#parts = parts;
-    this.#hosts = new RecordCache({
-      feed: parts.feed,
-      maxEntries: parts.maxRecords,
-      changedBy: ['owner'],
-      load: (view, client) => view.registry().binding(client)?.host ?? null,
-    });
   }
 
   /** Answers one request of a connection that has proved the key `fingerprint`. Never throws. */
@@ -92,9 +84,11 @@ export class GatewayRequests {
   async #answerGateway(request: ApiRequest, writer: ResponseWriter, fingerprint: string): Promise<void> {
     const { observer, freshness, recorder } = this.#parts;
     const exchange = observer.begin('metadata', request.method);
-    const isReport = request.method === 'POST' && request.header(QUERY_HEADER) === 'vms';
+    const posted = request.method === 'POST' ? request.header(QUERY_HEADER) : undefined;
     const respond = () =>
-      isReport ? this.#takeReport(request, fingerprint) : this.#status(request, fingerprint);
+      posted === 'vms' || posted === 'inventory'
+        ? this.#takeReport(request, fingerprint)
+        : this.#status(request, fingerprint);
     // A node that can't serve may not know the key either. The gateway must try another node.
     const status = freshness.findProblem() === null ? await respond() : ok(CONNECTION_RESET);
     const answer = status.type === 'ok' ? status.value : errorAnswer(status.problem, null);
@@ -111,7 +105,7 @@ export class GatewayRequests {
   }
 
   #status(request: ApiRequest, fingerprint: string): Checked<Answer> {
-    const { freshness, gateways, vmReports } = this.#parts;
+    const { freshness, gateways, vmReports, inventories, callers } = this.#parts;
     const key = gateways.check(fingerprint);
     if (key.type === 'problem') return key;
     const query = request.header(QUERY_HEADER);
@@ -121,45 +115,73 @@ export class GatewayRequests {
     if (query !== 'status') return refuse(UNKNOWN_QUERY);
     const { name, networks } = key.value;
     const current = !freshness.isStale && !freshness.isLastState && !freshness.isStopping;
-    const host = nic && { host: this.#hosts.get(nic.value.client) };
+    const caller = nic && callers.identify(request);
+    const host = caller && { host: this.#hostOf(caller) };
     const wantsVms = vmReports.noteProbe(key.value, addressOf(request), request.header(REPORT_HEADER));
     const about = host ?? this.#parts.describeNode?.(vmReports.senders.size);
-    const answer = jsonAnswer({ name, networks, current, ...about, ...(wantsVms && { wantsVms }) });
-    return ok(nic === null ? answer : withFields(answer, this.#confirmation(request, nic.value.client)));
+    const wantsInventory = inventories.wantedFrom(name, addressOf(request));
+    const answer = jsonAnswer({
+      name,
+      networks,
+      current,
+      ...about,
+      ...(wantsVms && { wantsVms }),
+      wantsInventory,
+    });
+    return ok(caller === null ? answer : withFields(answer, this.#confirmation(request, caller)));
   }
 
   async #takeReport(request: ApiRequest, fingerprint: string): Promise<Checked<Answer>> {
-    const { gateways, transfers, vmReports } = this.#parts;
+    const { gateways, transfers, vmReports, inventories } = this.#parts;
     const key = gateways.check(fingerprint);
     if (key.type === 'problem') return key;
     const [address, digest = ''] = [addressOf(request), request.header(REPORT_HEADER)];
     const body = await readBody(request, { maxBytes: MAX_REPORT_BYTES, budget: transfers.received });
-    const report = body.type === 'ok' ? readReport(body.value, digest, key.value) : body;
+    if (body.type === 'problem') return body;
+    if (request.header(QUERY_HEADER) === 'inventory') {
+      const problem = inventories.take(key.value.name, body.value);
+      return problem === null ? ok(jsonAnswer({})) : refuse(problem);
+    }
+    const report = readReport(body.value, digest, key.value);
     if (report.type === 'problem') return report;
     vmReports.noteReport(key.value, address, report.value);
     return ok(jsonAnswer({}));
   }
 
-  #confirmation(request: ApiRequest, client: string): string[] {
-    const host = this.#hosts.get(client);
+  #hostOf({ client, refusal }: Caller): string | null {
+    return client === null || refusal ? null : (this.#parts.gateways.holders.get(client)?.host ?? null);
+  }
+
+  #confirmation(request: ApiRequest, caller: Caller): string[] {
+    const host = this.#hostOf(caller);
     const nic = nicField(request);
     return host === null ? nic : [...nic, HOST_HEADER, encodeURIComponent(host)];
   }
 
-  /** Wraps a writer, so that it confirms the NIC, and sends nothing once the key no longer allows that NIC. */
+  /**
+   * Wraps a writer, so that it confirms the NIC, and sends nothing once the key no longer allows that NIC. It sends no data
+   * once the NIC is enrolled for another VM, which can happen while a request is open.
+   */
   #confirming(request: ApiRequest, writer: ResponseWriter, client: string): ResponseWriter {
-    const isAllowed = (): boolean => this.#parts.callers.identify(request).client === client;
+    const identify = () => this.#parts.callers.identify(request);
+    const maySee = (caller: Caller) => caller.client === client && caller.refusal === undefined;
     return {
       answer: (answer, requestId) => {
         // A reset and a 500 show no data, so they need no check of the key. That check reads the state, which may be
         // unreadable now.
         if (answer === CONNECTION_RESET || answer.status === STATUS_OF.internal)
-          writer.answer(withFields(answer, nicField(request)), requestId);
-        else if (!isAllowed()) writer.answer(CONNECTION_RESET, requestId);
-        else writer.answer(withFields(answer, this.#confirmation(request, client)), requestId);
+          return writer.answer(withFields(answer, nicField(request)), requestId);
+        const caller = identify();
+        const isAllowed = answer.status < STATUS_OF.badRequest ? maySee(caller) : caller.client === client;
+        writer.answer(
+          isAllowed ? withFields(answer, this.#confirmation(request, caller)) : CONNECTION_RESET,
+          requestId,
+        );
       },
       open: (fields, requestId) =>
-        guarded(writer.open([...fields, ...this.#confirmation(request, client)], requestId), isAllowed),
+        guarded(writer.open([...fields, ...this.#confirmation(request, identify())], requestId), () =>
+          maySee(identify()),
+        ),
     };
   }
 }

@@ -11,7 +11,6 @@ import {
   createCrossOrigin,
   LAST_STATE_HEADER,
   NO_STORE,
-  PREFLIGHT_HEADERS,
   STALE_HEADER,
 } from '../http/headers.ts';
 import { type Form, negotiate, prefersEvents } from '../http/negotiate.ts';
@@ -50,12 +49,14 @@ import type { CatchUp } from '../wait/catch-up.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { WaitEnd, WaitListener, WaitOptions, WaitQuery } from '../wait/waiter.ts';
 import type { Waiters } from '../wait/waiters.ts';
+import type { Enroller } from './enroller.ts';
 import { readEnvelope } from './envelope.ts';
 import { type GuestReports, REPORTS_OFF, reportPartAt } from './guest-reports.ts';
 import type { IdentityTokens } from './identity-tokens.ts';
 import { OpenWait } from './open-wait.ts';
 import type { RecheckedAnswers } from './rechecked-answers.ts';
 import { errorAnswer, Reply, type ReplyContext } from './reply.ts';
+import { EC2_VERSIONS, hasConditions, isLongPollOrStream, PLAIN_TEXT, PREFLIGHT } from './request-kinds.ts';
 import type { StreamOpener } from './stream-opener.ts';
 import { type UnregisteredGuests, waitAnswer } from './unregistered-guests.ts';
 
@@ -78,6 +79,7 @@ interface MetadataParts {
   readonly streams: StreamOpener;
   readonly callers: Callers;
   readonly unregistered: UnregisteredGuests;
+  readonly enroller: Enroller;
   readonly reports: GuestReports;
   readonly tokens: IdentityTokens;
   readonly sessions: Sessions;
@@ -153,11 +155,14 @@ export class MetadataApi implements WaitListener<HeldRead> {
    */
   #admit(reply: Reply): Answer | Promise<Answer | null> {
     const { request } = reply;
-    const { callers } = this.#parts;
+    const { callers, enroller } = this.#parts;
     const caller = callers.identify(request);
     callers.logProxyProblems(request, caller);
     // Proxies use the favicon for their health checks, so it needs no check of freshness.
-    const check = request.target === FAVICON ? null : this.#freshness.admit(request, caller.client);
+    const check =
+      request.target === FAVICON
+        ? null
+        : (enroller.admit(reply, caller) ?? this.#freshness.admit(request, caller.client));
     if (check === null) return this.#answer(reply, caller);
     reply.addressTo(caller, PLAIN_TEXT);
     return this.#sendAfter(check, reply, () => this.#answer(reply, callers.identify(request)));
@@ -190,13 +195,12 @@ export class MetadataApi implements WaitListener<HeldRead> {
     if (caller.refusal) reply.access = 'none';
     reply.addressTo(caller, form);
     if (target.type === 'ok') reply.path = target.value.path;
+    const mustWait = reply.path !== null && this.#parts.unregistered.mustWait(request, caller, reply.path);
+    if (mustWait && !isLongPollOrStream(request, query)) return this.#answerUnregistered(reply, form);
     // `NOT_FOUND` means that Neutron's proxy has named an unknown instance. Its long poll or stream may stay open until
     // the instance is registered.
     if (caller.refusal && !(caller.refusal === NOT_FOUND && isLongPollOrStream(request, query)))
       return this.#problem(this.#freshness.findProblem() ?? caller.refusal, form);
-    const mustWait =
-      reply.path !== null && this.#parts.unregistered.mustWait(request, caller.client, reply.path);
-    if (mustWait && !isLongPollOrStream(request, query)) return this.#answerUnregistered(reply, form);
     const part = target.type === 'ok' ? reportPartAt(request.method, target.value.path) : null;
     const reported = part && this.#answerReport(reply, caller, part, form);
     if (reported) return reported;
@@ -471,28 +475,3 @@ export class MetadataApi implements WaitListener<HeldRead> {
 }
 
 const NO_FIELDS: readonly string[] = [];
-const PLAIN_TEXT: Form = { format: 'text', pretty: false };
-/** The EC2 versions at `/`. Chef's Ohai takes the latest date that it knows. Every date has the same files. */
-const EC2_VERSIONS = answerOf({
-  form: PLAIN_TEXT,
-  body: '2009-04-04\n2016-09-02\nlatest',
-  version: null,
-  headers: NO_STORE,
-});
-const PREFLIGHT = answerOf({
-  form: PLAIN_TEXT,
-  body: '',
-  version: null,
-  headers: PREFLIGHT_HEADERS,
-});
-
-/** Whether the request is a long poll or asks for a stream. */
-function isLongPollOrStream(request: ApiRequest, query: URLSearchParams | null): boolean {
-  if (request.method !== 'GET') return false;
-  return prefersEvents(request.header('accept')) || (query !== null && isWait(query));
-}
-
-/** Whether a header names a state that the client has seen. */
-function hasConditions(request: ApiRequest): boolean {
-  return request.header('x-metad-version') !== undefined || request.header('if-none-match') !== undefined;
-}

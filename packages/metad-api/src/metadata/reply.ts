@@ -5,6 +5,7 @@ import type { Recorder, TrackedRequest } from '../delivery/request-log/recorder.
 import type { Caller } from '../hosts/callers.ts';
 import { type Answer, withFields } from '../http/answer.ts';
 import type { ApiRequest, ResponseWriter } from '../http/api-request.ts';
+import { REASON_HEADER } from '../http/gateway-protocol.ts';
 import { CACHE_HEADERS, ERROR_HEADER, STALE_HEADER } from '../http/headers.ts';
 import type { Form } from '../http/negotiate.ts';
 import { type Exchange, isHeldRoute, STREAM_ROUTE, UNREGISTERED_ROUTE, waitRoute } from '../http/observer.ts';
@@ -27,6 +28,7 @@ import { SELF } from '../view/mapping.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import { inEnvelope } from './envelope.ts';
 import type { EventStream } from './event-stream.ts';
+import { PLAIN_TEXT } from './request-kinds.ts';
 import { handoverEvent, STOPPING } from './state-event.ts';
 
 /** Shared by all replies of a node. */
@@ -68,6 +70,8 @@ export class Reply implements TrackedRequest, EnvelopeNotes {
    */
   isLinearizable = false;
   hasEnvelope = false;
+  /** Set by the `Enroller`, for the request log and the gateway. */
+  notEnrolled: string | null = null;
   /** The field `access` of the envelope. The code that makes the answer sets it, so that both are from one version. */
   access: EnvelopeNotes['access'] = null;
   #form: Form = PLAIN_TEXT;
@@ -264,7 +268,8 @@ export class Reply implements TrackedRequest, EnvelopeNotes {
       });
     const fields = fieldsFor(this.request);
     const sent = this.hasEnvelope ? inEnvelope(answer, fields.includes(STALE_HEADER), this.access) : answer;
-    this.#writer.answer(withFields(sent, fields), this.#exchange.requestId);
+    const reason = this.notEnrolled && [...fields, REASON_HEADER, encodeURIComponent(this.notEnrolled)];
+    this.#writer.answer(withFields(sent, reason || fields), this.#exchange.requestId);
     this.#hasBegun = true;
     this.#context.recorder.noteAnswer(this, admitted, end !== null || this.#isWithdrawn);
   }
@@ -274,8 +279,6 @@ export class Reply implements TrackedRequest, EnvelopeNotes {
     this.#send(FAILURE);
   }
 }
-
-const PLAIN_TEXT = { format: 'text', pretty: false } as const;
 
 const MISSING: Problem = { ...NOT_FOUND, headers: CACHE_HEADERS };
 

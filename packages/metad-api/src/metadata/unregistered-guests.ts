@@ -1,6 +1,7 @@
 import type { Version } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
 import { HELD_GUEST } from '../delivery/request-log/reasons.ts';
+import type { Caller } from '../hosts/callers.ts';
 import type { Networks } from '../hosts/networks.ts';
 import type { Owners } from '../hosts/owners.ts';
 import type { Answer } from '../http/answer.ts';
@@ -39,14 +40,14 @@ export class UnregisteredGuests {
    * Whether the guest must wait. Call it before the read. Otherwise the host could be registered between the read and
    * this check, and the guest would get the read's 404. This is in the path of every read.
    */
-  mustWait(request: ApiRequest, client: string | null, path: string): boolean {
+  mustWait(request: ApiRequest, { client, refusal }: Caller, path: string): boolean {
     if (!this.#networks.mayHold || client === null || !isBootRequest(request, path)) return false;
     const holds = this.#networks.get(networkNameOf(client))?.holdUnregistered === true;
-    return holds && this.#owners.get(client) === null;
+    return holds && (refusal !== undefined || this.#owners.get(client) === null);
   }
 }
 
-function isBootRequest(request: ApiRequest, path: string): boolean {
+export function isBootRequest(request: ApiRequest, path: string): boolean {
   const { method } = request;
   if (method === 'GET' || method === 'HEAD') return isSourcePath(path);
   // Our own clients ask for a token with another header. In a range, they need it for ordinary data.

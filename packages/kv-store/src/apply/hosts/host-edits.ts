@@ -272,12 +272,13 @@ function clientsWithOtherProfiles(before: string | null, after: string | null): 
 
 function indexRows(name: string, text: string | null): (readonly [IndexKind, string])[] {
   if (text === null) return [];
-  const { id, instanceId, networks, identity, profiles = [] }: HostRecord = JSON.parse(text);
+  const { id, instanceId, networks, identity, profiles = [], enrolled }: HostRecord = JSON.parse(text);
   return [
     ['id', indexName(id, name)],
     ['instance', indexName(instanceId, name)],
     ...networks.map((network) => ['member', indexName(network, name)] as const),
     ...profiles.map((profile) => ['user', indexName(profile, name)] as const),
+    ...(enrolled === undefined ? [] : [['enrolled', indexName(enrolled.network, name)] as const]),
     ...(identity === undefined ? [] : [['identity', name] as const]),
   ];
 }

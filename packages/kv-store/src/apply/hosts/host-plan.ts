@@ -15,6 +15,7 @@ import type { ProfileCommand, ProfileRecord } from '../../commands/registry.ts';
 import {
   CLIENT_MODE_SETTING,
   DEFAULT_NETWORK,
+  type EnrollHost,
   type Grant,
   type HostConflict,
   type HostRecord,
@@ -28,6 +29,7 @@ import {
   SESSION_STAMP_SETTING,
 } from '../../commands/registry.ts';
 import type { SettingsTable } from '../settings/settings-table.ts';
+import { enrolledNameOf, enrolledParts, findEnrollmentObstacle } from './enrollment.ts';
 import type { HostEdits } from './host-edits.ts';
 import { findGuardedHost, needsAdmin } from './identity-guard.ts';
 import { networkRecord } from './network-record.ts';
@@ -94,6 +96,8 @@ export class HostPlan {
     switch (command.type) {
       case 'putHost':
         return this.#put(command);
+      case 'enrollHost':
+        return this.#enroll(command);
       case 'bindAddress':
         return this.#bind(command);
       case 'releaseAddress':
@@ -159,6 +163,17 @@ export class HostPlan {
       (isNewWithoutAddress ? [DEFAULT_NETWORK] : host.networks.filter((one) => !networksToLeave.has(one)));
     const ownNetworks = command.networks ?? ownNetworksOf(host).filter((one) => networks.includes(one));
     return this.#change(name, host, { ...command, addresses, networks, ownNetworks });
+  }
+
+  #enroll(command: EnrollHost): HostConflict | null {
+    const { stored } = this.#hosts.records;
+    if (findEnrollmentObstacle(stored, command) !== null) return null;
+    const { network, uuid, vm } = command;
+    let life = this.#hosts.newLife();
+    while (stored.row('host', enrolledNameOf(life.id))) life = this.#hosts.newLife();
+    const name = enrolledNameOf(life.id);
+    const host = { ...life, parked: NO_GRANT, enrolled: { network, uuid, vm } };
+    return this.#change(name, host, enrolledParts(stored, name, command));
   }
 
   #bind({

@@ -6,14 +6,19 @@ import { UNSET_NETWORK } from '../../commands/registry.ts';
  * setting that the value omits, so a program can't erase a setting that it does not know. The state machine decides
  * this, so that no concurrent change is lost, and a repeated request is the same command.
  *
- * A setting outside `UNSET_NETWORK` is stored only while it is neither false nor null.
+ * A setting outside `UNSET_NETWORK` is stored only while it is set: see `isUnset`.
  */
 export function networkRecord(value: string, before: string | null, featureLevel: number): string | null {
   if (value === '') return null;
   if (featureLevel < NETWORK_MERGE_LEVEL) return keepingHold(value, before);
   const merged = Object.entries({ ...UNSET_NETWORK, ...JSON.parse(before ?? '{}'), ...JSON.parse(value) });
-  const stored = merged.filter(([name, one]) => name in UNSET_NETWORK || (one !== false && one !== null));
+  const stored = merged.filter(([name, one]) => name in UNSET_NETWORK || !isUnset(one));
   return JSON.stringify(Object.fromEntries(stored));
+}
+
+/** Whether the value of a network's setting means that it is not set. */
+export function isUnset(value: unknown): boolean {
+  return (value ?? false) === false || (Array.isArray(value) && value.length === 0);
 }
 
 /**

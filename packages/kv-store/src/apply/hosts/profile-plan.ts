@@ -8,18 +8,21 @@ import {
   type HostRecord,
   type ProfileRecord,
 } from '../../commands/registry.ts';
+import { profilesOfNetwork } from './enrollment.ts';
 import type { HostEdits } from './host-edits.ts';
 import type { PlannedGrants } from './planned-grants.ts';
 import { mayHaveProfiles, type RegistryView } from './registry-view.ts';
 
-// Each profile of a host must exist. And a host reads the data of its profiles at the mapping key `profile`, so no
+// Each profile of a host or a network must exist. And a host reads the data of its profiles at the mapping key `profile`, so no
 // write may give a host both profiles and a stored key of that name. Both rules are checked at the end of a write, so
 // the order of its operations does not matter.
 
-/** The profiles and hosts that a write or an undo changes, as it leaves them. Null: it removes that one. */
+/** The profiles, hosts and networks that a write or an undo changes, as it leaves them. Null: it removes that one. */
 export interface ChangedRecords {
   readonly profiles: ReadonlyMap<string, ProfileRecord | null>;
   readonly hosts: ReadonlyMap<string, HostRecord | null>;
+  /** The stored texts. */
+  readonly networks: ReadonlyMap<string, string | null>;
 }
 
 export function changedRecordsOf(
@@ -27,13 +30,16 @@ export function changedRecordsOf(
 ): ChangedRecords {
   const ofKind = (kind: string) =>
     new Map(rows.flatMap((row) => (row.kind === kind ? [[row.name, JSON.parse(row.value ?? 'null')]] : [])));
-  return { profiles: ofKind('profile'), hosts: ofKind('host') };
+  const networks = new Map(
+    rows.flatMap(({ kind, name, value }) => (kind === 'network' ? [[name, value]] : [])),
+  );
+  return { profiles: ofKind('profile'), hosts: ofKind('host'), networks };
 }
 
-/** Finds a host that would have a profile which does not exist. */
+/** Finds a host or a network that would have a profile which does not exist. */
 export function findMissingProfile(
   stored: RegistryView,
-  { profiles, hosts }: ChangedRecords,
+  { profiles, hosts, networks }: ChangedRecords,
 ): HostConflict | null {
   const exists = (name: string) => (profiles.has(name) ? profiles.get(name) : stored.row('profile', name));
   for (const [host, record] of hosts) {
@@ -46,6 +52,18 @@ export function findMissingProfile(
     const host = users.find((one) => !hosts.has(one));
     if (host !== undefined) return { cause: 'profileInUse', host, address: name };
   }
+  const removesProfile = [...profiles.values()].includes(null);
+  const others = removesProfile ? stored.names('network', { limit: Number.MAX_SAFE_INTEGER }) : [];
+  for (const network of new Set([...networks.keys(), ...others])) {
+    const text = networks.has(network) ? networks.get(network) : stored.row('network', network)?.value;
+    const missing = profilesOfNetwork(text ?? null).find((name) => !exists(name));
+    if (missing !== undefined)
+      return {
+        cause: profiles.has(missing) ? 'profileEnrolls' : 'noProfileToEnroll',
+        host: network,
+        address: missing,
+      };
+  }
   return null;
 }
 
@@ -55,7 +73,8 @@ export function findProfileConflict(edits: HostEdits, grants: PlannedGrants): Ho
   // Most writes concern no profile, and a large registration must not parse all its records again.
   const changed = changedRecordsOf(
     rows.filter(
-      ({ kind, stored, value }) => kind === 'profile' || (kind === 'host' && mayHaveProfiles(stored, value)),
+      ({ kind, stored, value }) =>
+        kind === 'profile' || kind === 'network' || (kind === 'host' && mayHaveProfiles(stored, value)),
     ),
   );
   const conflict = findMissingProfile(edits.records.stored, changed);

@@ -22,11 +22,13 @@ import type { Version } from '../../commands/version.ts';
  * - `id`, `instance`, `member`: the hosts by id, by instance id and by network; see `indexName`. `member` is not about
  *   the members of the cluster.
  * - `user`: the hosts by profile.
+ * - `enrolled`: the enrolled hosts by the network that has enrolled them.
  * - `unnamed`: the clients that have a mapping or rules, but no host.
  * - `empty`: the clients that have a host, but neither a mapping nor rules.
  * - `identity`: the hosts that can get identity tokens.
  */
-export type IndexKind = 'address' | 'id' | 'instance' | 'member' | 'user' | 'unnamed' | 'empty' | 'identity';
+export type IndexKind =
+  'address' | 'id' | 'instance' | 'member' | 'user' | 'enrolled' | 'unnamed' | 'empty' | 'identity';
 export type RowKind = RecordKind | IndexKind | 'report';
 
 export interface RecordRow {
@@ -95,7 +97,7 @@ export class RegistryView {
   }
 
   /**
-   * The hosts of a page, up to `last`, that contain `text` in their name or in an address. `text` must be lower case.
+   * The hosts of a page, up to `last`, that contain `text` in their name, in an address, or in the name of their enrolled VM. `text` must be lower case.
    */
   hostsWith(text: string, page: Omit<RecordPage, 'limit'> & { readonly last: string }): string[] {
     const { prefix = '', after, last } = page;
@@ -256,7 +258,9 @@ function prepareStatements(db: Database.Database) {
     hostsWith: db
       .prepare<{ text: string; prefix: string; from: string; last: string }, string>(
         `SELECT name FROM registry AS host WHERE kind = 'host' AND name >= max(:prefix, :from) AND name <= :last
-           AND (instr(lower(name), :text) OR (instr(host.value, :text) AND EXISTS
+           AND (instr(lower(name), :text)
+             OR (instr(host.value, '"enrolled":') AND instr(lower(host.value ->> '$.enrolled.vm'), :text))
+             OR (instr(host.value, :text) AND EXISTS
              (SELECT 1 FROM json_each(host.value, '$.addresses') AS address WHERE instr(address.value, :text))))
          ORDER BY name`,
       )

@@ -1,5 +1,6 @@
 import type { StateView } from '@metad/kv-store';
 import type { GatewayNic } from '../../client/managed-gateways.ts';
+import { explainNotEnrolled, isOtherVm, readHolder } from '../../hosts/enrollment.ts';
 import type { GatewayReport } from './gateway-report.ts';
 import { type Sender, SILENCE_MS } from './vm-reports.ts';
 
@@ -30,12 +31,17 @@ export function factsOf(senders: readonly Sender[], now: number) {
 /** Returns the gateway's NICs, the unserved ones first, and its warnings. */
 export function detailsOf(senders: readonly Sender[], view: StateView) {
   const reports = reportsOf(senders);
-  const registry = view.registry();
   const nics = reports.flatMap(({ served, body }): GatewayNic[] => [
     ...[...served].map(([client, { nic, name: vm, uuid }]): GatewayNic => {
       const [mac = '', network = ''] = nic.split('@');
-      const host = registry.binding(client)?.host ?? null;
-      return { state: 'served', mac, network, vm, uuid, tap: '', reason: '', host };
+      const holder = readHolder(view, client);
+      const host = isOtherVm(holder, uuid) ? null : (holder?.host ?? null);
+      // A report has neither the tags of a VM nor its id. Its name and UUID are close enough for an explanation.
+      const sameVm = () =>
+        [...served].flatMap(([one, its]) => (its.uuid === uuid && its.name === vm ? one : []));
+      const reason =
+        host === null ? explainNotEnrolled(view, client, { uuid, nics: sameVm(), tags: [] }) : null;
+      return { state: 'served', mac, network, vm, uuid, tap: '', reason: reason ?? '', host };
     }),
     ...body.unserved.map(({ name: vm, ...nic }) => ({ ...nic, vm, uuid: '', host: null })),
   ]);

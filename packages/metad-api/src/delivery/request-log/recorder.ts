@@ -41,6 +41,8 @@ export interface TrackedRequest extends OpenRequest, Readonly<CacheNotes> {
   /** The guest's statement in this request that it has applied an earlier answer, or has failed to. */
   readonly claim: Claim | null;
   readonly hasEnvelope: boolean;
+  /** Why its VM has no host, in a network that enrolls. It is the reason for any error. */
+  readonly notEnrolled?: string | null;
   /** The entry of a request that stays open, set by `Recorder.hold`. Null if the log had no quota for it. */
   entry: PathEntry | null | undefined;
 }
@@ -258,6 +260,7 @@ export class Recorder {
   #explain(tracked: TrackedRequest, error: ErrorResponse): string {
     const { answer, isWithdrawn, record, entry } = error;
     const dependsOnlyOnEntitlement =
+      !tracked.notEnrolled &&
       answer.status === STATUS_OF.notFound &&
       !isWithdrawn &&
       record !== null &&
@@ -270,9 +273,10 @@ export class Recorder {
   }
 
   #findReason(
-    { caller, request, path }: TrackedRequest,
+    { caller, request, path, notEnrolled }: TrackedRequest,
     { answer, isWithdrawn, record }: ErrorResponse,
   ): string {
+    if (notEnrolled) return notEnrolled;
     if (caller?.fault !== undefined && answer.status < STATUS_OF.clientGone) return caller.fault;
     if (answer.status !== STATUS_OF.notFound || caller === null) return explainError(request, answer);
     if (isWithdrawn) return HANDOVER;

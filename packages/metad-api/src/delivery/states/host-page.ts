@@ -144,7 +144,9 @@ function searchOf(view: StateView, typed = '') {
     text === '' ||
     withInstanceId.has(name) ||
     host.addresses.some((one) => one.includes(address)) ||
-    [name, ...host.addresses, host.instanceId].some((part) => lowerAscii(part).includes(text));
+    [name, ...host.addresses, host.instanceId, host.enrolled?.vm ?? ''].some((part) =>
+      lowerAscii(part).includes(text),
+    );
   return { text: address === text ? text : undefined, byInstance, matches };
 }
 

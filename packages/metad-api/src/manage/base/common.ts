@@ -2,6 +2,7 @@ import type { StateView, Version } from '@metad/kv-store';
 import { z } from 'zod';
 import type { ProblemBody } from '../../client/problem-details.ts';
 import type { GatewayWatch } from '../../delivery/gateways/gateway-watch.ts';
+import type { Inventories } from '../../delivery/gateways/inventories.ts';
 import type { VmReports } from '../../delivery/gateways/vm-reports.ts';
 import type { DeliveryTracker } from '../../delivery/peer-queries/delivery-tracker.ts';
 import type { Scans } from '../../delivery/scan/scans.ts';
@@ -57,6 +58,7 @@ export interface ManageParts {
   readonly deliveryTracker: DeliveryTracker;
   readonly stateReports: StateReports;
   readonly vmReports: VmReports;
+  readonly inventories: Inventories;
   readonly gatewayWatch: GatewayWatch;
   readonly scans: Scans;
   readonly settings: MetadSettings;

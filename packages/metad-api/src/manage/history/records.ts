@@ -50,6 +50,7 @@ function hostDocument(host: HostRecord): Document {
     ...(tenant === '' ? {} : { tenant }),
     ...host.texts,
     ...(identity && { identity: identityDocument(identity) }),
+    ...(host.enrolled && { enrolled: record(host.enrolled) }),
     ...addressMembers(addresses),
     networks: ownNetworksOf(host),
     ...(host.profiles && { profiles: host.profiles }),

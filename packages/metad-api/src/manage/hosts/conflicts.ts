@@ -74,6 +74,14 @@ export function describeConflict(
           : `the host ${name} has the profile ${JSON.stringify(address)}; take it from all its hosts first`;
       return detailed<Problem>({ reason: 'conflict', message }, { path: profilePathOf(address) });
     }
+    case 'noProfileToEnroll':
+    case 'profileEnrolls': {
+      const message =
+        cause === 'noProfileToEnroll'
+          ? `${noSuchProfile(address).message}, with which the network ${host} would enroll VMs; ${isUndoing ? 'create it again first' : 'check the name, or create it first'}`
+          : `the network ${host} enrolls VMs with the profile ${JSON.stringify(address)}; take it from the network's settings first`;
+      return detailed<Problem>({ reason: 'conflict', message }, { path: profilePathOf(address) });
+    }
     case 'ownProfileKey':
       return {
         reason: 'conflict',

@@ -1,12 +1,13 @@
 import type { ContentCommand } from '@metad/kv-store';
 import { dataPathOf, isMacClient, MAX_HOST_ADDRESSES, type PutHost } from '@metad/kv-store/internal';
-import { BOOT_FILES, HOST_NAME, MAX_HOST_PROFILES, PROFILE_NAME } from '@metad/kv-store/internal/host-model';
+import { BOOT_FILES, HOST_NAME, MAX_HOST_PROFILES } from '@metad/kv-store/internal/host-model';
 import { z } from 'zod';
 import { readMetaData } from '../../boot/files/meta-data.ts';
 import { HOST_MEMBERS, type HostMemberChanges, mapMembers } from '../../client/host-members.ts';
 import type { EncodedFile, HostBody, HostIdentity, ManagedHost } from '../../client/managed-hosts.ts';
 import type { Grant } from '../../client/managed-records.ts';
 import { describedMembers, MEMBER_SCHEMAS } from '../../hosts/member-schemas.ts';
+import { PROFILE } from '../../hosts/networks.ts';
 import {
   canonicalClient,
   clientInAnySpelling,
@@ -57,12 +58,6 @@ const FILE = z.union(
 );
 
 export const CLOUD_INIT = z.partialRecord(z.enum(BOOT_FILES), FILE).optional();
-export const PROFILE = z
-  .string()
-  .regex(
-    PROFILE_NAME,
-    'expected the name of a profile: up to 63 letters, digits, ".", "_" and "-", first a letter or digit',
-  );
 
 HOST_IDENTITY.shape satisfies ShapeOf<HostIdentity> & NoExtras<typeof HOST_IDENTITY, HostIdentity>;
 
@@ -132,6 +127,7 @@ const PUT_BODY = HOST_BODY.extend({
   macWarnings: z.custom(Array.isArray).optional(),
   files: z.custom(Array.isArray, 'send boot files as "cloudInit"').optional(),
   profileFiles: z.custom().optional(),
+  enrolled: z.custom().optional(),
   differs: NO_DIFFERENCES,
   macsDiffer: NO_DIFFERENCES,
 } satisfies Record<Exclude<keyof ManagedHost, keyof HostBody>, z.ZodType>);

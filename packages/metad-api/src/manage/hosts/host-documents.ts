@@ -14,7 +14,7 @@ import {
 import { NO_GRANT } from '@metad/kv-store/internal/host-model';
 import { z } from 'zod';
 import type { HostMembers } from '../../client/host-members.ts';
-import type { HostIdentity, ManagedHost, UnnamedClient } from '../../client/managed-hosts.ts';
+import type { Enrolled, HostIdentity, ManagedHost, UnnamedClient } from '../../client/managed-hosts.ts';
 import { describedMembers } from '../../hosts/member-schemas.ts';
 import { type Checked, ok, refuse, tooLarge } from '../../http/problem.ts';
 import { IDENTITY_SHAPE, identityDocument } from '../../identity/host-identity.ts';
@@ -36,6 +36,14 @@ import { noSuchHost } from './conflicts.ts';
 
 IDENTITY_SHAPE.shape satisfies ShapeOf<HostIdentity> & NoExtras<typeof IDENTITY_SHAPE, HostIdentity>;
 
+export const ENROLLED = z
+  .object({
+    network: z.string(),
+    uuid: z.string().describe('Through gateways, the host serves only the VM with this UUID'),
+    vm: z.string().describe("The VM's name at that time. Its owner has chosen it, and it need not be unique"),
+  } satisfies ShapeOf<Enrolled>)
+  .meta({ id: 'Enrolled' });
+
 /** A host in a response. */
 export const HOST = z
   .object({
@@ -44,6 +52,7 @@ export const HOST = z
     ...describedMembers<HostMembers>('response'),
     instanceId: z.string(),
     identity: IDENTITY_SHAPE.optional(),
+    enrolled: ENROLLED.optional(),
     addresses: z.array(z.string()).describe('Its IP addresses'),
     macs: z.array(z.string()).optional().describe('Its MAC addresses, if it has any'),
     networks: z.array(z.string()).describe('Those of its IP addresses, and those that a write has named'),
@@ -202,6 +211,7 @@ function hostDocument(
     ...(session && { session }),
     ...host.texts,
     ...(identity && { identity: identityDocument(identity) }),
+    ...(host.enrolled && { enrolled: record(host.enrolled) }),
     ...addressMembers(addresses),
     networks: ownNetworksOf(host),
     ...grantDocument(firstGrant ?? NO_GRANT),

@@ -51,6 +51,7 @@ export function needsOfCommand(view: StateView, command: RegistryCommand): Need[
     case 'setRange':
       return [RULES];
     case 'addReport':
+    case 'enrollHost':
     case 'setNetwork':
     case 'initSettings':
       return [ADMIN];

@@ -4,6 +4,7 @@ import { z } from 'zod';
 import { readMetaData } from '../../boot/files/meta-data.ts';
 import type { ManagedProfile, ProfileBody } from '../../client/managed-profiles.ts';
 import { MEMBER_SCHEMAS } from '../../hosts/member-schemas.ts';
+import { PROFILE } from '../../hosts/networks.ts';
 import { badRequest, type Checked, detailed, ok, type Problem, refuse } from '../../http/problem.ts';
 import type { Untyped, WideShapeOf } from '../../routing/client-types.ts';
 import { checkDocument, findOtherName } from '../../routing/invalid.ts';
@@ -12,7 +13,7 @@ import type { Steps } from '../../steps.ts';
 import { dataTree } from '../commands/data-tree.ts';
 import { type LeafLimits, writeTree } from '../commands/tree-commands.ts';
 import type { WriteSize } from '../commands/write-size.ts';
-import { CLOUD_INIT, HOST_INPUT, PROFILE, readBoot } from './host-commands.ts';
+import { CLOUD_INIT, HOST_INPUT, readBoot } from './host-commands.ts';
 
 // Checks the body of `PUT /v1/profiles/NAME`, and converts it to commands. Batches use this too.
 

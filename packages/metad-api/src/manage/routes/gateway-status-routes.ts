@@ -50,7 +50,7 @@ const NIC = z.object({
   vm: z.string(),
   uuid: z.string(),
   tap: z.string(),
-  reason: z.string().describe('Why it is not served'),
+  reason: z.string().describe('Why it is not served, or why its VM is not enrolled'),
   host: z.string().nullable(),
 } satisfies ShapeOf<GatewayNic>);
 

@@ -13,6 +13,7 @@ import { warningsOfForeignNics } from '../../boot/network/nics.ts';
 import type { ManagedHost, UnnamedClient } from '../../client/managed-hosts.ts';
 import type { PageBody } from '../../client/managed-records.ts';
 import { findLack } from '../../credentials/permission.ts';
+import { PROFILE } from '../../hosts/networks.ts';
 import type { Answer } from '../../http/answer.ts';
 import {
   canonicalClient,
@@ -49,7 +50,6 @@ import {
 } from '../base/common.ts';
 import { findEarlierFile } from '../history/earlier-files.ts';
 import { findFileWarnings, namingProfile } from '../hosts/file-warnings.ts';
-import { PROFILE } from '../hosts/host-commands.ts';
 import { CLIENT, HOST, HostReader } from '../hosts/host-documents.ts';
 import { findUnchanged } from '../read/conditional-read.ts';
 
@@ -73,7 +73,7 @@ const HOST_QUERY = PAGE_QUERY.extend({
     .string()
     .max(MAX_SEARCH_CHARACTERS, `expected at most ${MAX_SEARCH_CHARACTERS} characters`)
     .optional()
-    .describe('Any part of the name or of an address, in any case'),
+    .describe("Any part of the name, of an address or of an enrolled VM's name, in any case"),
   network: z.string().regex(NETWORK_NAME, EXPECTED_NETWORK).optional(),
   address: z
     .string()

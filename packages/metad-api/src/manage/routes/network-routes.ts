@@ -1,6 +1,12 @@
 import { createRoute } from '@hono/zod-openapi';
 import type { StateView } from '@metad/kv-store';
-import { NETWORK_MERGE_LEVEL, networkNameOf, UNSET_NETWORK } from '@metad/kv-store/internal';
+import {
+  isUnset,
+  MAX_HOST_PROFILES,
+  NETWORK_MERGE_LEVEL,
+  networkNameOf,
+  UNSET_NETWORK,
+} from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { ManagedNetwork, NetworkSettings, PageBody } from '../../client/managed-records.ts';
 import { NETWORK_SETTINGS } from '../../client/network-settings.ts';
@@ -215,7 +221,7 @@ function settingsAboveLevel(view: StateView) {
 }
 
 /**
- * Leaves out the settings that need a higher feature level than the cluster has. They can only be false or null here,
+ * Leaves out the settings that need a higher feature level than the cluster has. They can only be unset here,
  * because `findSettingLevelProblem` refuses other values. But an older node would store even such a value.
  */
 function commandValue(network: NetworkSettings, view: StateView): string {
@@ -224,7 +230,7 @@ function commandValue(network: NetworkSettings, view: StateView): string {
 }
 
 function findSettingLevelProblem(network: NetworkSettings | null, view: StateView): Problem | null {
-  const since = settingsAboveLevel(view).find(([name]) => (network?.[name] ?? false) !== false)?.[1].since;
+  const since = settingsAboveLevel(view).find(([name]) => !isUnset(network?.[name]))?.[1].since;
   return since ? levelTooLow(since) : null;
 }
 
@@ -251,6 +257,8 @@ async function findConflict(
   changes: NetworkSettings,
   parts: ManageParts,
 ): Promise<Problem | null> {
+  if ((changes.enroll?.length ?? 0) > MAX_HOST_PROFILES)
+    return badRequest(`enroll: a host can have at most ${MAX_HOST_PROFILES} profiles`);
   const before = parts.networks.get(name);
   if (before === undefined && parts.networks.size >= MAX_NETWORKS)
     return badRequest(`at most ${MAX_NETWORKS} networks can have settings`);

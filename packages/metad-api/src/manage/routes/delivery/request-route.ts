@@ -11,6 +11,7 @@ import { MAX_LATEST } from '../../../delivery/peer-queries/peer-query.ts';
 import { REQUEST_KINDS, UNIDENTIFIED } from '../../../delivery/request-log/client-record.ts';
 import { HELD_GUEST } from '../../../delivery/request-log/reasons.ts';
 import { isRegistered } from '../../../delivery/request-log/request-log.ts';
+import { isOtherVm, readHolder } from '../../../hosts/enrollment.ts';
 import { clientInAnySpelling } from '../../../http/client-name.ts';
 import { badRequest, type Checked, ok, refuse } from '../../../http/problem.ts';
 import { addRoute } from '../../../routing/add-route.ts';
@@ -173,9 +174,15 @@ function newestFirst(a: SeenRequest, b: SeenRequest): number {
   return b.time - a.time || a.node - b.node || Number(a.client > b.client) - Number(a.client < b.client);
 }
 
+/** Whether a request came from a VM that has the MAC address of another VM's enrolled host. */
+function isOfOtherVm(view: StateView, { client, place }: SeenRequest): boolean {
+  return place != null && isOtherVm(readHolder(view, client), place.uuid);
+}
+
 /** A range does not count for a guest that was told to wait for its registration. */
-function hasOwner(view: StateView, { client, reason }: SeenRequest): boolean {
-  if (client.startsWith(UNIDENTIFIED)) return false;
+function hasOwner(view: StateView, request: SeenRequest): boolean {
+  const { client, reason } = request;
+  if (client.startsWith(UNIDENTIFIED) || isOfOtherVm(view, request)) return false;
   return isRegistered(view, client) || (reason !== HELD_GUEST && findRange(view.registry(), client) !== null);
 }
 
@@ -188,7 +195,8 @@ function requestOf(view: StateView, request: SeenRequest): GuestRequest {
     node,
     address: identified ? client : client.slice(UNIDENTIFIED.length),
     identified,
-    host: binding !== undefined && version >= binding.since ? binding.host : null,
+    host:
+      binding !== undefined && version >= binding.since && !isOfOtherVm(view, request) ? binding.host : null,
     ...(place && { gateway: place.gateway }),
     ...(place?.vm && { vm: place.vm }),
     ...(place?.uuid && { uuid: place.uuid }),

@@ -1,0 +1,87 @@
+import { defaultGrantWithRule } from '../../commands/host-model.ts';
+import { MAX_HOST_PROFILES } from '../../commands/profile.ts';
+import { type EnrollHost, networkNameOf, type PutHost } from '../../commands/registry.ts';
+import { indexName, type RegistryView } from './registry-view.ts';
+
+// Enrollment creates the host of a VM that asks for boot files. The state decides it, so that the limit of a network is
+// exact, and a VM that asks several nodes at once gets one host. Nodes call the same check to explain a refusal.
+
+/** These are part of the format. */
+export const DEFAULT_ENROLL_LIMIT = 1000;
+const NAME_DIGITS = 12;
+
+/** The settings of a network that the state interprets. */
+interface EnrollSettings {
+  /** The profiles of every enrolled host. Without any, the network enrolls nothing. */
+  readonly enroll?: readonly string[];
+  /** The further profiles that a VM gets if it has a tag of that name. */
+  readonly enrollChoices?: readonly string[];
+  readonly enrollLimit?: number;
+}
+
+export type VmFacts = Pick<EnrollHost, 'network' | 'uuid' | 'nics' | 'tags'>;
+
+/** Why a VM is not enrolled. */
+export type EnrollmentObstacle =
+  | { readonly cause: 'off' | 'noUuid' | 'tooManyProfiles' }
+  /** `host` has this NIC of the VM. It is empty if the NIC has only a mapping or rules. */
+  | { readonly cause: 'nicTaken'; readonly nic: string; readonly host: string }
+  | { readonly cause: 'uuidTaken'; readonly host: string }
+  | { readonly cause: 'full'; readonly limit: number };
+
+/** The profiles that the stored text of a network names. */
+export function profilesOfNetwork(text: string | null): string[] {
+  if (!text?.includes('"enroll')) return [];
+  const { enroll = [], enrollChoices = [] }: EnrollSettings = JSON.parse(text);
+  return [...enroll, ...enrollChoices];
+}
+
+function settingsOf(registry: RegistryView, network: string): EnrollSettings {
+  return JSON.parse(registry.row('network', network)?.value ?? '{}');
+}
+
+/** In the order of the network, never in that of the VM. Case is ignored, because Proxmox lowers the case of tags. */
+function profilesFor({ enroll = [], enrollChoices = [] }: EnrollSettings, tags: readonly string[]): string[] {
+  const lower = (text: string) => text.replace(/[A-Z]/g, (letter) => letter.toLowerCase());
+  const wanted = new Set(tags.map(lower));
+  return [...new Set([...enroll, ...enrollChoices.filter((name) => wanted.has(lower(name)))])];
+}
+
+export function findEnrollmentObstacle(registry: RegistryView, vm: VmFacts): EnrollmentObstacle | null {
+  const settings = settingsOf(registry, vm.network);
+  if (!settings.enroll?.length) return { cause: 'off' };
+  for (const nic of vm.nics) {
+    const host = registry.binding(nic)?.host ?? (registry.row('unnamed', nic) && '');
+    if (host !== undefined) return { cause: 'nicTaken', nic, host };
+  }
+  if (vm.uuid === '') return { cause: 'noUuid' };
+  // cloud-init ignores the case of a UUID.
+  const [host] = [vm.uuid, vm.uuid.toUpperCase()].flatMap((id) =>
+    registry.hostsBy('instance', id, { limit: 1 }),
+  );
+  if (host !== undefined) return { cause: 'uuidTaken', host };
+  if (profilesFor(settings, vm.tags).length > MAX_HOST_PROFILES) return { cause: 'tooManyProfiles' };
+  const limit = settings.enrollLimit ?? DEFAULT_ENROLL_LIMIT;
+  const { count } = registry.span('enrolled', { prefix: indexName(vm.network, ''), limit });
+  return count < limit ? null : { cause: 'full', limit };
+}
+
+/** The name of an enrolled host. It comes from the host's random id, so nobody can choose or foresee it. */
+export function enrolledNameOf(id: string): string {
+  return `vm-${id.slice(-NAME_DIGITS)}`;
+}
+
+/** The parts of the host that a VM gets. */
+export function enrolledParts(
+  registry: RegistryView,
+  name: string,
+  { network, uuid, nics, tags, files }: EnrollHost,
+): Pick<PutHost, 'addresses' | 'mapping' | 'rules' | 'files' | 'instanceId' | 'profiles'> {
+  return {
+    addresses: nics.filter((nic) => networkNameOf(nic) === network),
+    ...defaultGrantWithRule(name),
+    files,
+    instanceId: uuid,
+    profiles: profilesFor(settingsOf(registry, network), tags),
+  };
+}

@@ -1,0 +1,105 @@
+import { randomUUID } from 'node:crypto';
+import { z } from 'zod';
+import { UUID } from '../../http/gateway-protocol.ts';
+import { badRequest, type Problem } from '../../http/problem.ts';
+import type { Clock } from '../../wait/deadlines.ts';
+import { parseWithSchema } from '../peer-queries/parse-json.ts';
+import { listOf } from './gateway-report.ts';
+import { PROBE_INTERVAL_MS, type VmReports } from './vm-reports.ts';
+
+const MAX_VMS = 100_000;
+/** Enough for two probes, and for reading the files of a large Proxmox cluster. */
+const ROUND_MS = 3 * PROBE_INTERVAL_MS;
+const CHECK_MS = 50;
+
+/** integrations/gateway/relay/inventory.go writes it. */
+const INVENTORY = z.object({
+  /** The value of `wantsInventory` that it answers. */
+  id: z.string(),
+  /** As in the gateway's report. */
+  run: z.string(),
+  uuids: listOf(z.string().regex(UUID), MAX_VMS),
+  /** Why the list may be incomplete. Empty if it is complete. */
+  problem: z.string().max(512),
+});
+
+interface Round {
+  readonly gateways: ReadonlySet<string>;
+  /** By gateway, then by its process: the problem of its answer. */
+  readonly answers: Map<string, Map<string, string>>;
+  /** The UUIDs that no gateway has listed so far. */
+  readonly missing: Set<string>;
+}
+
+/**
+ * Asks gateways for their inventory: the UUIDs of all VMs that their hypervisors have, running or stopped. A node can't
+ * call a gateway, so it puts the id of a round into its answers to their probes. An inventory has that id, which proves
+ * that it was made after the round began.
+ */
+export class Inventories {
+  readonly #vmReports: VmReports;
+  readonly #clock: Clock;
+  readonly #rounds = new Map<string, Round>();
+
+  constructor(vmReports: VmReports, clock: Clock) {
+    this.#vmReports = vmReports;
+    this.#clock = clock;
+  }
+
+  get openRounds(): number {
+    return this.#rounds.size;
+  }
+
+  /** The id of a round that waits for this gateway. */
+  wantedFrom(gateway: string, address: string): string | undefined {
+    for (const [id, { gateways, answers }] of this.#rounds) {
+      const run = this.#vmReports.at(gateway, address)?.report?.body.run ?? '';
+      if (gateways.has(gateway) && !answers.get(gateway)?.has(run)) return id;
+    }
+    return undefined;
+  }
+
+  take(gateway: string, text: string): Problem | null {
+    const inventory = parseWithSchema(INVENTORY, text);
+    if (inventory === null) return badRequest(`expected an inventory of at most ${MAX_VMS} VMs`);
+    const round = this.#rounds.get(inventory.id);
+    if (!round?.gateways.has(gateway)) return null;
+    for (const uuid of inventory.uuids) round.missing.delete(uuid);
+    const answers = round.answers.get(gateway) ?? new Map<string, string>();
+    const isKnown = this.#runsOf(gateway).includes(inventory.run);
+    if (isKnown) round.answers.set(gateway, answers.set(inventory.run, inventory.problem));
+    return null;
+  }
+
+  /** Removes from `missing` what the gateways list. Returns a sentence for each gateway without a complete list. */
+  async collect(gateways: ReadonlySet<string>, missing: Set<string>): Promise<string[]> {
+    const [id, answers] = [randomUUID(), new Map<string, Map<string, string>>()];
+    const hasAnswered = (name: string) => {
+      const runs = this.#runsOf(name);
+      return runs.length > 0 && runs.every((run) => answers.get(name)?.has(run));
+    };
+    const deadline = this.#clock.now() + ROUND_MS;
+    this.#rounds.set(id, { gateways, answers, missing });
+    await new Promise<void>((resolve) => {
+      const stop = this.#clock.every(CHECK_MS, () => {
+        if (this.#clock.now() < deadline && ![...gateways].every(hasAnswered)) return;
+        stop();
+        resolve();
+      });
+    });
+    this.#rounds.delete(id);
+    return [...gateways].flatMap((name) => {
+      if (!hasAnswered(name)) return `${name} has sent no list to this node`;
+      const problem = [...(answers.get(name)?.values() ?? [])].find((one) => one !== '');
+      return problem === undefined ? [] : `${name} can't list all VMs: ${JSON.stringify(problem)}`;
+    });
+  }
+
+  /** The processes that use a gateway's name. Several hypervisors may share its file, and each has VMs of its own. */
+  #runsOf(gateway: string): string[] {
+    const senders = this.#vmReports.senders.get(gateway) ?? [];
+    return senders
+      .filter(({ heardAt }) => this.#vmReports.isRecent(heardAt))
+      .map(({ report }) => report?.body.run ?? '');
+  }
+}

@@ -1,0 +1,140 @@
+import { writeOf } from '@metad/kv-store';
+import { type EnrollHost, networkNameOf } from '@metad/kv-store/internal';
+import type { Caller, Callers } from '../hosts/callers.ts';
+import { explainNotEnrolled, hostnameOf, NOT_ENROLLED } from '../hosts/enrollment.ts';
+import type { Gateways } from '../hosts/gateways.ts';
+import type { Networks } from '../hosts/networks.ts';
+import type { Owners } from '../hosts/owners.ts';
+import { UNREGISTERED_HEADER } from '../http/headers.ts';
+import { type Problem, unavailable } from '../http/problem.ts';
+import { parseTarget } from '../http/target.ts';
+import type { Freshness, FreshnessResult } from '../read/freshness.ts';
+import { isInvited, type Replica } from '../replica.ts';
+import type { MetadSettings } from '../settings.ts';
+import type { ChangeFeed } from '../wait/change-feed.ts';
+import type { Clock } from '../wait/deadlines.ts';
+import { RateLimiter } from './rate-limiter.ts';
+import type { Reply } from './reply.ts';
+import { isBootRequest } from './unregistered-guests.ts';
+
+/** At one node, a gateway may enroll this many VMs at once, and then one per interval. */
+export const ENROLLMENT_RATE = { burst: 250, intervalMs: 1000 };
+/** A write can fail when the leader changes. */
+const MAX_WRITES = 3;
+
+const TRY_AGAIN = unavailable('this machine has no host yet; try again');
+/** With this header, the gateway tries no other node. */
+const WAIT: Problem = { ...TRY_AGAIN, headers: { [UNREGISTERED_HEADER]: 'true' } };
+const TOO_FAST = `its gateway enrolls more than ${ENROLLMENT_RATE.burst} VMs at once; reboot the VM, unless it goes on by itself`;
+const NO_QUORUM =
+  'this node reaches no quorum; see metadctl status, and reboot the VM unless it goes on by itself';
+const NEEDS_VOTER =
+  'an invited learner enrolls nothing; unless a voter does, add one to the nodes of the gateway';
+
+interface EnrollerParts {
+  readonly replica: Replica;
+  readonly feed: ChangeFeed;
+  readonly freshness: Freshness;
+  readonly callers: Callers;
+  readonly gateways: Gateways;
+  readonly networks: Networks;
+  readonly owners: Owners;
+  readonly settings: MetadSettings;
+  readonly clock: Clock;
+}
+
+/**
+ * Gives a VM a host before its first request for boot files is answered, if its network has `enroll`.
+ *
+ * In such a network, every request of a NIC without a host first passes a read barrier. So a node that lags never denies a
+ * host that another node has just made. A node that can't pass it, or can't write, answers 503, and the gateway asks the
+ * next one.
+ */
+export class Enroller {
+  readonly #parts: EnrollerParts;
+  readonly #rate: RateLimiter;
+  /** The writes in progress, by UUID. cloud-init asks at two addresses at once. */
+  readonly #writes = new Map<string, ReturnType<Replica['propose']>>();
+
+  constructor(parts: EnrollerParts) {
+    this.#parts = parts;
+    this.#rate = new RateLimiter(parts.clock, ENROLLMENT_RATE);
+  }
+
+  /** Returns null at once for a guest that has its host. Sets `reply.notEnrolled`. This is in the path of every read. */
+  admit(reply: Reply, caller: Caller): FreshnessResult {
+    const { client, via } = caller;
+    if (via !== 'gateway' || client === null) return null;
+    if (this.#needsHost(caller)) return this.#enroll(reply, client);
+    if (caller.refusal) this.#explain(reply, client, this.#commandFor(reply, client));
+    return null;
+  }
+
+  #needsHost({ client, refusal }: Caller): boolean {
+    const { networks, owners } = this.#parts;
+    if (client === null || networks.get(networkNameOf(client))?.enroll === undefined) return false;
+    return refusal !== undefined || owners.get(client) === null;
+  }
+
+  async #enroll(reply: Reply, nic: string): Promise<Problem | null> {
+    const { replica, freshness, callers, settings } = this.#parts;
+    const { request } = reply;
+    const refuse = (reason: string, problem = TRY_AGAIN): Problem => {
+      reply.notEnrolled = NOT_ENROLLED + reason;
+      return freshness.findProblem() ?? problem;
+    };
+    const target = parseTarget(request.target, settings);
+    const isBoot = target.type === 'ok' && isBootRequest(request, target.value.path);
+    let failure = NO_QUORUM;
+    for (let writes = 0; ; writes++) {
+      if (freshness.findProblem() || freshness.isStale || (await freshness.passBarrier()) !== null)
+        return refuse(NO_QUORUM);
+      // The key of the gateway may have been revoked meanwhile.
+      const caller = callers.identify(request);
+      if (caller.client === null) return null;
+      const command = this.#commandFor(reply, nic);
+      if (this.#explain(reply, nic, command) || !isBoot || !this.#needsHost(caller)) return null;
+      if (isInvited(replica.status())) return refuse(NEEDS_VOTER);
+      if (writes === MAX_WRITES) return refuse(failure);
+      const gateway = caller.gateway ?? '';
+      if (writes === 0 && !this.#writes.has(command.uuid) && !this.#rate.allows(gateway))
+        return refuse(TOO_FAST, WAIT);
+      const outcome = await this.#write(command, gateway);
+      if ('message' in outcome) failure = `the write has failed: ${outcome.message}`;
+      else if (!this.#needsHost(callers.identify(request))) return null;
+    }
+  }
+
+  #write(command: EnrollHost, gateway: string): ReturnType<Replica['propose']> {
+    const { uuid } = command;
+    const write =
+      this.#writes.get(uuid) ??
+      this.#parts.replica
+        .propose(writeOf([command], { author: `the gateway ${gateway}` }))
+        .finally(() => this.#writes.delete(uuid));
+    this.#writes.set(uuid, write);
+    return write;
+  }
+
+  /** Returns whether something keeps the VM from a host. */
+  #explain(reply: Reply, nic: string, command: EnrollHost): boolean {
+    reply.notEnrolled = this.#parts.feed.read((view) => explainNotEnrolled(view, nic, command));
+    return reply.notEnrolled !== null;
+  }
+
+  #commandFor({ request }: Reply, nic: string): EnrollHost {
+    const { callers, gateways } = this.#parts;
+    const { vm = '', uuid = '' } = callers.identify(request);
+    const hostname = hostnameOf(vm);
+    // With a file of its own, the host boots even while its profiles have none.
+    const metaData = hostname === '' ? '{}\n' : `local-hostname: "${hostname}"\n`;
+    return {
+      type: 'enrollHost',
+      network: networkNameOf(nic),
+      uuid,
+      vm,
+      ...gateways.describeVm(request, nic),
+      files: [['meta-data', Buffer.from(metaData).toString('base64')]],
+    };
+  }
+}
