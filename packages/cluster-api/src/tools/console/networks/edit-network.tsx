@@ -1,5 +1,5 @@
 import type { ManagedNetwork, NetworkSettings } from '@metad/metad-api/client';
-import { NETWORK_SETTINGS, type NetworkSetting } from '@metad/metad-api/internal/network-settings';
+import { MAX_COUNT, NETWORK_SETTINGS, type NetworkSetting } from '@metad/metad-api/internal/network-settings';
 import { networkDifferences } from '../../shared/differences.ts';
 import { FormCard } from '../changes/form-card.tsx';
 import { type Plan, type PlanContext, Review } from '../changes/review.tsx';
@@ -28,9 +28,13 @@ export function networkDraft(network: ManagedNetwork): NetworkDraft {
   return { name: network.name, isNew: network.name === '', base, ...base };
 }
 
+const numberIn = (text: string) => (text.trim() === '' ? null : Number(text));
+
 const PARSERS = {
   proxies: wordsIn,
-  seconds: (text: string) => (text.trim() === '' ? null : Number(text)),
+  profiles: wordsIn,
+  count: numberIn,
+  seconds: numberIn,
   session: (text: string) => text || null,
   switch: Boolean,
 };
@@ -136,7 +140,13 @@ function controlOf(setting: NetworkSetting, text: string, set: (text: string) =>
     );
   }
   const field = { label, hint, value: text, onInput: set };
-  if (type === 'proxies') return <Field {...field} limit={MAX_LIST_CHARACTERS} />;
-  const fault = /^\s*(\d+(\.\d+)?)?\s*$/.test(text) ? null : 'Enter a number of seconds, or nothing.';
-  return <Field {...field} limit={MAX_NUMBER_CHARACTERS} fault={fault} />;
+  if (type === 'proxies' || type === 'profiles') return <Field {...field} limit={MAX_LIST_CHARACTERS} />;
+  return <Field {...field} limit={MAX_NUMBER_CHARACTERS} fault={findNumberFault(type, text.trim())} />;
+}
+
+function findNumberFault(type: 'seconds' | 'count', text: string): string | null {
+  if (text === '') return null;
+  if (type === 'seconds') return /^\d+(\.\d+)?$/.test(text) ? null : 'Enter a number of seconds, or nothing.';
+  const isValid = /^\d+$/.test(text) && Number(text) >= 1 && Number(text) <= MAX_COUNT;
+  return isValid ? null : `Enter a whole number from 1 to ${MAX_COUNT}, or nothing.`;
 }

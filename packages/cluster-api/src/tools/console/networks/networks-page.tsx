@@ -7,7 +7,7 @@ import { SearchBox } from '../parts/controls.tsx';
 import { Icon } from '../parts/icon.tsx';
 import { PageHead, Table } from '../parts/layout.tsx';
 import { Loaded } from '../parts/notice.tsx';
-import { count, Text } from '../parts/text.tsx';
+import { count, ProfileLinks, Text } from '../parts/text.tsx';
 import { useDraft } from '../state/drafts.ts';
 import { LINKS } from '../state/route.ts';
 import { useSession } from '../state/session.ts';
@@ -19,7 +19,11 @@ const MAX_ROWS = 50;
 /** These columns come first. The others follow in the order of their declaration. */
 const FIRST = ['proxies', 'session', 'reports', 'neutron'];
 const placeOf = (name: string) => (FIRST.includes(name) ? FIRST.indexOf(name) : FIRST.length);
-const COLUMNS = NETWORK_SETTINGS.toSorted(([a], [b]) => placeOf(a) - placeOf(b));
+/** These settings share the last column, which is shown only if a network has one of them. */
+const ENROLLMENT: readonly (keyof ManagedNetwork)[] = ['enroll', 'enrollChoices', 'enrollLimit'];
+const COLUMNS = NETWORK_SETTINGS.filter(([name]) => !ENROLLMENT.includes(name)).sort(
+  ([a], [b]) => placeOf(a) - placeOf(b),
+);
 const HEADS = ['Network', 'Hosts', 'Ranges', ...COLUMNS.map(([, setting]) => setting.heading)];
 
 /**
@@ -42,6 +46,10 @@ export function NetworksPage() {
     text !== '' && matching.length === 1
       ? matching[0]?.name
       : matching.find(({ name }) => name === text)?.name;
+  const showsEnrollment = [...(read.value?.settings.values() ?? [])].some((one) =>
+    ENROLLMENT.some((key) => key in one),
+  );
+  const heads = [...HEADS, ...(showsEnrollment ? ['Enrollment'] : []), ...(scopes.admin ? ['Settings'] : [])];
   const buttonsOf = (name: string, settings: ManagedNetwork | undefined) => (
     <td class="changes">
       <button
@@ -97,9 +105,12 @@ export function NetworksPage() {
               </p>
             ) : (
               <>
-                <Table label="Networks" heads={[...HEADS, ...(scopes.admin ? ['Settings'] : [])]}>
+                <Table label="Networks" heads={heads}>
                   {matching.slice(0, MAX_ROWS).map((one) => (
                     <NetworkRow key={one.name} counts={one} settings={settings.get(one.name)}>
+                      {showsEnrollment && (
+                        <EnrollmentCell of={settings.get(one.name) ?? { name: one.name }} />
+                      )}
                       {scopes.admin && buttonsOf(one.name, settings.get(one.name))}
                     </NetworkRow>
                   ))}
@@ -129,6 +140,20 @@ export function NetworksPage() {
         </Review>
       )}
     </>
+  );
+}
+
+function EnrollmentCell({ of: { enroll, enrollChoices, enrollLimit } }: { readonly of: ManagedNetwork }) {
+  return (
+    <td>
+      {enroll ? <ProfileLinks of={enroll} /> : <span class="muted">off</span>}
+      {enrollChoices && (
+        <div class="muted">
+          by tag: <ProfileLinks of={enrollChoices} />
+        </div>
+      )}
+      {enrollLimit && <div class="muted">at most {count(enrollLimit, 'host')}</div>}
+    </td>
   );
 }
 
