@@ -49,15 +49,19 @@ func newPorts(wires *datapath.Wires, nodes *relay.Relay, log *slog.Logger) *port
 	return &ports{wires: wires, relay: nodes, log: log, open: map[int]*port{}}
 }
 
-// serve opens and closes ports to match the list. Any change of a NIC gives it a new wire, and ends its requests.
+// serve opens and closes ports to match the list. Any change of a NIC, except of its tags, gives it a new wire, and ends its
+// requests.
 func (p *ports) serve(nics []discovery.NIC) error {
 	wanted := make(map[discovery.NIC]bool, len(nics))
 	for _, nic := range nics {
-		wanted[nic] = true
+		wanted[withoutTags(nic)] = true
 	}
+	facts := factsOf(nics)
 	for _, open := range p.open {
-		if !wanted[open.nic] {
+		if !wanted[withoutTags(open.nic)] {
 			p.close(open)
+		} else {
+			open.SetFacts(facts[open.nic.VMKey])
 		}
 	}
 	failures := map[int]openFailure{}
@@ -67,7 +71,7 @@ func (p *ports) serve(nics []discovery.NIC) error {
 		}
 		failure := p.failures[nic.Index]
 		if time.Since(failure.at) >= reopenDelay {
-			failure = openFailure{p.add(nic), time.Now()}
+			failure = openFailure{p.add(nic, facts[nic.VMKey]), time.Now()}
 		}
 		if failure.err != nil {
 			failures[nic.Index] = failure
@@ -79,7 +83,23 @@ func (p *ports) serve(nics []discovery.NIC) error {
 	return p.wires.Sweep()
 }
 
-func (p *ports) add(nic discovery.NIC) error {
+func withoutTags(nic discovery.NIC) discovery.NIC {
+	nic.Tags = ""
+	return nic
+}
+
+// factsOf returns the served NICs and the tags of each VM, by its VMKey.
+func factsOf(nics []discovery.NIC) map[string]relay.Facts {
+	facts := map[string]relay.Facts{}
+	for _, nic := range nics {
+		if nic.State == discovery.Served && nic.VMKey != "" {
+			facts[nic.VMKey] = relay.Facts{NICs: append(facts[nic.VMKey].NICs, nic.Name()), Tags: nic.SplitTags()}
+		}
+	}
+	return facts
+}
+
+func (p *ports) add(nic discovery.NIC, facts relay.Facts) error {
 	if nic.NeedsGroup {
 		if err := topology.SetGroup(nic.Index, topology.GuardedGroup); err != nil {
 			return fmt.Errorf("can't move it into the guard's device group: %w", err)
@@ -90,7 +110,7 @@ func (p *ports) add(nic discovery.NIC) error {
 	if err != nil {
 		return err
 	}
-	p.open[nic.Index] = &port{nic, wire, p.relay.Open(relayNIC(nic), wire.Listeners...)}
+	p.open[nic.Index] = &port{nic, wire, p.relay.OpenWithFacts(relayNIC(nic), facts, wire.Listeners...)}
 	p.log.Info("serving", "tap", nic.Tap, "nic", nic.Name(), "vm", nic.VM)
 	return nil
 }

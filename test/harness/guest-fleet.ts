@@ -26,7 +26,7 @@ export async function buildFleet(release?: Release): Promise<string> {
   const module = join(dirname(buildRelease(release)), 'integrations');
   cpSync(join(go.MODULE, PACKAGE), join(module, PACKAGE), {
     recursive: true,
-    filter: (path) => !path.endsWith('report.go'),
+    filter: (path) => !path.endsWith('recent.go'),
   });
   const file = join(module, 'testfleet');
   execFileSync(go.pathOf('go'), go.programBuild(PACKAGE, file), { cwd: module, env: go.GO_ENV });
@@ -70,13 +70,30 @@ export async function addGateways(managePort: number, count: number, networks = 
   return keys;
 }
 
+/** What a hypervisor knows about a guest. */
+export interface FleetVm {
+  readonly name?: string;
+  /** In lower case. */
+  readonly uuid?: string;
+  readonly tags?: readonly string[];
+}
+
+/** Without a response, `status` is 0 and `body` has the error. */
+export interface GuestAnswer {
+  readonly status: number;
+  readonly body: string;
+}
+
 export interface FleetOptions {
   readonly nodes: readonly { readonly manage: number; readonly metadata: number }[];
   /** Without any, the guests use the metadata ports. */
   readonly keys: readonly string[];
   /** PEM. */
   readonly ca: string;
+  /** Guest `n` has the NIC `macOf(n)` in `lan`, at the gateway of `keys[n % keys.length]`. */
   readonly guests: number;
+  /** Describes the VM of guest `n`. The relay of 0.6.0 ignores it. */
+  readonly vmOf?: (n: number) => FleetVm;
   /** Further members of the relays' `Config`, such as `HasFixedNodes`. */
   readonly relay?: object;
 }
@@ -95,13 +112,17 @@ export class GuestFleet implements Disposable {
   readonly #child: ChildProcessByStdio<Writable, Readable, null>;
   readonly #lines: AsyncIterator<string>;
 
-  constructor(program: string, { nodes, keys, ca, guests, relay }: FleetOptions) {
+  constructor(program: string, { nodes, keys, ca, guests, vmOf, relay }: FleetOptions) {
     this.#child = spawn(program, { stdio: ['pipe', 'pipe', 'inherit'] });
     this.#lines = createInterface(this.#child.stdout)[Symbol.asyncIterator]();
     this.#send({
       nodes: nodes.map(({ manage }) => `https://127.0.0.1:${manage}`),
       metadataPorts: nodes.map(({ metadata }) => `127.0.0.1:${metadata}`),
-      guests: Array.from({ length: guests }, (_, n) => ({ mac: macOf(n), address: addressOf(n) })),
+      guests: Array.from({ length: guests }, (_, n) => ({
+        mac: macOf(n),
+        address: addressOf(n),
+        ...vmOf?.(n),
+      })),
       keys,
       ca,
       relay,
@@ -127,6 +148,14 @@ export class GuestFleet implements Disposable {
     return this.#ask({ do: 'boot' });
   }
 
+  /**
+   * All guests start at once. Each reads the paths in order, on a new connection each, and never retries. Returns the answers
+   * by guest, then by path. Call it before `wait`.
+   */
+  async bootOnce(paths: readonly string[]): Promise<GuestAnswer[][]> {
+    return (await this.#ask<{ answers: GuestAnswer[][] }>({ do: 'bootOnce', paths })).answers;
+  }
+
   /** Sends each guest of the metadata ports back to its first node, with its next request. */
   spread(): Promise<FleetReport> {
     return this.#ask({ do: 'spread' });
@@ -139,7 +168,7 @@ export class GuestFleet implements Disposable {
 
   /** Returns a TCP port at which the first gateway serves this NIC. */
   async listen(mac: string, network = 'lan'): Promise<number> {
-    return (await this.#ask({ do: 'listen', mac, network })).port;
+    return (await this.#ask<{ port: number }>({ do: 'listen', mac, network })).port;
   }
 
   [Symbol.dispose](): void {
@@ -150,7 +179,7 @@ export class GuestFleet implements Disposable {
     this.#child.stdin.write(`${JSON.stringify(document)}\n`);
   }
 
-  async #ask(command: object): Promise<FleetReport & { readonly port: number }> {
+  async #ask<Answer = FleetReport>(command: object): Promise<Answer> {
     this.#send(command);
     const { done, value } = await this.#lines.next();
     if (done) throw new Error('the fleet has ended');

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode"
 
 	"metad/integrations/gateway/background"
 	"metad/integrations/gateway/config"
@@ -33,6 +34,11 @@ type NIC struct {
 	Index int    `json:"-"`
 	Tap   string `json:"tap,omitempty"`
 	VM    string `json:"vm,omitempty"`
+	// VMKey is the same for all NICs of one VM. Unlike the name and the UUID, the VM's owner can't copy it from another VM. It is
+	// empty for an attached NIC.
+	VMKey string `json:"-"`
+	// Tags are those of the VM, as the hypervisor's file has them. See SplitTags.
+	Tags string `json:"-"`
 	SMBIOS
 	// MAC is in lower case, with colons.
 	MAC     string `json:"mac,omitempty"`
@@ -49,6 +55,11 @@ type NIC struct {
 // Name is the NIC's address in the cluster.
 func (n NIC) Name() string {
 	return n.MAC + "@" + n.Network
+}
+
+// SplitTags returns the tags of the VM.
+func (n NIC) SplitTags() []string {
+	return strings.FieldsFunc(n.Tags, func(c rune) bool { return c == ',' || c == ';' || unicode.IsSpace(c) })
 }
 
 // MarkUnserved makes the NIC unserved.

@@ -28,6 +28,9 @@ type domain struct {
 	Name       string            `xml:"domain>name"`
 	Interfaces []domainInterface `xml:"domain>devices>interface"`
 	UUID       string            `xml:"domain>uuid"`
+	Metadata   struct {
+		Tags []string `xml:"urn:metad tags"`
+	} `xml:"domain>metadata"`
 	// If it is set, the guest sees it in place of UUID.
 	HardwareUUID string `xml:"domain>hwuuid"`
 	SMBIOS       struct {
@@ -82,8 +85,8 @@ type domainInterface struct {
 
 // domainNIC is a NIC as a domain's status file describes it.
 type domainNIC struct {
-	vm, mac string
-	smbios  SMBIOS
+	vm, tags, mac string
+	smbios        SMBIOS
 	// Whether libvirt has made the tap. The tap then has the NIC's MAC address, with another first byte.
 	isManaged bool
 }
@@ -109,6 +112,7 @@ func (l libvirt) nics() (byTap map[int][]domainNIC, withoutTap []NIC) {
 		if file.value.PID <= 0 || errors.Is(unix.Kill(file.value.PID, 0), unix.ESRCH) {
 			continue
 		}
+		tags := strings.Join(file.value.Metadata.Tags, " ")
 		for _, i := range file.value.Interfaces {
 			kind := i.Type
 			if i.Actual.Type != "" {
@@ -116,7 +120,7 @@ func (l libvirt) nics() (byTap map[int][]domainNIC, withoutTap []NIC) {
 			}
 			if i.Target.Device != "" && kind != "vhostuser" {
 				tap, _ := l.devices.ByName(i.Target.Device)
-				byTap[tap.Index] = append(byTap[tap.Index], domainNIC{file.value.Name, i.MAC.Address, file.value.smbios(), i.Target.Managed != "no"})
+				byTap[tap.Index] = append(byTap[tap.Index], domainNIC{file.value.Name, tags, i.MAC.Address, file.value.smbios(), i.Target.Managed != "no"})
 				continue
 			}
 			nic := NIC{VM: file.value.Name, Source: "libvirt"}
@@ -140,6 +144,8 @@ func identifyByLibvirt(nic *NIC, link topology.Link, candidates []domainNIC) boo
 	}
 	mac, err := ParseMAC(candidates[0].mac)
 	nic.VM, nic.MAC, nic.SMBIOS = candidates[0].vm, mac, candidates[0].smbios
+	// libvirt gives no two domains the same name.
+	nic.VMKey, nic.Tags = "libvirt/"+nic.VM, candidates[0].tags
 	if err != nil {
 		nic.MarkUnserved("%v", err)
 	} else if candidates[0].isManaged && !strings.HasSuffix(link.MAC, mac[2:]) {

@@ -43,9 +43,9 @@ type proxmoxTap struct {
 }
 
 type proxmoxNIC struct {
-	vm, mac, bridge string
-	tag             int
-	smbios          SMBIOS
+	vm, tags, mac, bridge string
+	tag                   int
+	smbios                SMBIOS
 }
 
 // refresh returns a new map, and leaves the known one unchanged.
@@ -96,6 +96,7 @@ func (known proxmox) identify(nic *NIC, segment topology.Segment) bool {
 		return true
 	}
 	nic.VM, nic.MAC, nic.SMBIOS = tap.nic.vm, tap.nic.mac, tap.nic.smbios
+	nic.VMKey, nic.Tags = "proxmox/"+parts[2], tap.nic.tags
 	// While Proxmox moves a port into a VLAN, the port is briefly in the bridge's default VLAN. It must not be served there.
 	if !segment.Is(tap.nic.bridge, tap.nic.tag) {
 		nic.MarkUnserved("it is on %s, but Proxmox has it on %s", segment, config.Network{Bridge: tap.nic.bridge, VLAN: tap.nic.tag}.BridgeSpec())
@@ -132,6 +133,8 @@ func parseProxmoxNIC(text, id, key string) (proxmoxNIC, error) {
 		switch name, value, _ := strings.Cut(line, ":"); name {
 		case "name":
 			nic.vm = strings.TrimSpace(value)
+		case "tags":
+			nic.tags = strings.TrimSpace(value)
 		case "smbios1":
 			nic.setSMBIOS(strings.TrimSpace(value))
 		case "args":

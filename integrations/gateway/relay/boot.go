@@ -17,29 +17,33 @@ var bootPath = regexp.MustCompile(`^/+(nocloud|openstack|latest|\d{4}-\d\d-\d\d|
 //   - NoCloud waits for a response without a limit, but cloud-init before 24.4 tries only 11 times. So the gateway
 //     keeps the request open and retries for up to noCloudTimeout, instead of answering 503 at once.
 //   - The OpenStack source gives up after 10 seconds without a response, but newer releases of cloud-init retry after a
-//     503. So it gets a response within bootTimeout, as do all other sources.
+//     503. So it gets a response within bootTimeout, as do all other sources. Some of those never retry, so the gateway
+//     does while the nodes can't enroll the VM.
 func (p *Port) forwardWithDeadline(ctx context.Context, incoming *http.Request, r *request) (*response, error) {
 	source := bootPath.FindStringSubmatch(incoming.URL.Path)
+	needsRetry := func(resp *response, err error) bool { return err == nil && r.isRetryable && resp.couldNotEnroll() }
 	switch {
 	case source == nil || r.isLongLived:
+		return p.forward(ctx, r)
 	case source[1] == "nocloud" && r.isRetryable:
 		r.deadline = time.Now().Add(p.relay.limits.noCloudTimeout)
-		return p.forwardUntilServed(ctx, r, incoming.Context().Done())
+		needsRetry = func(resp *response, err error) bool {
+			return err != nil || resp.StatusCode == http.StatusServiceUnavailable
+		}
 	default:
 		r.deadline = time.Now().Add(p.relay.limits.bootTimeout)
 	}
-	return p.forward(ctx, r)
+	return p.forwardWhile(ctx, r, needsRetry, incoming.Context().Done())
 }
 
-// forwardUntilServed repeats the request while the result is an error or 503. It stops near the deadline, at the
+// forwardWhile repeats the request while its result needs a retry. It stops near the deadline, at the
 // guest's rate limit, or when the guest hangs up.
-func (p *Port) forwardUntilServed(ctx context.Context, r *request, hungUp <-chan struct{}) (*response, error) {
+func (p *Port) forwardWhile(ctx context.Context, r *request, needsRetry func(*response, error) bool, hungUp <-chan struct{}) (*response, error) {
 	l := &p.relay.limits
 	for {
 		resp, err := p.forward(ctx, r)
-		isServed := err == nil && resp.StatusCode != http.StatusServiceUnavailable
 		// Don't start a try just before the deadline. It would time out, and `status` would blame a healthy node.
-		if isServed || ctx.Err() != nil || time.Until(r.deadline) < 2*l.probeInterval || !p.requests.take(l) {
+		if !needsRetry(resp, err) || ctx.Err() != nil || time.Until(r.deadline) < 2*l.probeInterval || !p.requests.take(l) {
 			return resp, err
 		}
 		if err == nil {

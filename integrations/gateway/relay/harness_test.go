@@ -239,7 +239,7 @@ func openGuest(t testing.TB, r *Relay, nic NIC) guest {
 	if err != nil {
 		t.Fatal(err)
 	}
-	g := guest{r.open(nic, func(n *node) uint64 { return uint64(slices.Index(r.nodes(), n)) }, listener), t, listener.Addr().String()}
+	g := guest{r.open(nic, Facts{}, func(n *node) uint64 { return uint64(slices.Index(r.nodes(), n)) }, listener), t, listener.Addr().String()}
 	t.Cleanup(g.Close)
 	return g
 }

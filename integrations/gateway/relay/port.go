@@ -6,6 +6,7 @@ import (
 	"net"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -16,6 +17,7 @@ const logInterval = time.Minute
 type Port struct {
 	relay *Relay
 	nic   NIC
+	facts atomic.Pointer[Facts]
 	// Orders equally healthy nodes, so that the guest's reads don't alternate between nodes with different lags.
 	rank      ranking
 	server    *http.Server
@@ -40,15 +42,23 @@ type Answer struct {
 	Host string
 	// Why the gateway itself answered. Empty for a response of a node.
 	Problem string
+	// Why the VM was not enrolled at the last response of a node. Empty if that response gave no reason.
+	Reason string
 }
 
 // Open serves all connections of the listeners as those of one NIC. The port owns the listeners.
 func (r *Relay) Open(nic NIC, listeners ...net.Listener) *Port {
-	return r.open(nic, rankFor(nic), listeners...)
+	return r.OpenWithFacts(nic, Facts{}, listeners...)
 }
 
-func (r *Relay) open(nic NIC, rank ranking, listeners ...net.Listener) *Port {
+// OpenWithFacts is like Open. Even the first request carries the facts.
+func (r *Relay) OpenWithFacts(nic NIC, facts Facts, listeners ...net.Listener) *Port {
+	return r.open(nic, facts, rankFor(nic), listeners...)
+}
+
+func (r *Relay) open(nic NIC, facts Facts, rank ranking, listeners ...net.Listener) *Port {
 	p := &Port{relay: r, nic: nic, rank: rank, listeners: listeners}
+	p.SetFacts(facts)
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	p.server = &http.Server{
 		Handler:                      http.HandlerFunc(p.serve),
@@ -87,7 +97,7 @@ func (p *Port) serve(w http.ResponseWriter, incoming *http.Request) {
 		p.refuse(w, tooManyRequests)
 		return
 	}
-	request, refused := readRequest(incoming, p.nic)
+	request, refused := readRequest(incoming, p.nic, p.facts.Load())
 	if refused != nil {
 		w.Header().Set("Connection", "close")
 		p.refuse(w, *refused)
@@ -160,7 +170,7 @@ func (p *Port) refuse(w http.ResponseWriter, r refusal) {
 func (p *Port) noteResponse(r *response) {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
-	p.last = Answer{Time: time.Now(), Status: r.StatusCode, Host: r.host()}
+	p.last = Answer{Time: time.Now(), Status: r.StatusCode, Host: r.host(), Reason: r.reason()}
 }
 
 func (p *Port) noteRefusal(r refusal) {
@@ -169,7 +179,7 @@ func (p *Port) noteRefusal(r refusal) {
 		problem = r.detail
 	}
 	p.mutex.Lock()
-	p.last = Answer{Time: now, Status: r.status, Host: p.last.Host, Problem: problem}
+	p.last = Answer{Time: now, Status: r.status, Host: p.last.Host, Problem: problem, Reason: p.last.Reason}
 	logs := now.Sub(p.loggedAt) >= logInterval
 	if logs {
 		p.loggedAt = now

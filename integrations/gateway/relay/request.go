@@ -20,6 +20,9 @@ const (
 	addressHeader   = gatewayPrefix + "Address"
 	vmHeader        = gatewayPrefix + "Vm"
 	uuidHeader      = gatewayPrefix + "Uuid"
+	nicsHeader      = gatewayPrefix + "Nics"
+	tagsHeader      = gatewayPrefix + "Tags"
+	reasonHeader    = gatewayPrefix + "Reason"
 	reportHeader    = gatewayPrefix + "Vms"
 	forwardedHeader = gatewayPrefix + "Forwarded"
 	queryHeader     = gatewayPrefix + "Query"
@@ -59,7 +62,7 @@ func (r *request) isPastDeadline() bool {
 }
 
 // readRequest reads the guest's whole request, so that a slow guest holds nothing at a node.
-func readRequest(incoming *http.Request, nic NIC) (*request, *refusal) {
+func readRequest(incoming *http.Request, nic NIC, facts *Facts) (*request, *refusal) {
 	method, target := incoming.Method, incoming.RequestURI
 	hasBody := method == http.MethodPost || method == http.MethodPut
 	if !hasBody && method != http.MethodGet && method != http.MethodHead && method != http.MethodOptions {
@@ -81,6 +84,10 @@ func readRequest(incoming *http.Request, nic NIC) (*request, *refusal) {
 		r.header.Set(forwardedHeader, "1")
 	}
 	headBytes, headers := len(target), 0
+	// The facts count towards the guest's limit. If they were cut to fit, a guest could choose which of them a node sees.
+	if bootPath.MatchString(incoming.URL.Path) {
+		headBytes += r.setFacts(nic, facts)
+	}
 	// http.Server has refused names and values with characters that HTTP forbids.
 	for name, values := range incoming.Header {
 		headers += len(values)

@@ -64,6 +64,32 @@ func (f *fleet) boot() {
 	group.Wait()
 }
 
+// answer is a response. Without one, Status is 0 and Body has the error.
+type answer struct {
+	Status int    `json:"status"`
+	Body   string `json:"body"`
+}
+
+// bootOnce makes all guests read the paths at the same time, without a retry. It returns the answers by guest and path.
+func (f *fleet) bootOnce(paths []string) [][]answer {
+	answers := make([][]answer, len(f.guests))
+	var group sync.WaitGroup
+	for i, g := range f.guests {
+		group.Go(func() {
+			for _, path := range paths {
+				if response, body, err := g.send(path); err != nil {
+					answers[i] = append(answers[i], answer{0, err.Error()})
+				} else {
+					answers[i] = append(answers[i], answer{response.StatusCode, body})
+				}
+				g.hangUp()
+			}
+		})
+	}
+	group.Wait()
+	return answers
+}
+
 type guest struct {
 	fleet *fleet
 	// Opens a connection. The number of failures so far selects the node.
@@ -81,9 +107,9 @@ func (g *guest) useMetadataPorts(ports []string, first int, address string) {
 	g.dial = func(failures int) (net.Conn, error) { return net.Dial("tcp", ports[(first+failures)%len(ports)]) }
 }
 
-func (g *guest) useGateway(r *relay.Relay, nic relay.NIC) {
+func (g *guest) useGateway(r *relay.Relay, vm guestSettings) {
 	listener := make(pipeListener)
-	r.Open(nic, listener)
+	openPort(r, vm, listener)
 	g.dial = func(int) (net.Conn, error) {
 		own, other := net.Pipe()
 		listener <- other
@@ -121,26 +147,33 @@ func (g *guest) get(target string) (version, body string) {
 }
 
 func (g *guest) try(target string) (version, body string, err error) {
+	response, body, err := g.send(target)
+	if err != nil {
+		return "", "", err
+	}
+	lacksFile := response.StatusCode == http.StatusNotFound && (strings.Contains(target, "vendor_") || strings.Contains(target, "network_"))
+	if response.StatusCode != http.StatusOK && !lacksFile {
+		err = fmt.Errorf("%s: %d %s", target, response.StatusCode, body)
+	}
+	return response.Header.Get("X-Metad-Version"), body, err
+}
+
+func (g *guest) send(target string) (response *http.Response, body string, err error) {
 	if g.conn == nil {
 		if g.conn, err = g.dial(g.failures); err != nil {
-			return "", "", err
+			return nil, "", err
 		}
 		g.reader = bufio.NewReaderSize(g.conn, 1024)
 	}
 	fmt.Fprintf(g.conn, "GET %s HTTP/1.1\r\nHost: metad\r\n%s\r\n", target, g.header)
-	response, err := http.ReadResponse(g.reader, nil)
-	if err != nil {
-		return "", "", err
+	if response, err = http.ReadResponse(g.reader, nil); err != nil {
+		return nil, "", err
 	}
 	text, err := io.ReadAll(response.Body)
 	if response.Close {
 		g.hangUp()
 	}
-	lacksFile := response.StatusCode == http.StatusNotFound && (strings.Contains(target, "vendor_") || strings.Contains(target, "network_"))
-	if err == nil && response.StatusCode != http.StatusOK && !lacksFile {
-		err = fmt.Errorf("%s: %d %s", target, response.StatusCode, text)
-	}
-	return response.Header.Get("X-Metad-Version"), string(text), err
+	return response, string(text), err
 }
 
 func (g *guest) hangUp() {

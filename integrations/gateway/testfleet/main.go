@@ -1,7 +1,7 @@
 // Command testfleet runs real relays for tests and benchmarks, with pipes in place of taps. It changes no network.
 //
 // It reads a line of JSON with its settings, and then one for each command, and answers each with a line.
-// test/harness/guest-fleet.ts is the other side. Apart from report.go, it uses only what the relay of release 0.6.0 has too.
+// test/harness/guest-fleet.ts is the other side. Apart from recent.go, it uses only what the relay of release 0.6.0 has too.
 package main
 
 import (
@@ -20,15 +20,21 @@ type settings struct {
 	// The manage ports, and a key for each gateway. Without keys, guests use the metadata ports.
 	Nodes, Keys, MetadataPorts []string
 	CA                         string
-	Guests                     []struct{ MAC, Address string }
+	Guests                     []guestSettings
 	// Further members of relay.Config.
 	Relay json.RawMessage
+}
+
+type guestSettings struct {
+	MAC, Address, Name, UUID string
+	Tags                     []string
 }
 
 type command struct {
 	// `Do` is the name of a method of GuestFleet, which describes it.
 	Do, Value, MAC, Network string
 	Count                   int
+	Paths                   []string
 }
 
 func main() {
@@ -52,13 +58,13 @@ func main() {
 		if len(relays) == 0 {
 			g.useMetadataPorts(given.MetadataPorts, i, one.Address)
 		} else {
-			g.useGateway(relays[i%len(relays)], relay.NIC{MAC: one.MAC, Network: "lan"})
+			g.useGateway(relays[i%len(relays)], one)
 		}
 		all.guests = append(all.guests, g)
 	}
 	commands := make(chan command)
 	go func() {
-		for next := (command{}); input.Decode(&next) == nil; {
+		for next := (command{}); input.Decode(&next) == nil; next = (command{}) {
 			commands <- next
 		}
 		// Exit when the input ends, even in the middle of a command.
@@ -73,6 +79,8 @@ func main() {
 			all.until(next.Value)
 		case "boot":
 			all.boot()
+		case "bootOnce":
+			answer["answers"] = all.bootOnce(next.Paths)
 		case "spread":
 			all.spreads.Add(1)
 		case "runVms":
@@ -87,6 +95,11 @@ func main() {
 		answer["handshakes"], answer["states"] = sumStats(relays)
 		check(output.Encode(answer))
 	}
+}
+
+// recent.go replaces it.
+var openPort = func(r *relay.Relay, vm guestSettings, listener net.Listener) {
+	r.Open(relay.NIC{MAC: vm.MAC, Network: "lan"}, listener)
 }
 
 // Nil in a build for release 0.6.0.

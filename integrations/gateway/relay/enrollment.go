@@ -1,0 +1,52 @@
+package relay
+
+import (
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// This file has what a node needs, besides the NIC, to enroll a VM: to give it a host at its first request for boot files.
+
+// The most NICs, and the most tags, that a node reads.
+const maxFacts = 64
+
+var profileName = regexp.MustCompile(`^[a-zA-Z\d][\w.-]{0,62}$`)
+
+// Facts describe the VM of a port. Unlike its NIC, they may change while the port is open.
+type Facts struct {
+	// The names of the VM's served NICs, as MAC@network. The port's own may be among them.
+	NICs []string
+	Tags []string
+}
+
+// SetFacts replaces the facts for later requests.
+func (p *Port) SetFacts(facts Facts) {
+	p.facts.Store(&facts)
+}
+
+// setFacts adds the facts to a request of `nic`, and returns how many bytes they take.
+func (r *request) setFacts(nic NIC, facts *Facts) (size int) {
+	for header, values := range map[string][]string{
+		nicsHeader: mapSlice(slices.DeleteFunc(slices.Clone(facts.NICs), func(name string) bool { return name == nic.String() }), url.PathEscape),
+		tagsHeader: slices.DeleteFunc(slices.Clone(facts.Tags), func(tag string) bool { return !profileName.MatchString(tag) }),
+	} {
+		if text := strings.Join(firstN(values, maxFacts), ","); text != "" {
+			r.header.Set(header, text)
+			size += len(text)
+		}
+	}
+	return size
+}
+
+// reason returns why the node has not enrolled the guest's VM, or "".
+func (r *response) reason() string {
+	text, _ := url.PathUnescape(r.Header.Get(reasonHeader))
+	return printable(text)
+}
+
+// couldNotEnroll tells whether the node was unable to enroll the VM, as it is during an election.
+func (r *response) couldNotEnroll() bool {
+	return r.quality() == refusing && r.reason() != ""
+}
