@@ -152,8 +152,13 @@ export class ManageCalls {
     {
       isPast = false,
       isBinary = false,
+      attemptTimeoutMs,
       ...options
-    }: CallOptions & { readonly isPast?: boolean; readonly isBinary?: boolean },
+    }: CallOptions & {
+      readonly isPast?: boolean;
+      readonly isBinary?: boolean;
+      readonly attemptTimeoutMs?: number;
+    },
   ): Promise<ReadAnswer> {
     const known = this.version;
     const minVersion = isPast ? 0 : known;
@@ -162,6 +167,7 @@ export class ManageCalls {
       outgoing: { method: 'GET', target, headers: { accept: 'application/json', ...seen } },
       isWrite: false,
       options,
+      attemptTimeoutMs,
       classify: (answer) => classifyRead(answer, minVersion, isBinary),
     });
     this.#connection.noteVersion(answer.version);

@@ -182,6 +182,8 @@ export class ManagedFileOwners<
 }
 
 const ORPHANS_TIMEOUT_MS = 60_000;
+/** A node may wait 30 seconds for its gateways. */
+const ORPHANS_ATTEMPT_MS = 45_000;
 
 function isOrphanList(document: unknown): document is OrphanList {
   return isRecord(document) && isList(document.hosts, isRecord);
@@ -256,7 +258,11 @@ export class ManagedHosts extends ManagedFileOwners<ManagedHost, HostSettings, H
     OrphanList & { readonly version: number }
   > {
     const target = targetOf('/v1/orphans', '/', { network });
-    const { document, version } = await this.calls.read(target, { ...options, timeoutMs });
+    const { document, version } = await this.calls.read(target, {
+      ...options,
+      timeoutMs,
+      attemptTimeoutMs: ORPHANS_ATTEMPT_MS,
+    });
     if (document === null)
       throw new MetadError('notFound', 'this node has no /v1/orphans; upgrade it', { status: 404, version });
     return { ...expectDocument(document, isOrphanList, 'a list of hosts'), version };
