@@ -1,6 +1,7 @@
 import type {
   AccessRule,
   Change,
+  Enrolled,
   HistoryEntry,
   NetworkSettings,
   RecordChange,
@@ -103,6 +104,11 @@ function fieldText(value: unknown): string {
   if (Array.isArray(value))
     return value.map((item) => (item?.mode === undefined ? fieldText(item) : ruleText(item))).join(', ');
   return typeof value === 'string' ? value : JSON.stringify(value);
+}
+
+/** Names the VM of an enrolled host. Its owner has chosen the name, so that is quoted. */
+export function enrolledText({ vm, uuid, network }: Enrolled): string {
+  return `the VM ${JSON.stringify(vm)} in ${network}, UUID ${uuid}`;
 }
 
 export function dataDifference(path: string, { from, to }: Pick<Difference, 'from' | 'to'>): Difference {

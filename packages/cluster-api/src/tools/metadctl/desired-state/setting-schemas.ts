@@ -1,4 +1,4 @@
-import { SESSION_MODES } from '@metad/kv-store/internal';
+import { isUnset, SESSION_MODES } from '@metad/kv-store/internal';
 import { MAX_HOST_PROFILES, PROFILE_NAME } from '@metad/kv-store/internal/host-model';
 import type {
   HostIdentity,
@@ -14,7 +14,12 @@ import {
   mapMembers,
   membersOf,
 } from '@metad/metad-api/internal/host-members';
-import { MAX_PROXIES, NETWORK_SETTINGS } from '@metad/metad-api/internal/network-settings';
+import {
+  MAX_COUNT,
+  MAX_LISTED_PROFILES,
+  MAX_PROXIES,
+  NETWORK_SETTINGS,
+} from '@metad/metad-api/internal/network-settings';
 import { z } from 'zod';
 
 // The schemas of the settings that `export` writes and `apply` reads. A new field in the API's type of a host or a
@@ -25,6 +30,7 @@ export const OTHER_FIELDS = {
   host: [
     'name',
     'id',
+    'enrolled',
     'addresses',
     'macs',
     'mapping',
@@ -71,6 +77,12 @@ const SECONDS = z
   .refine((text) => readSeconds(text) < 100_000, 'expected seconds, or null')
   .transform(readSeconds);
 
+export const COUNT = z
+  .string()
+  .refine((text) => /^[1-9]\d*$/.test(text) && Number(text) <= MAX_COUNT, `expected 1 to ${MAX_COUNT}`)
+  .transform(Number);
+const PROFILE = z.string().regex(PROFILE_NAME, 'expected the name of a profile');
+
 const IDENTITY = z
   .strictObject({
     audiences: listOf(z.string(), 256).transform((audiences) => [...new Set(audiences)].sort()),
@@ -85,7 +97,7 @@ const MEMBERS = mapMembers(({ type }) => (type === 'session' ? SESSION : MEMBER_
 
 export const HOST_SETTINGS = {
   networks: listOf(z.string().regex(NETWORK_NAME, 'expected the name of a network'), 256),
-  profiles: listOf(z.string().regex(PROFILE_NAME, 'expected the name of a profile'), MAX_HOST_PROFILES),
+  profiles: listOf(PROFILE, MAX_HOST_PROFILES),
   ...MEMBERS,
   identity: orNull(IDENTITY),
 } satisfies Schemas<ManagedHost, 'host'>;
@@ -96,6 +108,8 @@ export const RANGE_SETTINGS = {} satisfies Schemas<ManagedRange, 'range'>;
 
 const BY_TYPE = {
   proxies: listOf(z.string(), MAX_PROXIES),
+  profiles: listOf(PROFILE, MAX_LISTED_PROFILES),
+  count: orNull(COUNT),
   seconds: orNull(SECONDS),
   session: SESSION,
   switch: SWITCH,
@@ -111,10 +125,10 @@ export type HostSettings = {
 /** Returns the settings of a network after some changes, as the body of a write. It keeps unknown settings. */
 export function changedNetwork(before: NetworkSettings | null, changes: NetworkSettings): NetworkSettings {
   const after = { ...before, ...changes };
-  // An older node refuses a setting of a later release (`since`), even as null or false. So such a value is left out,
+  // An older node refuses a setting of a later release (`since`), even if it is unset. So such a value is left out,
   // unless the network has that setting already.
   for (const [name, { since }] of NETWORK_SETTINGS)
-    if (since && before?.[name] === undefined && (after[name] ?? false) === false) delete after[name];
+    if (since && before?.[name] === undefined && isUnset(after[name])) delete after[name];
   return after;
 }
 

@@ -32,10 +32,14 @@ export function parseProfileName(text: string): string {
 }
 
 /** Parses a list such as `base,web`, and adds it to the earlier ones. */
-export function parseProfiles(text: string, earlier: readonly string[] = []): string[] {
+export function parseProfiles(
+  text: string,
+  earlier: readonly string[] = [],
+  max = MAX_HOST_PROFILES,
+): string[] {
   const names = [...earlier, ...(text.match(/[^\s,;]+/g) ?? []).map(parseProfileName)];
-  if (names.length <= MAX_HOST_PROFILES && new Set(names).size === names.length) return names;
-  throw new InvalidArgumentError(`Expected at most ${MAX_HOST_PROFILES} profiles, and each only once.`);
+  if (names.length <= max && new Set(names).size === names.length) return names;
+  throw new InvalidArgumentError(`Expected at most ${max} profiles, and each only once.`);
 }
 
 export function parseAddress(text: string): string {

@@ -27,6 +27,10 @@ interface Plan {
   readonly differences: readonly Difference[];
   /** Asks the user even if little is removed. */
   readonly needsConsent?: boolean;
+  /** Replaces the question that counts the values. */
+  readonly consentQuestion?: string;
+  /** Runs between the user's consent and the write. It throws if the plan no longer holds. */
+  readonly afterConsent?: () => Promise<void>;
   /** The command's own warnings. They are printed together with those of the cluster. */
   readonly warnings?: readonly string[];
   /**
@@ -114,7 +118,9 @@ async function confirmAndSend(
     if (session.output === 'table') for (const line of effectLines(reachReport)) session.print(line);
     plan.warnings?.forEach(session.warn);
     const reach = reachReport.reach === undefined ? '' : `${describeReach(reachReport.reach)} `;
-    await confirm(reach + question(differences.length - removed, removed), session.signal);
+    const { consentQuestion = question(differences.length - removed, removed) } = plan;
+    await confirm(reach + consentQuestion, session.signal);
+    await plan.afterConsent?.();
   }
   showResult(plan, await withAdvice(send(plan, session)), session, asksUser ? plan.warnings : []);
 }

@@ -19,6 +19,7 @@ import { addCommand } from './host-add.ts';
 import { editCommand } from './host-edit.ts';
 import { TAKE_OVER } from './host-flags.ts';
 import { listCommand } from './host-list.ts';
+import { pruneCommand } from './host-prune.ts';
 import { removeCommand } from './host-remove.ts';
 import { REPORT_COMMANDS } from './host-reports.ts';
 import { showCommand } from './host-show.ts';
@@ -32,6 +33,7 @@ export function hostCommand(options: ProgramOptions): Command {
     showCommand,
     editCommand,
     removeCommand,
+    pruneCommand,
     bindCommand,
     releaseCommand,
     ...REPORT_COMMANDS,

@@ -1,15 +1,18 @@
+import { ENROLLMENT_LEVEL } from '@metad/kv-store/internal';
 import type { ManagedNetwork, NetworkSettings } from '@metad/metad-api/client';
 import { readSeconds } from '@metad/metad-api/internal';
 import {
+  MAX_COUNT,
   MAX_LAG_SECONDS,
+  MAX_LISTED_PROFILES,
   NETWORK_SETTINGS,
   type NetworkSetting,
 } from '@metad/metad-api/internal/network-settings';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { networkDifferences } from '../../shared/differences.ts';
 import { printable } from '../../shared/text.ts';
-import { changedNetwork } from '../desired-state/setting-schemas.ts';
-import { parseNetwork } from '../framework/argument-parsers.ts';
+import { COUNT, changedNetwork } from '../desired-state/setting-schemas.ts';
+import { parseNetwork, parseProfiles } from '../framework/argument-parsers.ts';
 import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
 import { expectLevel } from '../framework/feature-level.ts';
 import { Listing } from '../framework/listing.ts';
@@ -31,10 +34,6 @@ const NETWORK = [
 ] as const;
 /** The list of proxies can be long, so it comes last. */
 const COLUMNS = NETWORK_SETTINGS.toSorted(([a], [b]) => Number(a === 'proxies') - Number(b === 'proxies'));
-const HEADINGS = [
-  'NAME',
-  ...COLUMNS.map(([, one]) => one.column ?? one.flag.slice(2).replaceAll('_', ' ').toUpperCase()),
-];
 /** The words of flags that stand for another value. */
 const FLAG_VALUES: Record<string, boolean | null> = { true: true, false: false, none: null, default: null };
 
@@ -63,6 +62,11 @@ function setCommand(options: ProgramOptions): Command {
 function optionsOf({ type, flag, description, help = description }: NetworkSetting): Option[] {
   if (type === 'proxies') return proxyOptions(flag, help);
   if (type === 'session') return [sessionOption(flag, help)];
+  if (type === 'count') return [new Option(`${flag} <count>`, help).argParser(parseCount)];
+  if (type === 'profiles') {
+    const parse = (text: string, earlier?: string[]) => parseProfiles(text, earlier, MAX_LISTED_PROFILES);
+    return [new Option(`${flag} <profiles>`, help).argParser(parse)];
+  }
   if (type === 'seconds') return [new Option(`${flag} <seconds>`, help).argParser(parseLag)];
   return [new Option(`${flag} <switch>`, help).choices(['true', 'false'])];
 }
@@ -74,7 +78,7 @@ async function planSettings(name: string, flags: SetFlags, session: ManageSessio
   for (const [setting, { type, flag }] of NETWORK_SETTINGS) {
     const given = Reflect.get(flags, flag.slice(2));
     if (given !== undefined && type !== 'proxies')
-      others[setting] = given in FLAG_VALUES ? FLAG_VALUES[given] : given;
+      others[setting] = typeof given === 'string' && given in FLAG_VALUES ? FLAG_VALUES[given] : given;
   }
   const after = changedNetwork(before, { proxies, ...others });
   const onlyIf = before === null ? 'absent' : { version };
@@ -122,8 +126,9 @@ function listCommand(options: ProgramOptions): Command {
         for await (const one of session.client.networks.list({ signal: session.signal }))
           networks.set(one.name, one);
         const sorted = [...networks.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
-        const listing = new Listing(session, HEADINGS);
-        listing.add(sorted.map((one) => ({ document: one, cells: cellsOf(one), value: one.name })));
+        const [headings = [], ...rows] = tableOf(sorted);
+        const listing = new Listing(session, headings);
+        listing.add(sorted.map((one, at) => ({ document: one, cells: rows[at] ?? [], value: one.name })));
         listing.end('No network has settings or hosts. To give it settings, run metadctl network set NAME.');
       }),
     );
@@ -148,7 +153,7 @@ function showCommand(options: ProgramOptions): Command {
         const { settings } = await readNetwork(name, session);
         if (settings === null) throw noSettings(name);
         const network = { name, ...settings };
-        session.show(network, { table: () => formatTable([HEADINGS, cellsOf(network)]), value: () => name });
+        session.show(network, { table: () => formatTable(tableOf([network])), value: () => name });
       }),
     );
 }
@@ -168,13 +173,32 @@ function noSettings(name: string): CommandError {
   return new CommandError(`the network ${name} has no settings`, EXIT.notFound);
 }
 
-function cellsOf(network: ManagedNetwork): string[] {
-  const cells = COLUMNS.map(([name, { type }]) => {
+/** Returns the headings and the rows. A column of enrollment is there only if a network has that setting. */
+function tableOf(networks: readonly ManagedNetwork[]): string[][] {
+  const columns = COLUMNS.filter(
+    ([name, { since }]) => since?.level !== ENROLLMENT_LEVEL || networks.some((one) => name in one),
+  );
+  const headings = columns.map(
+    ([, one]) => one.column ?? one.flag.slice(2).replaceAll('_', ' ').toUpperCase(),
+  );
+  return [['NAME', ...headings], ...networks.map((one) => cellsOf(one, columns))];
+}
+
+function cellsOf(network: ManagedNetwork, columns: typeof COLUMNS): string[] {
+  const cells = columns.map(([name, { type }]) => {
     const value = network[name] ?? null;
     if (type === 'switch') return value ? 'yes' : 'no';
-    return type === 'seconds' && value !== null ? `${value} s` : [value].flat().join(' ') || '-';
+    return type === 'seconds' && value !== null
+      ? `${value} s`
+      : [value].flat().join(type === 'profiles' ? ',' : ' ') || '-';
   });
   return [network.name, ...cells].map(printable);
+}
+
+function parseCount(text: string): number | 'default' {
+  if (text === '' || text === 'default') return 'default';
+  if (COUNT.safeParse(text).success) return Number(text);
+  throw new InvalidArgumentError(`Expected 1 to ${MAX_COUNT}, or "default".`);
 }
 
 function parseLag(text: string): number | 'none' {

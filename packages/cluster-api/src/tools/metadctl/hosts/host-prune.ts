@@ -1,0 +1,93 @@
+import type { OrphanList } from '@metad/metad-api/client';
+import type { Command } from 'commander';
+import { enrolledText } from '../../shared/differences.ts';
+import { plural, printable } from '../../shared/text.ts';
+import { targetOf } from '../../shared/values.ts';
+import { parseNetwork } from '../framework/argument-parsers.ts';
+import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
+import { type ManageSession, type ProgramOptions, withClient } from '../framework/manage-command.ts';
+import { formatTable } from '../framework/output.ts';
+import { type PlannedWrite, type WriteFlags, write, writeCommand } from '../framework/write.ts';
+
+interface PruneFlags extends WriteFlags {
+  readonly network?: string;
+}
+
+/** A batch has at most 1000 operations, and one of them removes the data. */
+const MAX_PRUNED = 999;
+/** If the user takes longer to agree, a VM may have been restored meanwhile. */
+const LIST_LIFETIME_MS = 60_000;
+
+/** `host prune`: removes the enrolled hosts whose VM is gone. */
+export function pruneCommand(options: ProgramOptions): Command {
+  return writeCommand(
+    'prune',
+    'Remove the enrolled hosts whose VM no hypervisor has any more, and their data.',
+  )
+    .option('--network <name>', 'Only the hosts that were enrolled in this network', parseNetwork)
+    .action((flags: PruneFlags, command: Command) =>
+      withClient(command, options, (session) => prune(flags, session)),
+    );
+}
+
+async function prune(flags: PruneFlags, session: ManageSession): Promise<void> {
+  const list = await askGateways(flags, session);
+  const listedMs = Date.now();
+  const hosts = list.hosts.slice(0, MAX_PRUNED);
+  const left = list.hosts.length - hosts.length;
+  if (session.output === 'table') {
+    session.print(`Enrolled hosts whose VM is gone: ${list.hosts.length} of ${list.enrolled}.`);
+    const rows = hosts.map(({ name, enrolled: { network, uuid, vm } }) => [
+      name,
+      network,
+      uuid,
+      printable(vm),
+    ]);
+    if (rows.length > 0) session.print(`${formatTable([['NAME', 'NETWORK', 'UUID', 'VM'], ...rows])}\n`);
+  }
+  const plan: PlannedWrite = {
+    ...planPruning(hosts, list.version),
+    warnings: left > 0 ? [`one write removes ${MAX_PRUNED} hosts; run this again for the other ${left}`] : [],
+    consentQuestion: `Remove ${plural(hosts.length, 'host')}, with all data and files?`,
+    afterConsent: async () => {
+      if (Date.now() - listedMs <= LIST_LIFETIME_MS) return;
+      const ids = new Set((await askGateways(flags, session)).hosts.map(({ id }) => id));
+      const back = hosts.find(({ id }) => !ids.has(id));
+      if (back === undefined) return;
+      const message = `${back.name} has its VM again, or is gone, so nothing was written; run the command again`;
+      throw new CommandError(message, EXIT.conflict);
+    },
+  };
+  await write(plan, flags, session);
+}
+
+/** The node's preview adds the data, mappings and rules to the differences. */
+function planPruning(hosts: OrphanList['hosts'], version: number): PlannedWrite {
+  const names = hosts.map(({ name }) => name);
+  return {
+    needsConsent: true,
+    differences: hosts.map(({ name, enrolled }) => ({
+      kind: 'record',
+      place: `host ${name}`,
+      from: enrolledText(enrolled),
+      to: null,
+    })),
+    batch: {
+      if: names.map((name) => ({ tree: 'host', path: `/${name}`, version })),
+      do: [
+        ...names.map((name) => ({ delete: targetOf('/v1/hosts', `/${name}`) })),
+        { delete: '/v1/data/nodes', subs: names },
+      ],
+    },
+  };
+}
+
+async function askGateways({ network }: PruneFlags, { client, signal }: ManageSession) {
+  process.stderr.write('Asking the gateways for their VMs. This can take 30 seconds.\n');
+  try {
+    return await client.hosts.orphans({ network, signal });
+  } catch (error) {
+    if (!(error instanceof Error) || statusOf(error) !== 409) throw error;
+    throw new CommandError(printable(error.message), EXIT.conflict);
+  }
+}
