@@ -3,9 +3,11 @@ package provider
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"regexp"
+	"time"
 
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema"
 	"github.com/hashicorp/terraform-plugin-framework/resource/schema/booldefault"
@@ -32,14 +34,45 @@ var networkKind = kind{
 				Optional:    true,
 				Description: "Whether a guest without a host gets 503 at its boot, and so waits. Without this attribute, the setting is left to others",
 			},
+			"enroll": schema.ListAttribute{
+				Optional: true, ElementType: types.StringType,
+				Description: "A new VM behind a gateway gets a host with these profiles. Later ones win. An empty list turns enrollment off. Without this attribute, the setting is left to others",
+			},
+			"enroll_choices": schema.ListAttribute{
+				Optional: true, ElementType: types.StringType,
+				Description: "Further profiles that a new VM may choose by its tags. Later ones win. Without this attribute, the setting is left to others",
+			},
+			"enroll_limit": schema.NumberAttribute{
+				Optional:    true,
+				Description: "How many enrolled hosts the network may have; 1000 unless it is set. Without this attribute, the setting is left to others",
+			},
 		},
 	},
-	normalizers: map[string]normalizer{"name": normalizeNetworkName, "proxies": normalizeSet, "max_lag": normalizeSeconds, "session": normalizeSession},
-	read:        readNetwork,
-	write:       writeNetwork,
-	owns:        ownedByNetwork,
-	preview:     previewNetwork,
-	checkFree:   checkNetworkFree,
+	normalizers: map[string]normalizer{
+		"name": normalizeNetworkName, "proxies": normalizeSet, "max_lag": normalizeNumber, "session": normalizeSession,
+		"enroll": normalizeList, "enroll_choices": normalizeList, "enroll_limit": normalizeNumber,
+	},
+	read:      readNetwork,
+	write:     writeNetwork,
+	owns:      ownedByNetwork,
+	preview:   previewNetwork,
+	checkFree: checkNetworkFree,
+	imported:  importedNetwork,
+	plan:      planNetwork,
+}
+
+// optionalSettings are managed only if the configuration sets the attribute. A node keeps such a setting if a write omits it, so
+// one that metadctl has set stays, and a node that is too old for it is never sent it.
+var optionalSettings = []struct {
+	attribute, member string
+	// unset is the value for a member that the API omits. reset is the configuration that restores the default.
+	unset any
+	reset string
+}{
+	{"hold_unregistered", "holdUnregistered", false, "false"},
+	{"enroll", "enroll", []any{}, "[]"},
+	{"enroll_choices", "enrollChoices", []any{}, "[]"},
+	{"enroll_limit", "enrollLimit", nil, "1000"},
 }
 
 var networkName = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,62}$`)
@@ -66,12 +99,27 @@ func falseByDefault(description string) schema.Attribute {
 	return schema.BoolAttribute{Optional: true, Computed: true, Default: booldefault.StaticBool(false), Description: description}
 }
 
-// normalizeSeconds converts seconds to a float64, which is how a node stores them.
-func normalizeSeconds(value any, _ object) (any, error) {
+// normalizeNumber converts a number to a float64, which is how a node stores it.
+func normalizeNumber(value any, _ object) (any, error) {
 	if number, ok := value.(json.Number); ok {
 		return number.Float64()
 	}
 	return nil, nil
+}
+
+// importedNetwork sets the attributes of enrollment, because a read includes only the optional settings that `prior` has.
+func importedNetwork(id string) object {
+	return object{"name": id, "enroll": []any{}, "enroll_choices": []any{}, "enroll_limit": json.Number("0")}
+}
+
+// planNetwork warns of each setting whose attribute was removed from the configuration. The plan shows it as removed, but it stays.
+func planNetwork(config, prior object, _ adopted) (computed object, warnings []string, err error) {
+	for _, s := range optionalSettings {
+		if kept := prior[s.attribute]; config[s.attribute] == nil && kept != nil && fmt.Sprint(kept) != s.reset {
+			warnings = append(warnings, fmt.Sprintf("the network %q keeps its setting %s; to reset it, set %[2]s = %s", prior["name"], s.attribute, s.reset))
+		}
+	}
+	return nil, warnings, nil
 }
 
 func readNetwork(ctx context.Context, api *client.Manage, prior object) (*remote, error) {
@@ -84,30 +132,43 @@ func readNetwork(ctx context.Context, api *client.Manage, prior object) (*remote
 		"proxies": distinct(stored["proxies"]), "max_lag": stored["maxLag"], "session": stored["session"],
 		"neutron": stored["neutron"] == true, "reports": stored["reports"] == true,
 	}
-	if prior["hold_unregistered"] != nil {
-		network.attributes["hold_unregistered"] = stored["holdUnregistered"] == true
+	for _, s := range optionalSettings {
+		if prior[s.attribute] != nil {
+			network.attributes[s.attribute] = s.unset
+			if value := stored[s.member]; value != nil {
+				network.attributes[s.attribute] = value
+			}
+		}
 	}
 	return network, nil
 }
 
-func networkDocument(wanted object) object {
+func networkDocument(config, wanted object) object {
 	document := object{
 		"proxies": wanted["proxies"], "maxLag": wanted["max_lag"], "session": wanted["session"],
 		"neutron": wanted["neutron"] == true, "reports": wanted["reports"] == true,
 	}
-	// A node keeps this setting if a write omits it. `metadctl gateway add` may have set it.
-	if holds, isSet := wanted["hold_unregistered"].(bool); isSet {
-		document["holdUnregistered"] = holds
+	for _, s := range optionalSettings {
+		if config[s.attribute] != nil {
+			document[s.member] = wanted[s.attribute]
+		}
 	}
 	return document
 }
 
+// writeNetwork retries after a conflict if the network names profiles, because the same apply may be creating them right now.
 func writeNetwork(ctx context.Context, api *client.Manage, c change) (writeResult, error) {
-	return putDocument(ctx, api, c, "/v1/networks/", networkDocument(c.wanted))
+	namesProfiles := len(asList(c.config["enroll"]))+len(asList(c.config["enroll_choices"])) > 0
+	for end := time.Now().Add(conflictWait); ; client.Sleep(ctx, conflictPause) {
+		result, err := putDocument(ctx, api, c, "/v1/networks/", networkDocument(c.config, c.wanted))
+		if !namesProfiles || !client.HasStatus(err, http.StatusConflict) || errors.Is(err, client.ErrUnknownOutcome) || time.Now().After(end) {
+			return result, err
+		}
+	}
 }
 
 func previewNetwork(w plannedWrite) client.Write {
-	return client.Write{Method: http.MethodPut, Path: "/v1/networks-preview/" + asString(w.config["name"]), Body: networkDocument(w.wanted)}
+	return client.Write{Method: http.MethodPut, Path: "/v1/networks-preview/" + asString(w.config["name"]), Body: networkDocument(w.config, w.wanted)}
 }
 
 func checkNetworkFree(ctx context.Context, api *client.Manage, w plannedWrite) error {

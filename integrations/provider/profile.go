@@ -44,9 +44,9 @@ func readProfile(ctx context.Context, api *client.Manage, prior object) (*remote
 func writeProfile(ctx context.Context, api *client.Manage, c change) (writeResult, error) {
 	result, _, err := profiles.write(ctx, api, c, addProfile)
 	if c.wanted == nil && client.HasStatus(err, http.StatusConflict) {
-		// If a host has referred to the profile, OpenTofu starts the host's update only after this removal, so a retry can't help.
+		// If a host or a network has referred to the profile, OpenTofu starts its update only after this removal, so a retry can't help.
 		// Only create_before_destroy reverses that order, and a provider can't set it.
-		err = fmt.Errorf("%w. If this configuration does that, first apply those hosts with -target=metad_host.LABEL, and then apply again. "+
+		err = fmt.Errorf("%w. If this configuration does that, first apply those hosts or networks with -target=metad_host.LABEL or -target=metad_network.LABEL, and then apply again. "+
 			"To remove a profile in one apply, it must already have been applied with `lifecycle { create_before_destroy = true }`", err)
 	}
 	return result, err

@@ -25,7 +25,9 @@ type cannedNode struct {
 	documents object
 	// previewStatus refuses each preview, unless it is 0.
 	previewStatus int
-	writes        []string
+	// conflicts is the number of writes that are still to be refused with 409.
+	conflicts int
+	writes    []string
 }
 
 func newCannedNode(t *testing.T, documents object) *cannedNode {
@@ -46,6 +48,10 @@ func (n *cannedNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case strings.Contains(r.URL.Path, "-preview"):
 		w.WriteHeader(cmp.Or(n.previewStatus, http.StatusOK))
 		document = object{"message": "do[1]: the node says no"}
+	case r.Method != http.MethodGet && n.conflicts > 0:
+		n.conflicts--
+		w.WriteHeader(http.StatusConflict)
+		document = object{"message": "something is in the way"}
 	case r.Method != http.MethodGet:
 		body, _ := io.ReadAll(r.Body)
 		n.writes = append(n.writes, r.Method+" "+r.URL.Path+" "+string(body))
