@@ -236,7 +236,7 @@ export function guestFlows(stage: Stage): void {
     const [, ...lines] = (await readFile(await download.path(), 'utf8')).trimEnd().split('\r\n');
     expect(lines.map((line) => line.split('"')[1])).toEqual(expected);
     expect(lines[0]).toBe(
-      `"t-52","silent","no","","","10.61.0.52@onyx","onyx","'=1+1;'@SUM(1)","'-cmd-52x","","",""`,
+      `"t-52","silent","no","","","10.61.0.52@onyx","onyx","'=1+1;'@SUM(1)","'-cmd-52x","","","",""`,
     );
   });
 

@@ -12,6 +12,8 @@ import { Place, REQUESTS_REFRESH_MS } from './requests.tsx';
 
 const MAX_CLIENTS = 50;
 const FIRST_CLIENTS = 3;
+/** A node's reason for not enrolling a VM, and the remedy. */
+const NOT_ENROLLED = /^(not enrolled: .*?)(?:; (.*))?$/;
 
 /**
  * The card with the clients that have asked for metadata, but have no host, mapping, rules or range. Like
@@ -48,11 +50,13 @@ export function UnknownClients() {
 
 /**
  * If the request is not `identified`, `address` is that of a proxy, so the row does not offer to make it a host. If it
- * came through a gateway, the VM's name and UUID prefill the form of the new host.
+ * came through a gateway, the VM's name and UUID prefill the form of the new host. A VM that is not enrolled gets the
+ * node's remedy instead, because a host may have its MAC address or its UUID.
  */
 function UnknownClientRow({ request }: { readonly request: GuestRequest }) {
   const { address, identified, time, path, reason, vm, uuid } = request;
   const mayAdd = hasScope(useSession().scopes, 'rules');
+  const [, notEnrolled, remedy = '–'] = NOT_ENROLLED.exec(reason ?? '') ?? [];
   return (
     <tr>
       <th scope="row">
@@ -69,20 +73,26 @@ function UnknownClientRow({ request }: { readonly request: GuestRequest }) {
         <Text of={path} />
       </td>
       <td class="muted">
-        <bdi>{shortened(reason ?? '–')}</bdi>
+        <bdi>{shortened(notEnrolled ?? reason ?? '–')}</bdi>
       </td>
-      <td class="when">
-        {!identified && <span class="muted">check this proxy</span>}
-        {identified && !mayAdd && <span class="muted">it needs a host</span>}
-        {identified && mayAdd && (
-          <a
-            href={LINKS.addHost(address, '', hostNameFor(vm ?? '') ?? '', uuid)}
-            aria-label={`Make it a host: ${address}`}
-          >
-            Make it a host
-          </a>
-        )}
-      </td>
+      {notEnrolled ? (
+        <td>
+          <bdi>{shortened(remedy)}</bdi>
+        </td>
+      ) : (
+        <td class="when">
+          {!identified && <span class="muted">check this proxy</span>}
+          {identified && !mayAdd && <span class="muted">it needs a host</span>}
+          {identified && mayAdd && (
+            <a
+              href={LINKS.addHost(address, '', hostNameFor(vm ?? '') ?? '', uuid)}
+              aria-label={`Make it a host: ${address}`}
+            >
+              Make it a host
+            </a>
+          )}
+        </td>
+      )}
     </tr>
   );
 }

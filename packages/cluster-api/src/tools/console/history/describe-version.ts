@@ -32,8 +32,13 @@ export function describeVersion(entry: HistoryEntry, reversed?: number): string 
   // The author's address is left out, because the list shows it beside the sentence.
   const who = short(author.replace(/ \([\da-f.:]+\)$/, '')) || 'Somebody';
   if (changed === null) return `${who} changed too much to list${describeChangedBranches(entry)}`;
+  // An undo can add an enrolled host too.
+  const isEnrollment =
+    author.startsWith('the gateway ') &&
+    records.some((one) => one.before === null && vmOf(one) !== undefined);
   const clauses = [...Map.groupBy(groupsOf(changed, records), ({ verb }) => verb)].map(
-    ([verb, groups]) => `${verb} ${LIST.format(groups.map((group) => objectOf(withHosts(group), records)))}`,
+    ([verb, groups]) =>
+      `${isEnrollment && verb === 'added' ? 'enrolled' : verb} ${LIST.format(groups.map((group) => objectOf(withHosts(group), records)))}`,
   );
   if (erased.length > 0) clauses.push(`changed ${count(erased.length, 'value')} whose past is erased`);
   if (clauses.length === 0) return `${who} made all guests read again`;
@@ -67,7 +72,14 @@ function objectOf({ noun, names, verb }: ChangeGroup, records: readonly RecordCh
     return count(names.length, noun) + (branch === ROOT ? '' : ` in ${short(branch)}`);
   }
   if (names.length > MAX_NAMED) return count(names.length, noun);
-  const listed = LIST.format(names.map(short));
+  const recordOf = (name: string) => records.find(({ kind, path }) => kind === noun && path === name);
+  const listed = LIST.format(
+    names.map((name) => {
+      const vm = vmOf(recordOf(name));
+      // The quotes keep the name that a VM's owner has chosen apart from the sentence.
+      return short(name) + (vm ? ` "${short(vm).replaceAll('"', '\\"')}"` : '');
+    }),
+  );
   const plural = names.length === 1 ? '' : 's';
   if (noun === 'boot file')
     return LIST.format(
@@ -76,10 +88,15 @@ function objectOf({ noun, names, verb }: ChangeGroup, records: readonly RecordCh
   if (noun === 'mapping') return `the mapping${plural} of ${listed}`;
   if (noun === 'rule list') return `the rules of ${listed}`;
   const subject = noun === 'host' || noun === 'value' ? listed : `the ${noun}${plural} ${listed}`;
-  const record = records.find(({ kind, path }) => kind === noun && path === first);
+  const record = recordOf(first);
   return verb === 'changed' && names.length === 1 && record
     ? subject + describeChangedFields(record)
     : subject;
+}
+
+/** The name of the VM, if the record is that of an enrolled host. */
+function vmOf(record: RecordChange | undefined): string | undefined {
+  return Object(record?.after ?? record?.before).enrolled?.vm;
 }
 
 /** Names the changed fields of a record in parentheses, such as ` (session tokens)`. Empty if they are unknown. */

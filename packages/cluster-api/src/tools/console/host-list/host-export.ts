@@ -31,6 +31,7 @@ const COLUMNS: Readonly<Record<string, (host: RosterHost) => string>> = {
     ),
   ),
   profiles: ({ profiles = [] }) => profiles.join(' '),
+  enrolled_vm: ({ enrolled }) => enrolled?.vm ?? '',
 };
 
 /**

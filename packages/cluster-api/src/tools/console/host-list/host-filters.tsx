@@ -44,7 +44,7 @@ export function HostFilters({
     <div class="toolbar filters">
       <SearchBox
         label="Search hosts"
-        placeholder="Name, address or instance id"
+        placeholder="Name, VM, address or instance id"
         value={filter.query}
         onInput={(query) => navigate(LINKS.hosts({ ...filter, query }), { replace: true })}
         onEnter={onEnter}

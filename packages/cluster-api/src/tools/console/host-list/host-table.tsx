@@ -14,7 +14,7 @@ import { REQUESTS_REFRESH_MS } from '../delivery/requests.tsx';
 import { explainGuestStatus } from '../delivery/states.ts';
 import { hasDifferingAddresses } from '../hosts/addresses.ts';
 import { Badge, type SortingHead, Table } from '../parts/layout.tsx';
-import { Ago, ProfileLinks, shortened, Text } from '../parts/text.tsx';
+import { Ago, EnrolledLabel, ProfileLinks, shortened, Text } from '../parts/text.tsx';
 import { type HostFilter, LINKS } from '../state/route.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
@@ -86,6 +86,7 @@ function HostRow({
         <a href={LINKS.host(name)}>
           <bdi>{shortened(name)}</bdi>
         </a>
+        <EnrolledLabel of={host} />
       </th>
       <td class="state">{guestStatus ? <State of={guestStatus} /> : <span class="muted">–</span>}</td>
       <td class="when asked">

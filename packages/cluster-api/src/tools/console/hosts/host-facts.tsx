@@ -28,7 +28,7 @@ export function Details({
   readonly host: ManagedHost;
   readonly listed: RosterHost | null;
 }) {
-  const { addresses, macs = [], identity, profiles } = host;
+  const { addresses, macs = [], identity, profiles, enrolled } = host;
   const members = HOST_MEMBERS.map(
     ([name, { heading }]) => [heading, host[name] && lines([host[name]])] as const,
   );
@@ -43,6 +43,7 @@ export function Details({
           ['Profiles', profiles && <ProfileLinks key="profiles" of={profiles} />],
           // The first of `members` is the instance id. It comes before the VM's rows, so that it is near the VM's UUID.
           ...members.slice(0, 1),
+          ['Enrolled', enrolled && `in ${enrolled.network}, only for the VM with the UUID ${enrolled.uuid}`],
           ['VM', vm && lines([vm.name])],
           ['Hypervisor', vm && <GatewayLink key="gateway" name={vm.gateway} />],
           ['UUID', vm?.uuid],

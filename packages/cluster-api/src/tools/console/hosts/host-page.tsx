@@ -10,6 +10,7 @@ import { HistoryList } from '../history/history-list.tsx';
 import { Select } from '../parts/controls.tsx';
 import { Card, PageHead } from '../parts/layout.tsx';
 import { Empty, Loaded, Notice, Warnings } from '../parts/notice.tsx';
+import { EnrolledLabel } from '../parts/text.tsx';
 import { LINKS } from '../state/route.ts';
 import { hasScope, mayChangeBootFiles, mayChangeHost } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
@@ -73,6 +74,7 @@ export function HostPage({ name, path }: { readonly name: string; readonly path:
   return (
     <>
       <PageHead title={name} parent={PARENT} actions={actions}>
+        {present && <EnrolledLabel of={present} />}
         {status && <StateBadges of={status} />}
         {read.value?.report && <ReportBadge report={read.value.report} />}
       </PageHead>

@@ -1,4 +1,5 @@
 import { canonicalPath } from '@metad/kv-store/internal/path';
+import type { ManagedHost } from '@metad/metad-api/client';
 import { ago, printable } from '../../shared/text.ts';
 import { LINKS } from '../state/route.ts';
 import { mayAccess } from '../state/scopes.ts';
@@ -76,6 +77,21 @@ export function ProfileLinks({ of }: { readonly of: readonly string[] }) {
       </a>
     </span>
   ));
+}
+
+/** Says that a host is enrolled, with the name of its VM. It shows nothing for other hosts. */
+export function EnrolledLabel({ of: { enrolled } }: { readonly of: ManagedHost }) {
+  if (enrolled === undefined) return null;
+  return (
+    <div class="muted">
+      enrolled
+      {enrolled.vm !== '' && (
+        <>
+          : <Text of={enrolled.vm} />
+        </>
+      )}
+    </div>
+  );
 }
 
 export function GatewayLink({ name }: { readonly name: string }) {

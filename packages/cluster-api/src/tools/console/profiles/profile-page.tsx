@@ -9,7 +9,7 @@ import { type ProfileDraft, planProfileRemoval } from '../hosts/profile-plans.ts
 import { Pages } from '../parts/controls.tsx';
 import { Card, Facts, PageHead } from '../parts/layout.tsx';
 import { Empty, Loaded, Warnings } from '../parts/notice.tsx';
-import { count, DataLink, MachineLink, Text } from '../parts/text.tsx';
+import { count, DataLink, EnrolledLabel, MachineLink, Text } from '../parts/text.tsx';
 import { useDraft } from '../state/drafts.ts';
 import { LINKS } from '../state/route.ts';
 import { hasScope } from '../state/scopes.ts';
@@ -95,6 +95,7 @@ function Details({ of: { name, tenant, hosts } }: { readonly of: ManagedProfile 
   const links = value?.items.map((host) => (
     <div key={host.name}>
       <MachineLink of={{ host: host.name, address: null, range: null }} />
+      <EnrolledLabel of={host} />
     </div>
   ));
   return (

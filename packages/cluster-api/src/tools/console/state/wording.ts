@@ -26,6 +26,7 @@ const TYPED_PARAMETERS = new Set(['ip', 'search', 'prefix', 'text']);
 const FIELD_LABELS = new Map<string, string>([
   ...HOST_MEMBERS.map(([name, { heading }]) => [name, heading.toLowerCase()] as const),
   ['macs', 'MAC addresses'],
+  ['enrolled', 'enrolled VM'],
   ...NETWORK_SETTINGS.map(([name, { term, heading }]) => [name, term ?? heading.toLowerCase()] as const),
 ]);
 
