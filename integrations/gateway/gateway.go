@@ -81,6 +81,7 @@ func Run(ctx context.Context, c *config.Config, nodes *relay.Relay, options Opti
 		return err
 	}
 	defer stopServers()
+	nodes.SetInventory(options.Folders.Inventory)
 	go nodes.Run(ctx)
 	if err := g.sync(); err != nil {
 		return err

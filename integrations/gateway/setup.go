@@ -178,6 +178,7 @@ func printPlan(out io.Writer, ports []Port) (withoutMetadata []Port) {
 	}
 	if len(withoutMetadata) > 0 {
 		fmt.Fprintf(out, "Running NICs that get no metadata: %d. Behind a gateway, a host is known by its NIC, not by its IP address.\n", len(withoutMetadata))
+		fmt.Fprintln(out, "In a network with enrollment, a VM gets a host when it next asks for boot files. Otherwise, use `metadctl host add`.")
 	}
 	return withoutMetadata
 }

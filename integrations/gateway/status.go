@@ -65,6 +65,7 @@ func (g *gateway) status() Status {
 		if open := g.ports.open[nic.Index]; open != nil {
 			if last := open.Last(); !last.Time.IsZero() {
 				port.Host, port.LastAnswer = last.Host, &Answer{last.Time.UTC(), last.Status, last.Problem}
+				port.Reason = last.Reason
 			}
 		}
 		status.Ports = append(status.Ports, port)
@@ -85,6 +86,10 @@ func addHosts(ctx context.Context, nodes *relay.Relay, ports []Port) error {
 					var answer relay.Status
 					if answer, failures[i] = nodes.Ask(ctx, &nic); failures[i] == nil {
 						ports[i].Host = answer.Host
+					}
+					// The reason of the last answer is out of date once the NIC has a host.
+					if ports[i].Host != "" {
+						ports[i].Reason = ""
 					}
 				}
 			}
@@ -158,7 +163,7 @@ func (s Status) Print(w io.Writer, now time.Time) {
 			return "none yet"
 		}
 		text := fmt.Sprintf("%d, %s ago", last.Status, max(now.Sub(last.Time), 0).Round(time.Second))
-		return strings.TrimSuffix(text+": "+last.Problem, ": ")
+		return strings.TrimSuffix(text+": "+cmp.Or(last.Problem, port.Reason), ": ")
 	})
 }
 

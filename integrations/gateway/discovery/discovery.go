@@ -46,6 +46,7 @@ type NIC struct {
 	// Source is libvirt, proxmox or attach.
 	Source string `json:"source,omitempty"`
 	State  State  `json:"state"`
+	// Reason says why it is not served. In `status`, it may also say why the VM of a served NIC is not enrolled.
 	Reason string `json:"reason,omitempty"`
 	// NeedsGroup is true if the tap is on none of the networks' bridges or VLANs. The gateway then puts it into the device group
 	// topology.GuardedGroup, so that the guard (nftables rules that stop guests from posing as the metadata service) covers it too.
@@ -70,12 +71,16 @@ func (n *NIC) MarkUnserved(format string, args ...any) {
 // Folders are the places of the files that name NICs.
 type Folders struct {
 	Libvirt, Proxmox string
+	// LibvirtDefinitions has libvirt's stopped domains too. Only Inventory reads it.
+	LibvirtDefinitions string
 	// Run is the gateway's own folder. It must be empty after a reboot, because its files refer to device indexes.
 	Run string
 }
 
 // DefaultFolders are those of a real hypervisor.
-var DefaultFolders = Folders{Libvirt: "/run/libvirt/qemu", Proxmox: "/etc/pve/nodes", Run: "/run/metad-gateway"}
+var DefaultFolders = Folders{
+	Libvirt: "/run/libvirt/qemu", Proxmox: "/etc/pve/nodes", LibvirtDefinitions: "/etc/libvirt/qemu", Run: "/run/metad-gateway",
+}
 
 // Discovery finds the NICs of running VMs. While a folder hangs, it uses the files that it last read from that folder. It is
 // not safe for concurrent use.

@@ -32,7 +32,7 @@ type machine struct {
 }
 
 func newMachine(t *testing.T) *machine {
-	m := &machine{T: t, folders: Folders{t.TempDir(), t.TempDir(), t.TempDir()}, now: time.Now()}
+	m := &machine{T: t, folders: Folders{t.TempDir(), t.TempDir(), t.TempDir(), t.TempDir()}, now: time.Now()}
 	m.restart()
 	return m
 }

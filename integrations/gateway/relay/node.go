@@ -43,6 +43,9 @@ type node struct {
 	wake, endPause chan struct{}
 	// Whether a report is being sent to the node.
 	isReporting atomic.Bool
+	// Whether an inventory is being read or sent. Only the goroutine that has set it may use `inventory`, the latest one.
+	isSendingInventory atomic.Bool
+	inventory          inventory
 	observations
 
 	evictMutex sync.Mutex

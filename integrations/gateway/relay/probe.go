@@ -72,6 +72,8 @@ type Status struct {
 	Host string `json:"host"`
 	// Whether the node asks for the gateway's report on its VMs (report.go), because it does not know the digest in the probe.
 	WantsVMs bool `json:"wantsVms"`
+	// If not empty, the node asks for an inventory (inventory.go) with this id.
+	WantsInventory string `json:"wantsInventory"`
 	// The remaining fields are set only in the answer to a probe. An invited learner sends neither a version nor members.
 	Node    identity `json:"node"`
 	Version uint64   `json:"version"`
@@ -167,6 +169,9 @@ func (r *Relay) probe(ctx context.Context, n *node, timeout time.Duration) probe
 	status, isDraining, err := r.queryStatus(ctx, n, statusRequest(nil, report), timeout)
 	if status.WantsVMs && report != nil {
 		r.sendReport(ctx, n, report)
+	}
+	if status.WantsInventory != "" && r.listVMs != nil {
+		r.sendInventory(ctx, n, status.WantsInventory)
 	}
 	switch {
 	case errors.As(err, new(deniedError)) || errors.Is(err, errNoGateways):

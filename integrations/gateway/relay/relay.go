@@ -104,6 +104,9 @@ type Relay struct {
 	runID string
 	// Nil until SetCondition.
 	report atomic.Pointer[conditionReport]
+	// Nil until SetInventory. `listing` holds a value while listVMs runs.
+	listVMs func() ([]string, error)
+	listing chan struct{}
 }
 
 // New checks the settings. It opens no connection.

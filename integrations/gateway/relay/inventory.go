@@ -1,0 +1,85 @@
+package relay
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+)
+
+// This file sends the inventory: the UUIDs of all VMs that the hypervisor has, running or stopped. A node asks for it with an
+// id in its answers to probes, and relies on a list that was read after it chose that id.
+
+// The most UUIDs that a node accepts.
+const maxInventory = 100_000
+
+var errInventoryHangs = errors.New("the hypervisor's files could not be read in time; its file system may hang")
+
+// inventory is the answer to one question of a node.
+type inventory struct {
+	id      string
+	request *request
+}
+
+// SetInventory sets the function that lists the VMs, or fails if it can't list all. It may block for ever. Call SetInventory
+// before Run. Without it, the relay sends no inventory.
+func (r *Relay) SetInventory(list func() (uuids []string, err error)) {
+	r.listVMs, r.listing = list, make(chan struct{}, 1)
+}
+
+// sendInventory answers in the background. If that fails, the node repeats the id, and gets the same answer.
+func (r *Relay) sendInventory(ctx context.Context, n *node, id string) {
+	if !n.isSendingInventory.CompareAndSwap(false, true) {
+		return
+	}
+	go func() {
+		defer n.isSendingInventory.Store(false)
+		if n.inventory.id != id {
+			n.inventory = r.newInventory(id)
+		}
+		if resp, err := n.exchange(context.WithoutCancel(ctx), n.inventory.request, &r.limits, nil); err == nil {
+			resp.close()
+		}
+	}()
+}
+
+func (r *Relay) newInventory(id string) inventory {
+	uuids, err := r.listInTime()
+	if len(uuids) > maxInventory {
+		err = fmt.Errorf("the hypervisor has more than %d VMs", maxInventory)
+	}
+	body := object{"id": id, "run": r.runID, "uuids": append([]string{}, firstN(uuids, maxInventory)...), "problem": ""}
+	if err != nil {
+		body["problem"] = truncateReason(err.Error())
+	}
+	post := newRequest(http.MethodPost, "/")
+	post.header.Set(queryHeader, "inventory")
+	post.body, _ = json.Marshal(body)
+	return inventory{id, post}
+}
+
+// listInTime starts a new read once the previous one has ended. So a hung file system holds only one thread.
+func (r *Relay) listInTime() ([]string, error) {
+	timeout := time.After(r.limits.inventoryTimeout)
+	select {
+	case r.listing <- struct{}{}:
+	case <-timeout:
+		return nil, errInventoryHangs
+	}
+	var uuids []string
+	done := make(chan error, 1)
+	go func() {
+		defer func() { <-r.listing }()
+		var err error
+		uuids, err = r.listVMs()
+		done <- err
+	}()
+	select {
+	case err := <-done:
+		return uuids, err
+	case <-timeout:
+		return nil, errInventoryHangs
+	}
+}
