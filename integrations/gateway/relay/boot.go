@@ -3,15 +3,24 @@ package relay
 import (
 	"context"
 	"net/http"
+	"path"
 	"regexp"
 	"time"
 )
 
 // This file sets the deadlines for boot files: the documents, such as user-data, that cloud-init fetches while a guest boots.
 
-// The paths of cloud-init's data sources, as in view/cloud-init.ts of the nodes. It allows repeated slashes, because the guest
-// agent tiny-cloud sends them.
-var bootPath = regexp.MustCompile(`^/+(nocloud|openstack|latest|\d{4}-\d\d-\d\d|1\.0/+(?:meta|user)-data)(?:/|$)`)
+// The paths of cloud-init's data sources, as in view/cloud-init.ts of the nodes.
+var bootPath = regexp.MustCompile(`^/(nocloud|openstack|latest|\d{4}-\d\d-\d\d|1\.0/(?:meta|user)-data)(?:/|$)`)
+
+// bootSource returns the data source whose file a request asks for, or "". Like a node, it resolves dot segments and repeated
+// slashes. Otherwise a guest could be enrolled by a request that lacks the facts of its VM.
+func bootSource(incoming *http.Request) string {
+	if match := bootPath.FindStringSubmatch(path.Clean(incoming.URL.Path)); match != nil {
+		return match[1]
+	}
+	return ""
+}
 
 // forwardWithDeadline forwards a request. For cloud-init's boot files, it sets a deadline that suits the data source:
 //   - NoCloud waits for a response without a limit, but cloud-init before 24.4 tries only 11 times. So the gateway
@@ -20,12 +29,12 @@ var bootPath = regexp.MustCompile(`^/+(nocloud|openstack|latest|\d{4}-\d\d-\d\d|
 //     503. So it gets a response within bootTimeout, as do all other sources. Some of those never retry, so the gateway
 //     does while the nodes can't enroll the VM.
 func (p *Port) forwardWithDeadline(ctx context.Context, incoming *http.Request, r *request) (*response, error) {
-	source := bootPath.FindStringSubmatch(incoming.URL.Path)
+	source := bootSource(incoming)
 	needsRetry := func(resp *response, err error) bool { return err == nil && r.isRetryable && resp.couldNotEnroll() }
 	switch {
-	case source == nil || r.isLongLived:
+	case source == "" || r.isLongLived:
 		return p.forward(ctx, r)
-	case source[1] == "nocloud" && r.isRetryable:
+	case source == "nocloud" && r.isRetryable:
 		r.deadline = time.Now().Add(p.relay.limits.noCloudTimeout)
 		needsRetry = func(resp *response, err error) bool {
 			return err != nil || resp.StatusCode == http.StatusServiceUnavailable

@@ -85,7 +85,7 @@ func readRequest(incoming *http.Request, nic NIC, facts *Facts) (*request, *refu
 	}
 	headBytes, headers := len(target), 0
 	// The facts count towards the guest's limit. If they were cut to fit, a guest could choose which of them a node sees.
-	if bootPath.MatchString(incoming.URL.Path) {
+	if bootSource(incoming) != "" {
 		headBytes += r.setFacts(nic, facts)
 	}
 	// http.Server has refused names and values with characters that HTTP forbids.
