@@ -37,6 +37,7 @@ const REPORT = 'metad-api/hosts/report-body';
 const POSTS = 'metad-api/metadata/guest-reports';
 const IDENTITY = 'metad-api/identity/host-identity';
 const TOKENS = 'metad-api/metadata/identity-tokens';
+const ENROLLER = 'metad-api/metadata/enroller';
 const GATEWAYS = 'metad-api/delivery/gateways';
 const READER = 'metad-api/view/leaf-reader';
 const ROUTES = 'metad-api/manage/routes';
@@ -104,6 +105,16 @@ const HOSTS: readonly Row[] = [
   ],
   ['a request for an identity token', size(TOKENS, 'MAX_BODY_BYTES'), '400'],
   ['signing keys of a voter', count('kv-store/commands/issuer', 'MAX_NODE_KEYS'), 'a new key waits'],
+  [
+    'enrolled hosts of a network',
+    `${count('kv-store/apply/hosts/enrollment', 'DEFAULT_ENROLL_LIMIT')} by default`,
+    '[refused](enrollment.md#refusals)',
+  ],
+  [
+    'enrollments per gateway and node',
+    `${count(ENROLLER, 'ENROLLMENT_RATE.burst')}, then one in ${time(ENROLLER, 'ENROLLMENT_RATE.intervalMs')}`,
+    '503',
+  ],
   ['networks with settings', count('metad-api/hosts/networks', 'MAX_NETWORKS'), '400'],
   ['proxies of a network', count('metad-api/client/network-settings', 'MAX_PROXIES'), '400'],
   ['listeners per node', count('cluster-api/common/values/values', 'MAX_NETWORK_LISTENERS'), 'no start'],

@@ -20,7 +20,7 @@ const EXIT_MEANINGS: Record<keyof typeof EXIT, string> = {
 
 const INTRODUCTION = `# metadctl
 
-This page is generated from the program. \`metadctl COMMAND --help\` explains each option. An option can have hyphens or underscores:
+This page is generated from the program. \`metadctl COMMAND --help\` lists and explains the options of a command. An option can have hyphens or underscores:
 \`--dry-run\` is \`--dry_run\`.
 
 Exit codes: ${Object.entries(EXIT_MEANINGS)
@@ -34,27 +34,25 @@ Commands that talk to a cluster take these options. A [context](#setup) saves a 
 const commands = listedCommands();
 
 /** Options with a variable belong to the connection or to the output. They are the same for all commands. */
-function optionsOf({ command }: ListedCommand, areShared: boolean) {
-  return command.options.filter(({ envVar, hidden }) => !hidden && (envVar !== undefined) === areShared);
+function sharedOptionsOf({ command }: ListedCommand) {
+  return command.options.filter(({ envVar, hidden }) => !hidden && envVar !== undefined);
 }
 
 function sharedOptions(): string {
   const get = commands.find(({ path }) => path === 'get');
   if (get === undefined) throw new Error('metadctl has no command "get"');
   const help = get.command.createHelp();
-  return optionsOf(get, true)
+  return sharedOptionsOf(get)
     .map((option) => `- \`${option.flags}\`: ${help.optionDescription(option)}`)
     .join('\n');
 }
 
 function entryOf(listed: ListedCommand): string {
   const usage = `${listed.path} ${listed.command.usage().replace('[options]', '').trim()}`.trim();
-  const options = optionsOf(listed, false).map(({ flags }) => `\`${flags}\``);
-  const line = `- **\`${usage}\`**: ${listed.command.description()}`;
-  return options.length === 0 ? line : `${line}\n  ${options.join(', ')}`;
+  return `- **\`${usage}\`**: ${listed.command.description()}`;
 }
 
-test('docs/metadctl.md lists the commands and options of the program', async () => {
+test('docs/metadctl.md lists the commands of the program', async () => {
   const sections = [...Map.groupBy(commands, ({ group }) => group)].flatMap(([group, members]) => [
     `## ${group}`,
     members.map(entryOf).join('\n'),

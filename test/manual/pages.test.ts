@@ -76,8 +76,8 @@ test('the guide can be read in an hour, and the manual stays short', () => {
   const wordsIn = (folder: string): number =>
     pages.filter(({ path }) => path.startsWith(folder)).flatMap(({ text }) => text.match(/\S+/g) ?? [])
       .length;
-  expect(wordsIn('docs/guide/')).toBeLessThanOrEqual(12_000);
-  expect(wordsIn('docs/')).toBeLessThan(60_000);
+  expect(wordsIn('docs/guide/')).toBeLessThan(9000);
+  expect(wordsIn('docs/')).toBeLessThan(58_500);
 });
 
 test('the links in messages, alerts, packages and earlier releases lead to their page', () => {
