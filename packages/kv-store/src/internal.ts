@@ -8,7 +8,13 @@
 export { REPAIR_AUTHOR } from './apply/command-applier.ts';
 export { ERASED } from './apply/history/history-changes.ts';
 export type { AccessPrior, EarlierAccess } from './apply/hosts/earlier-access.ts';
-export { DEFAULT_ENROLL_LIMIT, findEnrollmentObstacle, type VmFacts } from './apply/hosts/enrollment.ts';
+export {
+  DEFAULT_ENROLL_LIMIT,
+  type EnrolledCounts,
+  findEnrollmentObstacle,
+  profilesOfNetwork,
+  type VmFacts,
+} from './apply/hosts/enrollment.ts';
 export { isUnset } from './apply/hosts/network-record.ts';
 export { firstGrantOf, hostsToRegister } from './apply/hosts/registration.ts';
 export {

@@ -180,7 +180,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   const claimants = createBudgetAccounts({ feed, entitlements, callers, maxRecords });
   const common = { feed, clock };
   const vmReports = new VmReports(clock);
-  const inventories = new Inventories(vmReports, clock);
+  const inventories = new Inventories(vmReports, clock, feed);
   const heard = { ...common, replica, gateways, vmReports };
   const gatewayQueries = new GatewayQueries(heard);
   const deliveryTracker = new DeliveryTracker({

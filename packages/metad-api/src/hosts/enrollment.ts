@@ -1,5 +1,6 @@
 import type { StateView } from '@metad/kv-store';
 import {
+  type EnrolledCounts,
   findEnrollmentObstacle,
   MAX_HOST_PROFILES,
   networkNameOf,
@@ -10,7 +11,7 @@ import { unreachable } from '@metad/raft-core';
 // Enrollment gives a VM a host when it first asks for boot files. This file says which VM an enrolled host serves, and
 // why a VM is not enrolled. The reasons are for operators, never for guests: they name other hosts.
 
-/** Begins each reason. With it, the request log lists a NIC as unknown even if its MAC address has a host. */
+/** Begins each reason. */
 export const NOT_ENROLLED = 'not enrolled: ';
 
 /** The host that has a NIC. */
@@ -42,12 +43,13 @@ export function explainNotEnrolled(
   view: StateView,
   nic: string,
   vm: Omit<VmFacts, 'network'>,
+  counts?: EnrolledCounts,
 ): string | null {
-  const reason = findReason(view, nic, { ...vm, network: networkNameOf(nic) });
+  const reason = findReason(view, nic, { ...vm, network: networkNameOf(nic) }, counts);
   return reason === null ? null : NOT_ENROLLED + reason;
 }
 
-function findReason(view: StateView, nic: string, vm: VmFacts): string | null {
+function findReason(view: StateView, nic: string, vm: VmFacts, counts?: EnrolledCounts): string | null {
   const reused = (mac: string, host: string) =>
     `${mac} is enrolled for another VM, as ${host}; change it, or if that VM is gone, run metadctl host prune`;
   const holder = readHolder(view, nic);
@@ -57,7 +59,7 @@ function findReason(view: StateView, nic: string, vm: VmFacts): string | null {
       ? `${holder.host} serves only the VM with its UUID, and the gateway names none; upgrade the gateway, or restore the UUID`
       : reused('its MAC address', holder.host);
   }
-  const obstacle = findEnrollmentObstacle(view.registry(), vm);
+  const obstacle = findEnrollmentObstacle(view.registry(), vm, counts);
   switch (obstacle?.cause) {
     case undefined:
     case 'off':
@@ -71,7 +73,7 @@ function findReason(view: StateView, nic: string, vm: VmFacts): string | null {
         ? reused(obstacle.nic, obstacle.host)
         : `the VM has a host; run metadctl host bind ${obstacle.host} ${nic}`;
     case 'uuidTaken':
-      return `a host has its UUID; give the VM a new one, or if it is that VM, run metadctl host bind ${obstacle.host} ${nic}`;
+      return `a host has its UUID; change it, or if it is that VM, run metadctl host bind ${obstacle.host} ${nic}`;
     case 'noUuid':
       return 'the gateway names no UUID for the VM; give it one, upgrade a gateway of 0.6.0, or use metadctl host add';
     case 'tooManyProfiles':

@@ -33,7 +33,7 @@ const NIC = /^((?:[0-9a-f]{2}:){5}[0-9a-f]{2})@(.*)$/;
 const NO_NIC = refuse(badRequest('X-Metad-Gateway-Nic: expected a NIC such as 52:54:00:00:00:13@lan'));
 
 /** A node ignores further NICs and tags of a VM. */
-const MAX_FACTS = 64;
+export const MAX_FACTS = 64;
 
 /** What a gateway says about the guest that sent a request. See `Caller`. */
 interface NamedNic {

@@ -82,7 +82,7 @@ interface ReportParts {
 
 /**
  * Takes the reports of guests: cloud-init's `phone_home`, and the password that cloudbase-init posts. These are the
- * only writes of the metadata port.
+ * only writes whose content a guest chooses.
  *
  * The owner of the address is noted when the request arrives. After the body and a read barrier, the caller is
  * identified again. So a stale node never files a report under the previous owner of the address.

@@ -283,6 +283,8 @@ export class Sessions {
     if (client === null || permit.owner === undefined) return null;
     const now = owners.get(client);
     if (permit.owner !== null && !isSameMachine(permit.owner, now)) return 'handover';
+    // The first owner of a NIC may be the enrolled host of another VM.
+    if (permit.owner === null && now !== null && callers.identify(permit.request).refusal) return 'handover';
     permit.owner = now ?? permit.owner;
     return null;
   }

@@ -47,7 +47,14 @@ function profilesFor({ enroll = [], enrollChoices = [] }: EnrollSettings, tags: 
   return [...new Set([...enroll, ...enrollChoices.filter((name) => wanted.has(lower(name)))])];
 }
 
-export function findEnrollmentObstacle(registry: RegistryView, vm: VmFacts): EnrollmentObstacle | null {
+/** The number of enrolled hosts by network. Calls on the same state can share it, because counting reads a row for each. */
+export type EnrolledCounts = Map<string, number>;
+
+export function findEnrollmentObstacle(
+  registry: RegistryView,
+  vm: VmFacts,
+  counts: EnrolledCounts = new Map(),
+): EnrollmentObstacle | null {
   const settings = settingsOf(registry, vm.network);
   if (!settings.enroll?.length) return { cause: 'off' };
   for (const nic of vm.nics) {
@@ -62,7 +69,9 @@ export function findEnrollmentObstacle(registry: RegistryView, vm: VmFacts): Enr
   if (host !== undefined) return { cause: 'uuidTaken', host };
   if (profilesFor(settings, vm.tags).length > MAX_HOST_PROFILES) return { cause: 'tooManyProfiles' };
   const limit = settings.enrollLimit ?? DEFAULT_ENROLL_LIMIT;
-  const { count } = registry.span('enrolled', { prefix: indexName(vm.network, ''), limit });
+  const count =
+    counts.get(vm.network) ?? registry.span('enrolled', { prefix: indexName(vm.network, ''), limit }).count;
+  counts.set(vm.network, count);
   return count < limit ? null : { cause: 'full', limit };
 }
 

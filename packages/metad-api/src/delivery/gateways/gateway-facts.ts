@@ -1,6 +1,8 @@
 import type { StateView } from '@metad/kv-store';
+import type { EnrolledCounts } from '@metad/kv-store/internal';
 import type { GatewayNic } from '../../client/managed-gateways.ts';
 import { explainNotEnrolled, isOtherVm, readHolder } from '../../hosts/enrollment.ts';
+import { MAX_FACTS } from '../../hosts/gateways.ts';
 import type { GatewayReport } from './gateway-report.ts';
 import { type Sender, SILENCE_MS } from './vm-reports.ts';
 
@@ -31,18 +33,9 @@ export function factsOf(senders: readonly Sender[], now: number) {
 /** Returns the gateway's NICs, the unserved ones first, and its warnings. */
 export function detailsOf(senders: readonly Sender[], view: StateView) {
   const reports = reportsOf(senders);
+  const counts: EnrolledCounts = new Map();
   const nics = reports.flatMap(({ served, body }): GatewayNic[] => [
-    ...[...served].map(([client, { nic, name: vm, uuid }]): GatewayNic => {
-      const [mac = '', network = ''] = nic.split('@');
-      const holder = readHolder(view, client);
-      const host = isOtherVm(holder, uuid) ? null : (holder?.host ?? null);
-      // A report has neither the tags of a VM nor its id. Its name and UUID are close enough for an explanation.
-      const sameVm = () =>
-        [...served].flatMap(([one, its]) => (its.uuid === uuid && its.name === vm ? one : []));
-      const reason =
-        host === null ? explainNotEnrolled(view, client, { uuid, nics: sameVm(), tags: [] }) : null;
-      return { state: 'served', mac, network, vm, uuid, tap: '', reason: reason ?? '', host };
-    }),
+    ...servedNics(served, view, counts),
     ...body.unserved.map(({ name: vm, ...nic }) => ({ ...nic, vm, uuid: '', host: null })),
   ]);
   return {
@@ -53,6 +46,21 @@ export function detailsOf(senders: readonly Sender[], view: StateView) {
       ...body.warnings,
     ]),
   };
+}
+
+/** A report has no tags, so a VM whose tags choose too many profiles gets no reason here. */
+function servedNics(served: GatewayReport['served'], view: StateView, counts: EnrolledCounts): GatewayNic[] {
+  // Nor has it the id of a VM. Its UUID and name are close enough for an explanation.
+  const vms = Map.groupBy(served, ([, { uuid, name }]) => `${uuid} ${name}`);
+  return [...served].map(([client, { nic, name: vm, uuid }]) => {
+    const [mac = '', network = ''] = nic.split('@');
+    const holder = readHolder(view, client);
+    const host = isOtherVm(holder, uuid) ? null : (holder?.host ?? null);
+    const others = vms.get(`${uuid} ${vm}`)?.slice(0, MAX_FACTS) ?? [];
+    const facts = { uuid, nics: [client, ...others.map(([one]) => one)], tags: [] };
+    const reason = host === null ? explainNotEnrolled(view, client, facts, counts) : null;
+    return { state: 'served', mac, network, vm, uuid, tap: '', reason: reason ?? '', host };
+  });
 }
 
 /**

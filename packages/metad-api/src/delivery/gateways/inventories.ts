@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { z } from 'zod';
 import { UUID } from '../../http/gateway-protocol.ts';
 import { badRequest, type Problem } from '../../http/problem.ts';
+import type { ChangeFeed } from '../../wait/change-feed.ts';
 import type { Clock } from '../../wait/deadlines.ts';
 import { parseWithSchema } from '../peer-queries/parse-json.ts';
 import { listOf } from './gateway-report.ts';
@@ -39,9 +40,11 @@ interface Round {
 export class Inventories {
   readonly #vmReports: VmReports;
   readonly #clock: Clock;
+  readonly #feed: ChangeFeed;
   readonly #rounds = new Map<string, Round>();
 
-  constructor(vmReports: VmReports, clock: Clock) {
+  constructor(vmReports: VmReports, clock: Clock, feed: ChangeFeed) {
+    this.#feed = feed;
     this.#vmReports = vmReports;
     this.#clock = clock;
   }
@@ -82,7 +85,7 @@ export class Inventories {
     this.#rounds.set(id, { gateways, answers, missing });
     await new Promise<void>((resolve) => {
       const stop = this.#clock.every(CHECK_MS, () => {
-        if (this.#clock.now() < deadline && ![...gateways].every(hasAnswered)) return;
+        if (this.#feed.isLive && this.#clock.now() < deadline && ![...gateways].every(hasAnswered)) return;
         stop();
         resolve();
       });

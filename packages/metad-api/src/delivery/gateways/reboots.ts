@@ -2,7 +2,6 @@ import type { StateView } from '@metad/kv-store';
 import type { HostRecord } from '@metad/kv-store/internal';
 import { isForOtherAgent } from '../../boot/user-data/other-agents.ts';
 import type { HostVm, RebootState } from '../../client/delivery-vms.ts';
-import { isOtherVm } from '../../hosts/enrollment.ts';
 import { fileReader } from '../../view/boot-files.ts';
 import type { Vm, VmReports } from './vm-reports.ts';
 
@@ -34,7 +33,7 @@ export function offerOf(view: StateView, name: string, host: HostRecord): BootOf
 
 /** Null if no gateway reports a running VM of the host. */
 export function vmOfHost(view: StateView, name: string, host: HostRecord, reports: VmReports): HostVm | null {
-  const running = reports.find(host.addresses).filter(({ uuid }) => !isOtherVm(host.enrolled, uuid));
+  const running = reports.find(host.addresses, host.enrolled);
   return running.length === 0 ? null : describeVms(running, offerOf(view, name, host));
 }
 

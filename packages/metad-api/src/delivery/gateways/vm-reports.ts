@@ -1,5 +1,7 @@
+import type { HostRecord } from '@metad/kv-store/internal';
 import { Groups } from '../../compact-set.ts';
 import type { GatewayKey } from '../../credentials/gateway-keys.ts';
+import { isOtherVm } from '../../hosts/enrollment.ts';
 import type { Clock } from '../../wait/deadlines.ts';
 import { type GatewayReport, type ServedNic, shortened } from './gateway-report.ts';
 
@@ -177,12 +179,15 @@ export class VmReports {
     else this.#byName.delete(sender.name);
   }
 
-  /** Returns the running VMs with these NICs, once for each NIC. During a migration, a NIC has two. */
-  find(clients: readonly string[]): Vm[] {
+  /**
+   * Returns the running VMs with these NICs, once for each NIC. During a migration, a NIC has two. For an enrolled host,
+   * only the VM with its UUID counts.
+   */
+  find(clients: readonly string[], enrolled?: HostRecord['enrolled']): Vm[] {
     return clients.flatMap((nic) =>
       this.#runningAt(nic).flatMap(({ name: gateway, report }) => {
         const vm = report?.served.get(nic);
-        return vm === undefined ? [] : { ...vm, nic, gateway };
+        return vm === undefined || isOtherVm(enrolled, vm.uuid) ? [] : { ...vm, nic, gateway };
       }),
     );
   }

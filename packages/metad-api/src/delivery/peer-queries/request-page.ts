@@ -1,8 +1,6 @@
-import { isMacClient } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import { CLAIM_STEPS, claimedVersion } from '../../client/claim.ts';
 import { itemsOf } from '../../compact-set.ts';
-import { NOT_ENROLLED } from '../../hosts/enrollment.ts';
 import { MAX_VM_NAME_BYTES, UUID } from '../../http/gateway-protocol.ts';
 import { StepMeter, type Steps } from '../../steps.ts';
 import {
@@ -202,16 +200,10 @@ function* fill(page: Page, query: RequestQuery, log: RequestLog): Steps<number |
   return null;
 }
 
-/**
- * Whether an address is an unknown client, is in a range and was last told to wait for its boot files, or was last used by
- * a VM that is not enrolled.
- */
+/** Whether an address is an unknown client, or is in a range and was last told to wait for its boot files. */
 function awaitsRegistration(record: ClientRecord): boolean {
   const { type } = record.category;
-  if (type === 'nobody') return true;
-  if (type !== 'range' && !isMacClient(record.client)) return false;
-  const reason = record.entries()[0]?.reason;
-  return reason?.startsWith(NOT_ENROLLED) || (type === 'range' && reason === HELD_GUEST);
+  return type === 'nobody' || (type === 'range' && record.entries()[0]?.reason === HELD_GUEST);
 }
 
 /** Adds the newest requests of all clients. Returns null unless there are more than were added. */

@@ -5,7 +5,8 @@ import { type GuestStatus, NEVER, type Refusal } from './refusal.ts';
 
 /**
  * The prefix of the record name for a request that names no client, such as a proxy's without `X-Forwarded-For`. The
- * prefix keeps such requests from counting for a host that has the sender's address.
+ * prefix keeps such requests from counting for a host that has the sender's address. It is also used for a VM that has
+ * the MAC address of another VM's enrolled host.
  */
 export const UNIDENTIFIED = '?';
 

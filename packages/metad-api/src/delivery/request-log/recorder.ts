@@ -231,7 +231,8 @@ export class Recorder {
   }
 
   #nameOf({ caller, request }: TrackedRequest): string {
-    return caller?.client ?? UNIDENTIFIED + (this.#peerOf(request) ?? '');
+    if (caller?.client) return caller.refusal ? UNIDENTIFIED + caller.client : caller.client;
+    return UNIDENTIFIED + (this.#peerOf(request) ?? '');
   }
 
   #peerOf({ peerAddress, network }: ApiRequest): string | null {

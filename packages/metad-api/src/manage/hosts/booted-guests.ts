@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Operations, StateView, Version } from '@metad/kv-store';
-import { isMacClient, type PutHost } from '@metad/kv-store/internal';
+import { type HostRecord, isMacClient, type PutHost } from '@metad/kv-store/internal';
 import { type BootOffer, describeVms, offerOf, PROTECTION } from '../../delivery/gateways/reboots.ts';
 import type { Vm, VmReports } from '../../delivery/gateways/vm-reports.ts';
 import type { DeliveryTracker } from '../../delivery/peer-queries/delivery-tracker.ts';
@@ -22,6 +22,7 @@ interface Parts {
 export interface BootChange {
   readonly name: string;
   readonly addresses: readonly string[];
+  readonly enrolled?: HostRecord['enrolled'];
   /** What the guest gets after the write. The instance id is empty if a new host will get a random one. */
   readonly after: BootOffer;
   /** Null if the host gets its first boot files. `born` is the version that created the host. */
@@ -63,6 +64,7 @@ export function findBootChanges(view: StateView, operations: Operations): BootCh
     return {
       name,
       addresses: host.addresses,
+      enrolled: host.enrolled,
       after,
       before: { instanceId: present.instanceId, born: host.born },
     };
@@ -76,7 +78,7 @@ export async function warningsOfBootedGuests(
   parts: Parts,
 ): Promise<string[]> {
   if (changes.length === 0) return [];
-  const vmsOf = ({ addresses }: BootChange) => parts.vmReports.find(addresses);
+  const vmsOf = ({ addresses, enrolled }: BootChange) => parts.vmReports.find(addresses, enrolled);
   const unreported = changes.filter((one) => one.before !== null && vmsOf(one).length === 0);
   const unbooted = await findUnbooted(unreported, parts);
   const found = changes.flatMap((change) => {

@@ -1,5 +1,11 @@
 import { type Operations, type StateView, segmentsOf } from '@metad/kv-store';
-import { type AccessChange, type Grant, PROFILES, profilePathOf } from '@metad/kv-store/internal';
+import {
+  type AccessChange,
+  type Grant,
+  PROFILES,
+  profilePathOf,
+  profilesOfNetwork,
+} from '@metad/kv-store/internal';
 import { quote } from '../../render/quote.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../steps.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
@@ -41,7 +47,8 @@ export class ForeignProfiles {
     this.#owners = new Map(newTenants);
   }
 
-  *describe(changes: readonly AccessChange[]): Steps<string[]> {
+  *describe(changes: readonly AccessChange[], operations: Operations): Steps<string[]> {
+    for (const one of operations) if (one.type === 'setNetwork') this.#checkNetwork(one.name, one.value);
     for (const change of changes) {
       if (this.#warnings.size >= MAX_WARNINGS) break;
       if (change.type === 'host') this.#checkList(change);
@@ -52,6 +59,15 @@ export class ForeignProfiles {
     for (const [profile, owner] of this.#newTenants)
       if (owner !== '' && this.#warnings.size < MAX_WARNINGS) yield* this.#checkUsers(profile, changedHosts);
     return [...this.#warnings].slice(0, MAX_WARNINGS);
+  }
+
+  /** An enrolled host has no tenant, and nobody reviews the write that makes it. So its network gets the warning. */
+  #checkNetwork(network: string, settings: string): void {
+    for (const profile of profilesOfNetwork(settings))
+      if (this.#isForeign(profile, ''))
+        this.#warnings.add(
+          `any new VM in the network ${quote(network)} can read ${this.#describeProfile(profile)}`,
+        );
   }
 
   /**
@@ -128,10 +144,11 @@ export class ForeignProfiles {
 
   #warn(profile: string, reader: string, tenant: string): void {
     const its = tenant === '' ? 'has no tenant' : `has the tenant ${quote(tenant)}`;
-    const owner = quote(this.#owners.get(profile) ?? '');
-    this.#warnings.add(
-      `${quote(reader)} ${its}, but reads the profile ${quote(profile)} of the tenant ${owner}`,
-    );
+    this.#warnings.add(`${quote(reader)} ${its}, but reads ${this.#describeProfile(profile)}`);
+  }
+
+  #describeProfile(profile: string): string {
+    return `the profile ${quote(profile)} of the tenant ${quote(this.#owners.get(profile) ?? '')}`;
   }
 }
 

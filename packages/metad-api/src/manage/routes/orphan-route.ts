@@ -5,7 +5,7 @@ import { z } from 'zod';
 import type { OrphanList } from '../../client/managed-hosts.ts';
 import { gatewayKeysIn } from '../../credentials/gateway-keys.ts';
 import { EXPECTED_NETWORK, NETWORK_NAME } from '../../http/client-name.ts';
-import { type Checked, ok, refuse, tooManyRequests } from '../../http/problem.ts';
+import { type Checked, ok, refuse, tooManyRequests, unavailable } from '../../http/problem.ts';
 import { addRoute } from '../../routing/add-route.ts';
 import type { PortApp } from '../../routing/context.ts';
 import { needs, queryOf, response, type ShapeOf } from '../../routing/schemas.ts';
@@ -74,6 +74,7 @@ async function findOrphans(network: string | undefined, parts: ManageParts): Pro
     if (inventories.openRounds >= MAX_OPEN_ROUNDS)
       return refuse(tooManyRequests('this node is already asking the gateways for their VMs; try again'));
     const failures = await inventories.collect(gateways.value, missing);
+    if (!feed.isLive) return refuse(unavailable('this node is stopping'));
     if (failures.length > 0) return refuse({ reason: 'conflict', message: describeFailures(failures) });
   }
   // A VM may run behind a gateway of another network.

@@ -50,7 +50,9 @@ export async function reviewWrite(
   return {
     warnings: [
       ...(mayReadRules || isolation.length === 0 ? isolation : [SHOWS_MORE]),
-      ...(await inTurns(new ForeignProfiles(feed, write.newTenants).describe(mayReadRules ? access : []))),
+      ...(await inTurns(
+        new ForeignProfiles(feed, write.newTenants).describe(mayReadRules ? access : [], operations),
+      )),
       ...write.warnings,
       ...(await warningsOfNewMacs(operations, feed, write.identity)),
       ...(await warningsOfBootedGuests(write.bootChanges, mayReadRules, parts)),

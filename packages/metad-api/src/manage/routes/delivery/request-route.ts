@@ -174,15 +174,12 @@ function newestFirst(a: SeenRequest, b: SeenRequest): number {
   return b.time - a.time || a.node - b.node || Number(a.client > b.client) - Number(a.client < b.client);
 }
 
-/** Whether a request came from a VM that has the MAC address of another VM's enrolled host. */
-function isOfOtherVm(view: StateView, { client, place }: SeenRequest): boolean {
-  return place != null && isOtherVm(readHolder(view, client), place.uuid);
-}
-
-/** A range does not count for a guest that was told to wait for its registration. */
-function hasOwner(view: StateView, request: SeenRequest): boolean {
-  const { client, reason } = request;
-  if (client.startsWith(UNIDENTIFIED) || isOfOtherVm(view, request)) return false;
+/** A range does not count for a guest that was told to wait for its registration, nor does the host of another VM. */
+function hasOwner(view: StateView, { client, reason, place }: SeenRequest): boolean {
+  if (client.startsWith(UNIDENTIFIED)) {
+    const holder = place && readHolder(view, client.slice(UNIDENTIFIED.length));
+    return Boolean(holder) && !isOtherVm(holder, place?.uuid);
+  }
   return isRegistered(view, client) || (reason !== HELD_GUEST && findRange(view.registry(), client) !== null);
 }
 
@@ -194,9 +191,9 @@ function requestOf(view: StateView, request: SeenRequest): GuestRequest {
     time: new Date(request.time).toISOString(),
     node,
     address: identified ? client : client.slice(UNIDENTIFIED.length),
-    identified,
-    host:
-      binding !== undefined && version >= binding.since && !isOfOtherVm(view, request) ? binding.host : null,
+    // Only a NIC has a place.
+    identified: identified || Boolean(place),
+    host: binding !== undefined && version >= binding.since ? binding.host : null,
     ...(place && { gateway: place.gateway }),
     ...(place?.vm && { vm: place.vm }),
     ...(place?.uuid && { uuid: place.uuid }),
