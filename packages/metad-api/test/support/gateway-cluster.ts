@@ -6,7 +6,7 @@ import { onTestFinished } from 'vitest';
 import type { GatewayDetails, GatewayStatusList } from '../../src/client/managed-gateways.ts';
 import { markAsGateway, NIC_HEADER, QUERY_HEADER, REPORT_HEADER } from '../../src/http/gateway-protocol.ts';
 import type { GatewayStream } from '../../src/http/stream-exchange.ts';
-import { createMetadApps, type MetadApps } from '../../src/metad-apps.ts';
+import { createMetadApps, type MetadApps, type MetadDependencies } from '../../src/metad-apps.ts';
 import type { Replica } from '../../src/replica.ts';
 import { DEFAULT_METAD_SETTINGS } from '../../src/settings.ts';
 import { newGatewayKey } from './gateway-node.ts';
@@ -25,6 +25,15 @@ export interface Hypervisor {
   nodes: readonly number[];
   /** Null: release 0.6.0. */
   report: object | null;
+  /** Makes the list of all its VMs, when a node asks for it. */
+  inventory?: () => { readonly uuids: readonly string[]; readonly problem?: string } | null;
+}
+
+export interface RelayedAnswer {
+  /** 0: no answer, as after a reset. */
+  status: number;
+  readonly headers: Headers;
+  text: string;
 }
 
 /** Two voters and a learner that share one state, and the gateways that probe them at each tick. There are no sockets. */
@@ -41,9 +50,11 @@ export class GatewayCluster {
   /** Replaces the answers of the learner. */
   forge: ((query: { readonly kind: string; readonly from: number }) => string) | null = null;
   readonly #apps = new Map<number, MetadApps>();
+  readonly #parts: Partial<MetadDependencies>;
   #hypervisors = 0;
 
-  constructor(level = MAX_FEATURE_LEVEL) {
+  constructor(level = MAX_FEATURE_LEVEL, parts: Partial<MetadDependencies> = {}) {
+    this.#parts = parts;
     this.replica.applyAll([{ type: 'setFeatureLevel', level }]);
     this.restart(...NODES);
     onTestFinished(() => {
@@ -57,7 +68,7 @@ export class GatewayCluster {
       this.#apps.get(id)?.stop();
       const parts = { replica: this.#replicaOf(id), clock: this.clock, settings: DEFAULT_METAD_SETTINGS };
       const onError = (error: unknown) => void Promise.reject(error);
-      this.#apps.set(id, createMetadApps({ ...parts, onError, gatewayPollMs: TICK_MS }));
+      this.#apps.set(id, createMetadApps({ ...parts, ...this.#parts, onError, gatewayPollMs: TICK_MS }));
     }
   }
 
@@ -101,9 +112,9 @@ export class GatewayCluster {
   }
 
   /** Returns the fingerprint. */
-  async addKey(name: string, expires: string | null = null): Promise<string> {
+  async addKey(name: string, expires: string | null = null, networks = ['red']): Promise<string> {
     const { publicKey, fingerprint } = newGatewayKey();
-    await this.manage('PUT', `/v1/gateways/${name}`, { networks: ['red'], publicKey, expires });
+    await this.manage('PUT', `/v1/gateways/${name}`, { networks, publicKey, expires });
     return fingerprint;
   }
 
@@ -127,18 +138,25 @@ export class GatewayCluster {
   async probe(hypervisor: Hypervisor, node: number): Promise<number> {
     const body = hypervisor.report && JSON.stringify({ ...HEALTHY, ...hypervisor.report });
     const digest = body && { [REPORT_HEADER]: hash('sha256', body) };
-    const answer = await this.#send(hypervisor, node, { [QUERY_HEADER]: 'status', ...digest });
-    if (body === null || !answer.text.includes('wantsVms')) return answer.status;
-    return (await this.#send(hypervisor, node, { ':method': 'POST', [QUERY_HEADER]: 'vms', ...digest }, body))
-      .status;
+    const post = (query: string, text: string) =>
+      this.send(hypervisor, node, { ':method': 'POST', [QUERY_HEADER]: query, ...digest }, text).ended;
+    const first = await this.send(hypervisor, node, { [QUERY_HEADER]: 'status', ...digest }).ended;
+    if (body === null || first.status !== 200) return first.status;
+    const { wantsVms, wantsInventory: id } = JSON.parse(first.text);
+    const last = wantsVms ? await post('vms', body) : first;
+    const inventory = id && hypervisor.inventory?.();
+    if (!inventory) return last.status;
+    const { run = '' } = JSON.parse(body);
+    return (await post('inventory', JSON.stringify({ id, run, problem: '', ...inventory }))).status;
   }
 
   async askAsGuest(hypervisor: Hypervisor, nic: string): Promise<void> {
-    await this.#send(hypervisor, hypervisor.nodes[0] ?? 1, { [NIC_HEADER]: nic });
+    await this.send(hypervisor, hypervisor.nodes[0] ?? 1, { [NIC_HEADER]: nic }).ended;
   }
 
-  async #send({ key, address }: Hypervisor, node: number, headers: object, body = '') {
-    const answer = { status: 0, text: '' };
+  /** Begins a request. `answer` grows until it has ended. */
+  send({ key, address }: Hypervisor, node: number, headers: object, body = '') {
+    const answer: RelayedAnswer = { status: 0, headers: new Headers(), text: '' };
     const stream = new Duplex({
       read: () => undefined,
       write(chunk, _, done) {
@@ -148,7 +166,10 @@ export class GatewayCluster {
     });
     stream.push(body);
     stream.push(null);
-    const respond = ([, status]: [string, number]) => Object.assign(answer, { status });
+    const respond = ([, status, ...fields]: [string, number, ...string[]]) => {
+      answer.status = status;
+      for (let i = 0; i < fields.length; i += 2) answer.headers.append(fields[i] ?? '', fields[i + 1] ?? '');
+    };
     const socket = Object.assign(new EventEmitter(), { remoteAddress: address });
     const request = {
       stream: Object.assign(stream, { respond }),
@@ -157,10 +178,10 @@ export class GatewayCluster {
       port: {},
     } as unknown as GatewayStream;
     markAsGateway(request.socket, key);
+    stream.once('finish', () => stream.destroy());
+    const ended = once(stream, 'close').then(() => answer);
     this.apps(node).serveStream(request);
-    await once(stream, 'finish');
-    stream.destroy();
-    return answer;
+    return { answer, ended, leave: () => void stream.destroy() };
   }
 
   async list(at = 1): Promise<GatewayStatusList> {
