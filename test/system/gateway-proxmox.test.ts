@@ -10,6 +10,7 @@ import { buildGateway } from '../harness/agent.ts';
 import { METAD, METADCTL, testEnvironment } from '../harness/script-process.ts';
 import { waitUntil } from '../harness/wait-until.ts';
 import { APT_INSTALL } from './debian.ts';
+import { commandsIn } from './document.ts';
 import { Machines } from './machines.ts';
 import { ROOT, sh } from './shell.ts';
 
@@ -19,14 +20,14 @@ import { ROOT, sh } from './shell.ts';
 const PACKAGES = `${APT_INSTALL} ifupdown bridge-utils iproute2 procps iptables nftables`;
 const [OPERATOR, HYPERVISOR] = ['10.0.0.9', '10.0.0.21'];
 const [MAC_3, MAC_4] = ['bc:24:11:00:00:13', 'bc:24:11:00:00:14'];
+const GUIDE = 'docs/guide/boot-a-vm.md';
 const CONFIGS = '/etc/pve/nodes/pve/qemu-server';
 
 const FUNCTIONS = `${readFileSync(join(ROOT, 'test/e2e/gateway/machines.sh'), 'utf8')}
+  # configure ID: gives a running VM its address.
+  configure() { ip -n vm$1 address add 10.0.0.\${1#1}/24 dev eth0; ip -n vm$1 route add default dev eth0; }
   # power ID: starts a VM, and gives it the address that its filter allows.
-  power() {
-    echo 10.0.0.\${1#1} > /etc/pve/firewall/$1.fw; qm start $1
-    ip -n vm$1 address add 10.0.0.\${1#1}/24 dev eth0; ip -n vm$1 route add default dev eth0
-  }
+  power() { echo 10.0.0.\${1#1} > /etc/pve/firewall/$1.fw; qm start $1; configure $1; }
   # create ID NIC
   create() { qm destroy $1; qm create $1; qm set $1 --name vm-$1; qm set $1 --net0 $2; power $1; }
 `;
@@ -189,6 +190,82 @@ test('after a reboot, the guard is there before the bridge', async () => {
   expect(await run('cat /run/tables-before-bridge')).toContain('table bridge metad-gateway');
   await run('power 113');
   expect(await waitUntil(() => run('ask vm113'), 'an answer')).toBe('web-3');
+});
+
+describe('with enrollment', () => {
+  const get = (id: number, path: string): Promise<string> =>
+    run(`on vm${id} curl -sS --fail-with-body -m 60 http://169.254.169.254${path}`);
+  const hostsOf = async (vm: string): Promise<string[]> =>
+    (await metadctl('host', 'list', '--search', vm)).match(/^vm-[\da-f]{12}/gm) ?? [];
+  const untilServed = (id: number) => untilStatus(new RegExp(`^tap${id}i0 .* none yet`, 'm'));
+  /** Returns all that cloud-init reads from OpenStack's data source, but the network. */
+  async function boot(id: number): Promise<string> {
+    await untilServed(id);
+    let files = '';
+    for (const file of ['meta_data.json', 'user_data', 'vendor_data.json'])
+      files += await get(id, `/openstack/2018-08-27/${file}`);
+    return files;
+  }
+
+  beforeAll(async () => {
+    await sh(`
+      cd ${folder}; HOME=${machines.rootOf(OPERATOR)}/root
+      metadctl() {
+        ip netns exec ${machines.networkOf(HYPERVISOR)} ${process.execPath} ${METADCTL} "$@" --endpoints https://127.0.0.1:9611 --ca ${tls.ca}
+      }
+      ${commandsIn(GUIDE, '## Turn on enrollment').join('')}
+      ${commandsIn(GUIDE, '## Choose a profile by a tag').join('')}
+      echo '#!/bin/unlisted' | metadctl profile set unlisted --cloud-init -`);
+    await run('qm create 9000; qm set 9000 --net0 virtio=bc:24:11:00:90:00,bridge=vmbr0,firewall=1');
+  });
+
+  test("the guide's clone gets the profile of its tag", async () => {
+    await machines.run(OPERATOR, commandsIn(GUIDE, '## Clone a template on Proxmox').join(''));
+    await run('configure 120');
+    expect(await boot(120)).toMatch(/"db-1".*WORKERS=4.*mkdir \/srv\/db/s);
+  });
+
+  test('a tag that the network does not list gets nothing', async () => {
+    await run('qm clone 9000 122 --name other; qm set 122 --tags unlisted; power 122');
+    const files = await boot(122);
+    expect(files).toMatch(/"other".*WORKERS=4/s);
+    expect(files).not.toMatch(/unlisted|mkdir/);
+  });
+
+  test('a new VM with the name of a deleted one boots, and sees nothing of it', async () => {
+    const [old] = await hostsOf('db-1');
+    await metadctl('put', `/nodes/${old}/secret`, 'of-the-old-vm');
+    expect(await get(120, '/self')).toContain('of-the-old-vm');
+    await run('qm destroy 120; qm clone 9000 123 --name db-1; power 123');
+    const files = await boot(123);
+    expect(files).toMatch(/"db-1".*WORKERS=4/s);
+    expect(files).not.toContain('mkdir');
+    for (const path of ['/', '/self', `/nodes/${old}`])
+      expect(await run(`on vm123 curl -sS -m 60 http://169.254.169.254${path}`)).not.toContain('of-the-old-vm');
+    expect(await hostsOf('db-1')).toHaveLength(2);
+  });
+
+  test('a migrated VM, a stopped one and a restored one survive pruning', async () => {
+    await run('qm clone 9000 124 --name restored; power 124');
+    await boot(124);
+    const [restored] = await hostsOf('restored');
+    await metadctl('put', `/nodes/${restored}/secret`, 'kept');
+    // A restore keeps the UUID and the MAC address, also under another id.
+    await run(`
+      qm stop 122; mkdir -p /etc/pve/nodes/other/qemu-server; mv ${CONFIGS}/122.conf /etc/pve/nodes/other/qemu-server
+      qm stop 123
+      qm config 124 > backup; qm destroy 124; cp backup ${CONFIGS}/125.conf`);
+    const [migrated, named] = [await hostsOf('other'), await hostsOf('db-1')];
+    const pruned = await metadctl('host', 'prune', '--yes');
+    expect(pruned).toContain('gone: 1 of 4');
+    expect(await hostsOf('other')).toEqual(migrated);
+    await run('power 123; power 125');
+    await untilServed(125);
+    expect(await get(125, '/self/node/secret')).toBe('kept');
+    const left = await hostsOf('db-1');
+    expect(named).toEqual(expect.arrayContaining(left));
+    await untilStatus(new RegExp(`^tap123i0 .* ${left[0]} `, 'm'));
+  });
 });
 
 test('uninstall stops both units, and removes their tables', async () => {

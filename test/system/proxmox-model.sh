@@ -133,10 +133,15 @@ hook() {
 case $command in
   create) echo "smbios1: uuid=$(cat /proc/sys/kernel/random/uuid)" > $config ;;
   config) cat $config ;;
-  # A clone keeps everything but the name and the MAC address.
+  template) echo 'template: 1' >> $config ;;
+  # clone ID NEW [--name NAME]: a clone keeps everything but the name, the MAC address and the UUID.
   clone)
     mac=$(printf 'BC:24:11:00:%02X:%02X' $(($3 / 256)) $(($3 % 256)))
-    sed -E "s/^name: .*/name: Copy-of-VM-$id/; s/(..:){5}../$mac/" $config > ${config%/*}/$3.conf
+    uuid=$(cat /proc/sys/kernel/random/uuid)
+    {
+      echo "name: ${5-Copy-of-VM-$id}"
+      sed -E "/^(name|template):/d; s/(..:){5}../$mac/; s/uuid=[^,]*/uuid=$uuid/" $config
+    } > ${config%/*}/$3.conf
     ;;
   set)
     sed -i "/^${3#--}:/d" $config
@@ -153,15 +158,15 @@ case $command in
     ip -n vm$id link set eth0 up
     hook post-start
     ;;
-  # The filter goes with the VM. The model also stops the VM, as a crash does: without a hook.
-  destroy)
+  # The model stops a VM as a crash does: without a hook. The filter goes with a destroyed VM.
+  stop | destroy)
     if [ -e /sys/class/net/$tap ]; then
       ip netns pids vm$id | xargs -r kill
       unplug
       ip link delete $tap
       ip netns delete vm$id
     fi
-    rm -f /etc/pve/nodes/*/qemu-server/$id.conf /etc/pve/firewall/$id.fw
+    [ $command = stop ] || rm -f /etc/pve/nodes/*/qemu-server/$id.conf /etc/pve/firewall/$id.fw
     ;;
   *) exit 2 ;;
 esac
