@@ -241,7 +241,9 @@ describe('with enrollment', () => {
     expect(files).toMatch(/"db-1".*WORKERS=4/s);
     expect(files).not.toContain('mkdir');
     for (const path of ['/', '/self', `/nodes/${old}`])
-      expect(await run(`on vm123 curl -sS -m 60 http://169.254.169.254${path}`)).not.toContain('of-the-old-vm');
+      expect(await run(`on vm123 curl -sS -m 60 http://169.254.169.254${path}`)).not.toContain(
+        'of-the-old-vm',
+      );
     expect(await hostsOf('db-1')).toHaveLength(2);
   });
 

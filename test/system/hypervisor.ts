@@ -104,6 +104,11 @@ END`,
     );
   }
 
+  /** The MAC address of a VM of libvirt with one NIC. */
+  async macOf(vm: string): Promise<string> {
+    return (await this.onMachine(HYPERVISOR, `virsh domiflist ${vm} | grep -oE '(..:){5}..'`)).trim();
+  }
+
   /** The address that the router has last given to a NIC. Rejects if there is none. cloud-init takes one of its own first. */
   async leaseOf(mac: string): Promise<string> {
     const newest = `sort -rn /var/lib/misc/dnsmasq.leases | grep -m 1 -oP '${mac} \\K\\S+'`;

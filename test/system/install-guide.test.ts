@@ -19,12 +19,11 @@ import { RELEASE, ROOT, sh } from './shell.ts';
 
 const PAGE = 'docs/guide/install.md';
 const BOOT = 'docs/guide/boot-a-vm.md';
-const MAC = '52:54:00:00:00:13';
 const SPARE = ['10.0.0.4', '10.0.0.5'];
 
 const script = (page: string, ...headings: string[]): string =>
   headings.flatMap((heading) => commandsIn(page, heading)).join('');
-const VM = script(BOOT, '## Register the host', '## Start the VM');
+const VM = script(BOOT, '## Turn on enrollment', '## Start a VM');
 
 /** Also counts each command behind `;` or `&&`, and each that `ssh … bash` reads. A file's content is no command. */
 function countOf(commands: string): number {
@@ -64,14 +63,14 @@ async function startServers(addresses: readonly string[]): Promise<Machines> {
   return machines;
 }
 
-test('a booted VM takes at most ten commands with three voters, and six on one machine', () => {
+test('a booted VM takes at most nine commands with three voters, and five on one machine', () => {
   const counts = {
     three: countOf(script(PAGE, '## Three voters') + script(BOOT, '## Install the gateway') + VM),
     one: countOf(script(PAGE, '## One machine') + VM),
   };
   console.log(counts);
-  expect(counts.three).toBeLessThanOrEqual(10);
-  expect(counts.one).toBeLessThanOrEqual(6);
+  expect(counts.three).toBeLessThanOrEqual(9);
+  expect(counts.one).toBeLessThanOrEqual(5);
   expect(countOf("a; b << END\ntext\nEND\nssh c 'd && e' \\\n  f\nssh g bash << 'END'\nh\ni\nEND\n")).toBe(6);
 });
 
@@ -146,7 +145,8 @@ describe('with a hypervisor', { timeout: 3 * BOOT_LIMIT_MS }, () => {
   }
 
   async function expectBootedVm(lan: Lan): Promise<void> {
-    expect(await lan.remotely(await lan.untilBooted(MAC), 'bash', 'cat /etc/shop.env')).toBe('WORKERS=4');
+    const login = await lan.untilBooted(await lan.macOf('app-1'));
+    expect(await lan.remotely(login, 'bash', 'hostname; cat /etc/shop.env')).toBe('app-1\nWORKERS=4');
   }
 
   test('one machine boots a VM, and grows into three voters', async () => {

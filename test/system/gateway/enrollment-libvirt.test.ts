@@ -22,8 +22,8 @@ const hostsOf = async (vm: string): Promise<string[]> =>
 async function inEachVm(script: string): Promise<string[]> {
   const outputs: string[] = [];
   for (const vm of VMS) {
-    const mac = await run(`virsh domiflist ${vm} | grep -oE '(..:){5}..'`);
-    outputs.push(await lan.remotely(await lan.untilBooted(mac.trim()), 'bash', script));
+    const login = await lan.untilBooted(await lan.macOf(vm));
+    outputs.push(await lan.remotely(login, 'bash', script));
   }
   return outputs;
 }
