@@ -25,7 +25,7 @@ export interface ReadScope {
   /** With `optional`, a node that knows no profiles, or a credential that may not list them, gives none. */
   readonly profiles: 'needed' | 'optional' | false;
   /** `owner` is the name of a host, or the path of a profile. */
-  readonly wantsBootFiles: (owner: string) => boolean;
+  readonly wantsBootFiles: (owner: string, host?: ManagedHost) => boolean;
 }
 
 /**
@@ -124,7 +124,7 @@ export async function readActualState(scope: ReadScope, session: ManageSession):
     const owners = [
       ...[...hosts.values()].map((one) => [one.name, one.files] as const),
       ...[...profiles.values()].map((one) => [profilePathOf(one.name), one.files] as const),
-    ].filter(([owner, files]) => files.length > 0 && scope.wantsBootFiles(owner));
+    ].filter(([owner, files]) => files.length > 0 && scope.wantsBootFiles(owner, hosts.get(owner)));
     const bootFiles = new Map<string, StoredFiles>();
     const work = async (): Promise<void> => {
       for (let next = owners.pop(); next !== undefined; next = owners.pop())

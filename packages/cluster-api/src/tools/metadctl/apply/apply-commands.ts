@@ -13,7 +13,7 @@ import type { ExportFlags } from './export.ts';
 const APPLY_NOTES = `
 Apply changes what the files state, and leaves the rest. Lists are replaced whole.
 A table needs columns for names and addresses; other columns become the host's data.
---prune /profiles also removes unused profiles.
+--prune /profiles also removes unused profiles. Enrolled hosts and their data stay.
 
   metadctl apply fleet/ --prune /nodes --prune default
   metadctl apply fleet/ --dry-run --exit-code

@@ -13,7 +13,8 @@ import { addSection } from '../desired-state/read-sections.ts';
 import { unknownFields } from '../desired-state/setting-schemas.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
-import { type ActualState, readActualState } from './actual-state.ts';
+import { type ActualState, type ReadScope, readActualState } from './actual-state.ts';
+import { possiblyEnrolledOwner } from './enrolled-data.ts';
 import { type FolderContent, filesOf } from './export-layout.ts';
 
 export interface ExportFlags {
@@ -37,17 +38,24 @@ export async function exportTo(folder: string, flags: ExportFlags, session: Mana
       EXIT.conflict,
     );
   const exclude = [...new Set([...earlierExclusions(folder, old), ...(flags.exclude ?? [])])];
-  const wantsBootFiles = () => !exclude.includes(CLOUD_INIT);
-  const actual = await readActualState(
+  const wantsBootFiles: ReadScope['wantsBootFiles'] = (_, host) =>
+    !exclude.includes(CLOUD_INIT) && !host?.enrolled;
+  const all = await readActualState(
     { roots: [ROOT], hosts: true, ranges: true, networks: true, profiles: 'optional', wantsBootFiles },
     session,
   );
+  const actual = withoutEnrolled(all);
   expectKnownFields(actual);
   const files = filesOf(actual, exclude);
   withWriteErrors(folder, () => replaceFiles(folder, files, old));
   withWriteErrors(folder, () => protectLineEnds(folder, files, session));
 
   const { version } = actual;
+  const enrolled = all.hosts.size - actual.hosts.size;
+  if (enrolled > 0)
+    session.warn(
+      `the files omit ${plural(enrolled, 'enrolled host')}, with data and boot files; metadctl backup saves everything`,
+    );
   if (session.client.version !== version)
     session.warn(
       'the cluster changed during the export, so the files may mix versions; metadctl backup saves exactly one',
@@ -77,6 +85,15 @@ export async function exportTo(folder: string, flags: ExportFlags, session: Mana
     { version, files: files.size },
     { table: () => text.join('\n'), value: () => String(version) },
   );
+}
+
+function withoutEnrolled(actual: ActualState): ActualState {
+  const hosts = new Map([...actual.hosts].filter(([, { enrolled }]) => enrolled === undefined));
+  if (hosts.size === actual.hosts.size) return actual;
+  const values = [...actual.values].filter(
+    ([path]) => !actual.hosts.get(possiblyEnrolledOwner(path))?.enrolled,
+  );
+  return { ...actual, hosts, values: new Map(values) };
 }
 
 /** Whether an export can have written this file. A project may have its own `hosts`, `hosts.csv` or `data/dump.sql`. */

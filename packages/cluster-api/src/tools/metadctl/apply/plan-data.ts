@@ -9,6 +9,7 @@ import type { DesiredState } from '../desired-state/desired-state.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import type { ActualState } from './actual-state.ts';
+import { findSparedHosts, possiblyEnrolledOwner } from './enrolled-data.ts';
 import { checkExcludedItems } from './excluded-items.ts';
 import { PART_LIMITS, PHASE, type Step, unchanged } from './steps.ts';
 
@@ -63,10 +64,11 @@ export async function planData(
   desired: DesiredState,
   actual: ActualState,
   prune: readonly string[],
-  { client, signal, warn }: ManageSession,
+  session: ManageSession,
 ): Promise<(depth: number) => Map<string, Step[]>> {
+  const { client, signal, warn } = session;
   checkExcludedItems(desired, actual.values).forEach(warn);
-  const changes = compare(desired, actual, prune);
+  const changes = compare(desired, actual, prune, await findSparedHosts(desired, actual, prune, session));
   // A value must not be pruned only because the file that would state it is empty or was skipped.
   for (const { place: path } of changes.pruned) desired.expectSafeToPrune(`/data${path}`, path);
   const { values, branches, lists } = desired.data;
@@ -90,9 +92,14 @@ export async function planData(
  * - an error in any other case where the files have a value above it, because it would hide that value;
  * - kept otherwise.
  *
- * Lists and `--prune` remove no excluded value.
+ * Lists and `--prune` remove no excluded value, and none of the hosts in `spared`.
  */
-function compare(desired: DesiredState, actual: ActualState, prune: readonly string[]): ChangeGroup {
+function compare(
+  desired: DesiredState,
+  actual: ActualState,
+  prune: readonly string[],
+  spared: ReadonlySet<string>,
+): ChangeGroup {
   const { values, lists, branches } = desired.data;
   const all: ChangeGroup = { pruned: [], replaced: [], written: [], kept: [] };
   for (const [path, to] of values) {
@@ -104,7 +111,7 @@ function compare(desired: DesiredState, actual: ActualState, prune: readonly str
   const isExcluded = matcherOf(desired.exclude);
   for (const [path, from] of actual.values) {
     const { valuePath, hasList } = values.has(path) ? NOTHING_ABOVE : findAbove(path, desired);
-    const isRemovable = !values.has(path) && !isExcluded(path);
+    const isRemovable = !values.has(path) && !isExcluded(path) && !spared.has(possiblyEnrolledOwner(path));
     const isPruned = isRemovable && prune.some((root) => isAtOrBelow(path, root));
     const isReplaced =
       branches.has(path) || (isRemovable && (hasList || lists.has(path))) || (isPruned && valuePath !== null);

@@ -145,7 +145,7 @@ export class HostPlanner {
     }
   }
 
-  /** Whether `--prune` removes the host: the files omit it, and `--prune` names all its networks. */
+  /** Whether `--prune` removes the host: the files omit it, it is not enrolled, and `--prune` names all its networks. */
   #isPruned(host: ManagedHost): boolean {
     const { name } = host;
     // A mapping whose key `node` leads to /nodes/NAME creates the host NAME. So the files keep a host without listing
@@ -156,6 +156,7 @@ export class HostPlanner {
     };
     return (
       !this.#desired.hosts.has(name) &&
+      host.enrolled === undefined &&
       this.#areAllPruned(allNetworksOf(host)) &&
       !allAddressesOf(host).some(isImplied)
     );

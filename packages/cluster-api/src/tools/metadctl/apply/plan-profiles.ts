@@ -1,5 +1,7 @@
 import { isAtOrBelow } from '@metad/kv-store';
 import { PROFILES, profilePathOf } from '@metad/kv-store/internal/host-model';
+import type { NetworkSettings } from '@metad/metad-api/client';
+import { enrollmentProfilesOf } from '../../shared/hosts/held-networks.ts';
 import { planProfile } from '../../shared/hosts/profile-changes.ts';
 import { bootFolderOf, CLOUD_INIT, type DesiredState } from '../desired-state/desired-state.ts';
 import { refusalOf } from '../desired-state/source-locations.ts';
@@ -18,14 +20,21 @@ export function prunedProfilePaths({ isTable, profiles }: DesiredState, prune: r
   return isTable && profiles.size === 0 ? [] : prune.filter((path) => isAtOrBelow(path, PROFILES));
 }
 
+interface ProfileOptions {
+  readonly prune: readonly string[];
+  readonly prunedHosts: ReadonlySet<string>;
+  /** The present settings of the networks that `--prune` does not remove. */
+  readonly keptNetworks: ReadonlyMap<string, NetworkSettings>;
+}
+
 /**
- * Plans the profiles for `metadctl apply`. Throws a CommandError if a host would have one that does not exist: in a plan
- * with several writes, the cluster would notice that too late.
+ * Plans the profiles for `metadctl apply`. Throws a CommandError if a host or a network would have one that does not
+ * exist: in a plan with several writes, the cluster would notice that too late.
  */
 export function planProfiles(
   desired: DesiredState,
   actual: ActualState,
-  { prune, prunedHosts }: { readonly prune: readonly string[]; readonly prunedHosts: ReadonlySet<string> },
+  { prune, prunedHosts, keptNetworks }: ProfileOptions,
 ): Step[] {
   const steps: Step[] = [];
   const [existing, refusals]: [string[], string[]] = [[], []];
@@ -57,19 +66,28 @@ export function planProfiles(
         refusals.push(
           `--prune would remove the profile ${name}, which hosts still have; add it to the files`,
         );
-      steps.push(stepOf(PHASE.unused, planProfile(present, null)));
+      steps.push({ ...stepOf(PHASE.unused, planProfile(present, null)), removedProfile: name });
     }
   }
   const seen = new Set(existing);
-  for (const [host, { settings }] of desired.hosts)
-    for (const name of settings?.profiles ?? []) {
+  const expectAll = (names: readonly string[], user: string, subject: string): void => {
+    for (const name of names) {
       if (seen.has(name)) continue;
       seen.add(name);
       const reason = actual.profiles.has(name)
-        ? `--prune would remove the profile ${name} of ${host}; add it to the files`
+        ? `--prune would remove the profile ${name} of ${user}; add it to the files`
         : describeMissing(name, existing);
-      refusals.push(desired.locations.locate(`hosts/${host}`, reason));
+      refusals.push(desired.locations.locate(subject, reason));
     }
+  };
+  for (const [host, { settings }] of desired.hosts)
+    expectAll(settings?.profiles ?? [], host, `hosts/${host}`);
+  for (const network of new Set([...desired.networks.keys(), ...keptNetworks.keys()])) {
+    // If no profiles were read, the files name none, and none is pruned.
+    const kept = actual.profiles.size > 0 ? keptNetworks.get(network) : {};
+    const names = enrollmentProfilesOf({ ...kept, ...desired.networks.get(network) });
+    expectAll(names, `the network ${network}`, `networks/${network}`);
+  }
   if (refusals.length > 0) throw refusalOf(refusals, EXIT.conflict);
   return steps;
 }

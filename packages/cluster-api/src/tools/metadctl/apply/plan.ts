@@ -1,8 +1,18 @@
 import { dataPathOf, isMacClient, networkNameOf, profileNameOf } from '@metad/kv-store/internal';
-import type { BatchCondition, WritePreview, WriteResult } from '@metad/metad-api/client';
+import type {
+  BatchCondition,
+  ManagedNetwork,
+  NetworkSettings,
+  WritePreview,
+  WriteResult,
+} from '@metad/metad-api/client';
 import { type Difference, networkDifferences } from '../../shared/differences.ts';
 import { grantOf, NO_GRANT } from '../../shared/grant.ts';
-import { warningsOfEmptyBoot } from '../../shared/hosts/held-networks.ts';
+import {
+  enrollmentProfilesOf,
+  readNetworksIfAllowed,
+  warningsOfEmptyBoot,
+} from '../../shared/hosts/held-networks.ts';
 import { planRange } from '../../shared/hosts/range-changes.ts';
 import { type DesiredState, mergeGrant } from '../desired-state/desired-state.ts';
 import { changedNetwork } from '../desired-state/setting-schemas.ts';
@@ -84,7 +94,9 @@ export async function makePlan(
   const fullyPrunedNetworks = isTable ? new Set<string>() : prunedNetworks;
   const prunedProfiles = prunedProfilePaths(desired, prunedPaths);
   const namesProfiles =
-    profiles.size > 0 || [...hosts.values()].some((one) => one.settings?.profiles?.length);
+    profiles.size > 0 ||
+    [...hosts.values()].some((one) => one.settings?.profiles?.length) ||
+    [...networks.values()].some((one) => enrollmentProfilesOf(one).length > 0);
   const scope: ReadScope = {
     roots: rootsOf(function* () {
       yield* data.values.keys();
@@ -106,8 +118,21 @@ export async function makePlan(
   const actual = await readActualState(scope, session);
   const planner = new HostPlanner(desired, actual, { prune: prunedNetworks, takesOver: options.takesOver });
   const hostSteps = planner.plan();
+  const presentNetworks =
+    !scope.networks && prunedProfiles.length > 0
+      ? await readNetworksIfAllowed(session)
+      : [...actual.networks.values()];
+  const kept = presentNetworks.filter(({ name }) => networks.has(name) || !fullyPrunedNetworks.has(name));
+  const profileSteps = planProfiles(desired, actual, {
+    prune: prunedProfiles,
+    prunedHosts: planner.pruned,
+    keptNetworks: new Map(kept.map((one) => [one.name, one])),
+  });
+  // A profile can be removed only after the write that takes it from a network.
+  const enrolling = new Set(presentNetworks.flatMap((one) => enrollmentProfilesOf(one)));
+  const isLast = ({ removedProfile = '' }: Step) => enrolling.has(removedProfile);
   const recordSteps = [
-    ...planProfiles(desired, actual, { prune: prunedProfiles, prunedHosts: planner.pruned }),
+    ...profileSteps.filter((step) => !isLast(step)),
     ...hostSteps,
     ...planRanges(desired, actual, fullyPrunedNetworks),
   ];
@@ -124,7 +149,8 @@ export async function makePlan(
   const batches = partsOf(steps).map((part, i, all) =>
     batchPart(part, session, conditionAfterPart(all[i - 1] ?? [])),
   );
-  const { written, removed } = planNetworks(desired, actual, fullyPrunedNetworks, session);
+  const { early, late } = planNetworks(desired, actual, fullyPrunedNetworks, session);
+  const last = partsOf(profileSteps.filter(isLast)).map((part) => batchPart(part, session));
   const toReach = planner.addressesToReach.filter((address) => {
     const settings = networks.get(networkNameOf(address));
     return isMacClient(address) || !(settings?.neutron || settings?.proxies?.length);
@@ -139,7 +165,7 @@ export async function makePlan(
   });
   return {
     version: actual.version,
-    parts: [...written, ...batches, ...removed],
+    parts: [...early, ...batches, ...late, ...last],
     warnings: [
       ...planner.warnings,
       ...(await warningsOfUnreached(toReach, session)),
@@ -239,40 +265,48 @@ function planRanges(desired: DesiredState, actual: ActualState, prune: ReadonlyS
     });
 }
 
-/** A batch can't contain the settings of networks, so each network is a write of its own. */
+/**
+ * A batch can't contain the settings of networks, so each network is a write of its own, before or after the batches.
+ * Enrollment with further profiles begins after them: those profiles must exist, and a VM must not be enrolled just
+ * before the plan gives it a host.
+ */
 function planNetworks(
   desired: DesiredState,
   actual: ActualState,
   prune: ReadonlySet<string>,
   { client, signal }: ManageSession,
 ) {
-  const { networks } = desired;
-  const [written, removed]: [Part[], Part[]] = [[], []];
-  for (const name of new Set([...networks.keys(), ...prune])) {
-    const [found, wanted] = [actual.networks.get(name), networks.get(name)];
-    const { name: _, ...before } = found ?? { name };
-    const after = changedNetwork(before, wanted ?? {});
-    const differences = networkDifferences(name, found ? before : null, wanted ? after : null);
-    if (differences.length === 0) continue;
-    if (wanted === undefined) desired.expectSafeToPrune(`/networks/${name}`, `the settings of ${name}`);
-    const split = () => ({ refused: { differences, subject: `networks/${name}` }, rest: null });
-    const options = (version: number) => ({ onlyIf: found ? { version } : ('absent' as const), signal });
-    const preview = (reach?: boolean) =>
-      client.dryRun.network(name, wanted ? after : null, { signal, reach });
-    if (wanted)
-      written.push({
-        differences,
-        preview,
-        split,
-        send: (version) => client.networks.put(name, after, options(version)),
-      });
-    else
-      removed.push({
-        differences,
-        preview,
-        split,
-        send: (version) => client.networks.delete(name, options(version)),
-      });
+  const [early, late]: [Part[], Part[]] = [[], []];
+  const partOf = (name: string, from: NetworkSettings | null, to: NetworkSettings | null): Part[] => {
+    const differences = networkDifferences(name, from, to);
+    const options = (version: number) => ({ onlyIf: from ? { version } : ('absent' as const), signal });
+    const part: Part = {
+      differences,
+      preview: (reach) => client.dryRun.network(name, to, { signal, reach }),
+      split: () => ({ refused: { differences, subject: `networks/${name}` }, rest: null }),
+      send: (version) =>
+        to ? client.networks.put(name, to, options(version)) : client.networks.delete(name, options(version)),
+    };
+    return differences.length === 0 ? [] : [part];
+  };
+  for (const name of new Set([...desired.networks.keys(), ...prune])) {
+    const [found, wanted] = [actual.networks.get(name), desired.networks.get(name)];
+    const { name: _, ...present }: ManagedNetwork = found ?? { name };
+    const before = found ? present : null;
+    if (wanted === undefined) {
+      if (found) desired.expectSafeToPrune(`/networks/${name}`, `the settings of ${name}`);
+      late.push(...partOf(name, before, null));
+      continue;
+    }
+    const after = changedNetwork(present, wanted);
+    const { enroll, enrollChoices } = present;
+    const addsProfile =
+      after.enroll?.some((one) => !enroll?.includes(one)) ||
+      after.enrollChoices?.some((one) => !enrollChoices?.includes(one));
+    const between = addsProfile ? changedNetwork(present, { ...wanted, enroll, enrollChoices }) : after;
+    const first = addsProfile && networkDifferences(name, present, between).length === 0 ? before : between;
+    early.push(...partOf(name, before, first));
+    late.push(...partOf(name, first, after));
   }
-  return { written, removed };
+  return { early, late };
 }

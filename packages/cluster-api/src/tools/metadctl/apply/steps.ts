@@ -25,6 +25,8 @@ export interface Step {
   readonly subject?: string;
   /** The name of the host that the step creates. Set only in the phase `addition`. */
   readonly createdHost?: string;
+  /** Set only in the phase `unused`. */
+  readonly removedProfile?: string;
   /** The conditions describe the state after the earlier steps. `batchOf` fills in their versions. */
   readonly conditions: readonly BatchCondition[];
   readonly operations: readonly (BatchOperation | BatchPatch)[];

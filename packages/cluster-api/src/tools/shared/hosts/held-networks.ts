@@ -1,5 +1,5 @@
 import { networkNameOf } from '@metad/kv-store/internal/host-model';
-import type { MetadError, MetadManageClient } from '@metad/metad-api/client';
+import type { ManagedNetwork, MetadError, MetadManageClient, NetworkSettings } from '@metad/metad-api/client';
 import { plural, printable } from '../text.ts';
 
 interface Session {
@@ -24,7 +24,8 @@ export async function warningsOfEmptyBoot(
   session: Session,
 ): Promise<string[]> {
   if (hosts.every(({ addresses }) => addresses.length === 0)) return [];
-  const holding = await readHoldingNetworks(session);
+  const networks = await readNetworksIfAllowed(session);
+  const holding = new Set(networks.filter((one) => one.holdUnregistered).map(({ name }) => name));
   const [first, ...others] = hosts.filter(({ addresses }) =>
     addresses.some((address) => holding.has(networkNameOf(address))),
   );
@@ -40,14 +41,18 @@ export async function warningsOfEmptyBoot(
   ];
 }
 
-async function readHoldingNetworks({ client, signal }: Session): Promise<Set<string>> {
-  const holding = new Set<string>();
+/** The profiles that a network may give to the VMs that it enrolls. */
+export function enrollmentProfilesOf({ enroll = [], enrollChoices = [] }: NetworkSettings = {}): string[] {
+  return [...enroll, ...enrollChoices];
+}
+
+export async function readNetworksIfAllowed({ client, signal }: Session): Promise<ManagedNetwork[]> {
+  const networks: ManagedNetwork[] = [];
   try {
-    for await (const { name, holdUnregistered } of client.networks.list({ signal }))
-      if (holdUnregistered) holding.add(name);
+    for await (const network of client.networks.list({ signal })) networks.push(network);
   } catch (error) {
     // A credential may allow the write without this list (403). Below feature level 3 there is no such list.
     if (![403, 404, 409].includes(Number((error as Partial<MetadError>).status))) throw error;
   }
-  return holding;
+  return networks;
 }
