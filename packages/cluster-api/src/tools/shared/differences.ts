@@ -94,7 +94,10 @@ function fieldTextsOf(record: unknown): Map<string | null, string> {
   if (record === null || record === undefined) return new Map();
   if (typeof record !== 'object') return new Map([[null, String(record)]]);
   const fields = Object.entries(record)
-    .map(([field, value]) => [field, fieldText(value)] as const)
+    .map(
+      ([field, value]) =>
+        [field, field === 'enrolled' && value ? enrolledText(value) : fieldText(value)] as const,
+    )
     .filter(([, text]) => text !== '');
   return new Map<string | null, string>(fields.length === 0 ? [[null, '(defaults)']] : fields);
 }

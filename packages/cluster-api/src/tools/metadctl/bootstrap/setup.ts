@@ -1,5 +1,6 @@
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import type { ProgramOptions } from '../framework/manage-command.ts';
+import { enrollmentSteps } from '../gateways/add-gateway.ts';
 import { readRecord } from '../setup/cluster-record.ts';
 import { ClusterContext } from './cluster-context.ts';
 import { withLock } from './directory-lock.ts';
@@ -79,7 +80,9 @@ async function setUpAlone(flags: SetupFlags, options: ProgramOptions): Promise<v
   if (bridge !== undefined) await installGateway({ bridge, network }, job);
   print(describeAccess({ address }, job));
   print(
-    `Next, as root: metadctl host add NAME ${bridge === undefined ? 'ADDRESS' : `MAC@${network}`} --cloud-init FILE`,
+    bridge === undefined
+      ? 'Next, as root: metadctl host add NAME ADDRESS --cloud-init FILE'
+      : ['Next, as root, to give each new VM a host:', ...enrollmentSteps([network])].join('\n'),
   );
 }
 

@@ -84,3 +84,6 @@ function bitsOf(length: string): number {
   const digits = length.split('.').map((byte) => Number(byte).toString(2).padStart(8, '0'));
   return /^(?=.{32}$)(1*)0*$/.exec(digits.join(''))?.[1]?.length ?? Number.NaN;
 }
+
+/** The column in which `host list` shows the names of enrolled VMs. They are no data, so `apply` skips it. */
+export const LABEL_COLUMN = 'enrolled_vm';

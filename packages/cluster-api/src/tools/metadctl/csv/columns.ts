@@ -1,7 +1,7 @@
 import { canonicalPath } from '@metad/kv-store';
 import { FileError } from '../../../common/files/file-error.ts';
 import { isHostName } from '../framework/argument-parsers.ts';
-import { addressTexts, cellText, hasAddress, keyOf, withoutPrefixLength } from './cells.ts';
+import { addressTexts, cellText, hasAddress, keyOf, LABEL_COLUMN, withoutPrefixLength } from './cells.ts';
 
 // `metadctl apply` reads CSV tables of hosts from many tools, each with its own headings. This file decides which
 // columns hold the names, the addresses and the data. A tenant, a network, a MAC address, boot files, profiles and values
@@ -194,7 +194,7 @@ class ColumnChooser {
     const chosenData = data_column?.flatMap((one) => (one === 'none' ? [] : this.#chosen(one)));
     const rest = this.#all.filter((at) => at !== name && !addresses.includes(at) && !settings.includes(at));
     const keys = this.#headings.map(keyOf);
-    const data = chosenData ?? rest;
+    const data = chosenData ?? rest.filter((at) => keys[at] !== LABEL_COLUMN);
     const columnsByKey = Map.groupBy(keys, (key) => key);
     for (const at of [name, ...prefixes, ...addresses, ...settings, ...data])
       if (columnsByKey.get(keys[at] ?? '')?.length !== 1)

@@ -20,8 +20,10 @@ export async function suggestHosts(
   const suggested = new Set<string>();
   const lines: string[] = [];
   for (const { address, path, vm = '', uuid } of nics) {
-    const name = hostNameFor(vm) ?? `vm-${addressOf(address).replaceAll(':', '')}`;
     const options = { consistency: 'local', signal } as const;
+    // The MAC address of another VM's enrolled host is listed too. Its note has the remedy.
+    if ((await client.hosts.page({ address, pageSize: 1, ...options })).items.length > 0) continue;
+    const name = hostNameFor(vm) ?? `vm-${addressOf(address).replaceAll(':', '')}`;
     const { found } = await client.hosts.get(name, options);
     const condition = found ? 'the existing host' : suggested.has(name) ? 'the same VM as above' : null;
     // An existing host keeps its instance id, and the VM's owner may have copied that of another host.

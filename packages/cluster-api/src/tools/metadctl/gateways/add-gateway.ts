@@ -74,6 +74,12 @@ export async function addGateway(plan: GatewayPlan, session: Session): Promise<A
   return { ...gateway, file, createdNetworks };
 }
 
+/** The commands that turn enrollment on. */
+export function enrollmentSteps(networks: readonly string[]): string[] {
+  const settings = networks.map((network) => `  metadctl network set ${network} --enroll base`);
+  return ['  metadctl profile set base --cloud-init FILE', ...settings];
+}
+
 /** Returns the public key. */
 function writeNewFile(plan: GatewayPlan): string {
   const { publicKey, privateKey } = generateKeyPairSync('ed25519', {

@@ -14,7 +14,7 @@ import {
   type ProgramOptions,
   withClient,
 } from '../framework/manage-command.ts';
-import { type AddedGateway, addGateway, type BridgedNetwork } from './add-gateway.ts';
+import { type AddedGateway, addGateway, type BridgedNetwork, enrollmentSteps } from './add-gateway.ts';
 import { formatGateway, listGateways, readStatuses, requireStatuses } from './show-gateway.ts';
 
 interface AddFlags {
@@ -242,5 +242,8 @@ function describeAdded({ name, networks, file, expires, createdNetworks }: Added
     '',
     'Copy the file to the hypervisor, and run there as root:',
     `  metad-gateway setup ${shellWord(basename(file))}`,
+    ...(createdNetworks.length > 0
+      ? ['', 'To give each new VM a host, run here:', ...enrollmentSteps(createdNetworks)]
+      : []),
   ].join('\n');
 }

@@ -11,7 +11,7 @@ import {
   readAddressWithoutHost,
 } from '../../shared/hosts/host.ts';
 import { printable } from '../../shared/text.ts';
-import { CommandError, EXIT } from '../framework/command-error.ts';
+import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
 import { needsUpgrade, nullIfUnsupported, unlessMacsAreUnknown } from '../framework/feature-level.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 
@@ -28,6 +28,10 @@ export interface SelectedHost {
   readonly addressGrants: readonly AddressGrant[];
   readonly isByAddress: boolean;
 }
+
+const MAX_NAMED = 10;
+/** The longest search that a node accepts. */
+const MAX_LABEL_CHARACTERS = 1024;
 
 export const HOST_ARGUMENT = ['<host>', 'Name, address or id'] as const;
 
@@ -50,10 +54,28 @@ export async function selectHost(text: string, session: ManageSession): Promise<
     // The node's release has no MAC addresses, so the text can only be a name.
     if (!(error instanceof CommandError)) throw error;
   }
-  throw new CommandError(
-    `no host is called "${printable(text)}"; metadctl host list shows all hosts`,
-    EXIT.notFound,
-  );
+  const advice =
+    (!hostByName.isLegacyCluster && (await describeLabel(text, session))) ||
+    'metadctl host list shows all hosts';
+  throw new CommandError(`no host is called "${printable(text)}"; ${advice}`, EXIT.notFound);
+}
+
+/**
+ * Names the enrolled hosts whose VM had this name. Returns null if there is none, or if the credential may not list
+ * hosts. The owner of a VM chooses that label, so it never selects a host.
+ */
+export async function describeLabel(text: string, { client, signal }: ManageSession): Promise<string | null> {
+  if (text === '' || text.length > MAX_LABEL_CHARACTERS) return null;
+  const names: string[] = [];
+  try {
+    for await (const { name, enrolled } of client.hosts.list({ search: text, signal }))
+      if (enrolled?.vm === text) names.push(name);
+  } catch (error) {
+    if (statusOf(error) !== 403) throw error;
+  }
+  if (names.length === 0) return null;
+  const more = names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : '';
+  return `that is the name of the VM of ${names.slice(0, MAX_NAMED).join(', ')}${more}`;
 }
 
 async function selectAddress(address: string, session: ManageSession): Promise<SelectedHost> {

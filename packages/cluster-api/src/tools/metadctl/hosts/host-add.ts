@@ -12,7 +12,7 @@ import { CommandError, EXIT } from '../framework/command-error.ts';
 import { type ManageSession, type ProgramOptions, withClient } from '../framework/manage-command.ts';
 import { type PlannedWrite, writeCommand, writeRetrying } from '../framework/write.ts';
 import { planBoot, withSeedKey } from './cloud-init.ts';
-import { readHost } from './find-host.ts';
+import { describeLabel, readHost } from './find-host.ts';
 import { addHostOptions, expectUsable, type HostFlags, readOwners, settingsOf } from './host-flags.ts';
 import { readProfiles } from './profiles.ts';
 import { addressesToReach, warningsOfUnreached } from './unreached-networks.ts';
@@ -97,6 +97,8 @@ async function planAddition(
     ...(await warningsOfUnreached(addressesToReach(newAddresses, all), session)),
     ...(await warningsOfEmptyBoot(bare, 'pass --cloud-init already to host add', session)),
   ];
+  const label = before.record === null && !before.isLegacyCluster && (await describeLabel(name, session));
+  if (label) warnings.push(`${name} is a new host, although ${label}`);
   if (grantsDiffer(addressGrants))
     warnings.push(
       `the addresses of ${name} differ, and a new one sees only what all others in its network see; see metadctl host show ${name}`,

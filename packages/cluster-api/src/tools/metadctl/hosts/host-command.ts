@@ -15,6 +15,7 @@ import {
 } from '../framework/manage-command.ts';
 import { awaitPreview } from '../framework/preview.ts';
 import { formatReachReport, reachReportOf } from '../framework/reach.ts';
+import { describeLabel } from './find-host.ts';
 import { addCommand } from './host-add.ts';
 import { editCommand } from './host-edit.ts';
 import { TAKE_OVER } from './host-flags.ts';
@@ -50,6 +51,12 @@ interface AddressFlags {
   readonly dry_run?: true;
 }
 
+/** A command, and the host that it was given. */
+interface Call {
+  readonly command: string;
+  readonly name: string;
+}
+
 function addressCommand(name: string, description: string): Command {
   return manageCommand(name, description)
     .argument('<host>', 'Name of the host')
@@ -67,13 +74,17 @@ function bindCommand(options: ProgramOptions): Command {
       withClient(command, options, (session) => {
         const takeOver = flags.take_over ?? false;
         if (flags.dry_run)
-          return dryRun('host bind', { put: targetFor(name, address), value: { takeOver } }, session);
+          return dryRun(
+            { command: 'host bind', name },
+            { put: targetFor(name, address), value: { takeOver } },
+            session,
+          );
         const binding = session.client.hosts.bind(name, address, {
           takeOver: flags.take_over,
           signal: session.signal,
         });
         return report(
-          'host bind',
+          { command: 'host bind', name },
           unlessMacsAreUnknown(address, binding),
           `${printable(name)} has ${address}.`,
           session,
@@ -86,9 +97,15 @@ function releaseCommand(options: ProgramOptions): Command {
   return addressCommand('release', 'Take an address from a host, if it still has it. The host stays.').action(
     (name: string, address: string, flags: AddressFlags, command: Command) =>
       withClient(command, options, (session) => {
-        if (flags.dry_run) return dryRun('host release', { delete: targetFor(name, address) }, session);
+        if (flags.dry_run)
+          return dryRun({ command: 'host release', name }, { delete: targetFor(name, address) }, session);
         const release = session.client.hosts.release(name, address, { signal: session.signal });
-        return report('host release', release, `${printable(name)} does not have ${address} now.`, session);
+        return report(
+          { command: 'host release', name },
+          release,
+          `${printable(name)} does not have ${address} now.`,
+          session,
+        );
       }),
   );
 }
@@ -97,9 +114,9 @@ function targetFor(name: string, address: string): string {
   return `/v1/hosts/${encodeURIComponent(name.toWellFormed())}/addresses/${encodeURIComponent(address)}`;
 }
 
-async function dryRun(command: string, operation: BatchOperation, session: ManageSession): Promise<void> {
+async function dryRun(call: Call, operation: BatchOperation, session: ManageSession): Promise<void> {
   const asking = session.client.dryRun.batch({ do: [operation] }, { signal: session.signal, reach: true });
-  const { preview, warnings } = await withAdvice(command, awaitPreview(asking, { dry_run: true }), session);
+  const { preview, warnings } = await withAdvice(call, awaitPreview(asking, { dry_run: true }), session);
   const changes = differencesIn(preview?.changes ?? [], preview?.records);
   const reachReport = reachReportOf(preview);
   const listed =
@@ -120,12 +137,12 @@ async function dryRun(command: string, operation: BatchOperation, session: Manag
 }
 
 async function report(
-  command: string,
+  call: Call,
   writing: Promise<WriteResult>,
   text: string,
   session: ManageSession,
 ): Promise<void> {
-  const { version, warnings = [] } = await withAdvice(command, writing, session);
+  const { version, warnings = [] } = await withAdvice(call, writing, session);
   warnings.forEach(session.warn);
   session.show(
     { version, ...(warnings.length > 0 && { warnings }) },
@@ -134,7 +151,7 @@ async function report(
 }
 
 /** Turns a 404 or 409 of `bind` or `release` into a CommandError that says what to do. */
-function withAdvice<T>(command: string, asking: Promise<T>, session: ManageSession): Promise<T> {
+function withAdvice<T>({ command, name }: Call, asking: Promise<T>, session: ManageSession): Promise<T> {
   return asking.catch(async (error: unknown) => {
     const status = statusOf(error);
     if (!(error instanceof Error) || (status !== 404 && status !== 409)) throw error;
@@ -145,6 +162,10 @@ function withAdvice<T>(command: string, asking: Promise<T>, session: ManageSessi
     const message = printable(
       refusalText(error, { takeOver: 'release it first, or take it over (--take-over)' }),
     );
-    throw new CommandError(message, status === 404 ? EXIT.notFound : EXIT.conflict);
+    const label = status === 404 ? await describeLabel(name, session) : null;
+    throw new CommandError(
+      label ? `${message}; ${label}` : message,
+      status === 404 ? EXIT.notFound : EXIT.conflict,
+    );
   });
 }

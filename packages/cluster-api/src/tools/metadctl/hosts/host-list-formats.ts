@@ -3,7 +3,8 @@ import { isMacClient, networkNameOf } from '@metad/kv-store/internal';
 import { stringify } from 'csv-stringify/sync';
 import { formatYaml } from '../../shared/files/format-yaml.ts';
 import { escapeFormula } from '../../shared/spreadsheet-cells.ts';
-import { cellText, keyOf } from '../csv/cells.ts';
+import { printable } from '../../shared/text.ts';
+import { cellText, keyOf, LABEL_COLUMN } from '../csv/cells.ts';
 import { isHostName } from '../framework/argument-parsers.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { withoutControls } from '../framework/output.ts';
@@ -15,6 +16,8 @@ import { withoutControls } from '../framework/output.ts';
 /** A host with the addresses to list. */
 export interface ListedHost {
   readonly name: string;
+  /** The name of its VM, if it is enrolled. */
+  readonly label: string | undefined;
   /** Each is an IP or MAC address, with `@NETWORK` outside the default network. The IP addresses come first. */
   readonly addresses: readonly string[];
 }
@@ -35,13 +38,26 @@ type Cells = ReadonlyMap<string, ReadonlyMap<string, string>>;
 export async function hostPrinter(
   format: 'csv' | 'ansible',
   columns: readonly string[],
+  hasLabels: boolean,
   session: ManageSession,
 ): Promise<HostPrinter> {
   const cells = await readCells(columns, session);
-  return format === 'csv' ? csvPrinter(columns, cells, session) : inventoryPrinter(columns, cells, session);
+  const printerOf = format === 'csv' ? csvPrinter : inventoryPrinter;
+  if (!hasLabels || columns.includes(LABEL_COLUMN)) return printerOf(columns, cells, session);
+  const printer = printerOf([...columns, LABEL_COLUMN], cells, session);
+  const add = (hosts: readonly ListedHost[]): void => {
+    for (const { name, label } of hosts) {
+      if (label === undefined) continue;
+      // A spreadsheet that splits at semicolons would let the VM's owner start a cell with a formula.
+      const text = format === 'csv' ? printable(label).replaceAll(';', ',') : label;
+      cells.set(name, (cells.get(name) ?? new Map()).set(LABEL_COLUMN, text));
+    }
+    printer.add(hosts);
+  };
+  return { ...printer, add };
 }
 
-async function readCells(columns: readonly string[], { client, signal }: ManageSession): Promise<Cells> {
+async function readCells(columns: readonly string[], { client, signal }: ManageSession) {
   const cells = new Map<string, Map<string, string>>();
   if (columns.length === 0) return cells;
   for await (const [path, value] of client.data.leaves('/nodes', { signal })) {

@@ -4,6 +4,7 @@ import type { RebootState, RosterHost, StateFilter } from '@metad/metad-api/clie
 import { REBOOT_STATES, STATE_FILTERS } from '@metad/metad-api/internal';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { grantOf } from '../../shared/grant.ts';
+import { readNetworksIfAllowed } from '../../shared/hosts/held-networks.ts';
 import { type AddressGrant, firstGrant, type Host, hostOf, nameIn } from '../../shared/hosts/host.ts';
 import { describeReboot } from '../../shared/hosts/reboots.ts';
 import { plural, printable } from '../../shared/text.ts';
@@ -33,6 +34,7 @@ interface ListPosition {
 
 interface ListFlags {
   readonly prefix?: string;
+  readonly search?: string;
   readonly network?: string;
   readonly instance_id?: string;
   readonly tenant?: string;
@@ -59,6 +61,10 @@ const MAX_PAGE_HOSTS = 1000;
 export function listCommand(options: ProgramOptions): Command {
   return manageCommand('list', 'List the hosts by name, and then the addresses that have no host.')
     .option('--prefix <text>', 'Only hosts whose name starts with this')
+    .option(
+      '--search <text>',
+      'Only hosts with this in their name, an address, or the name of their enrolled VM',
+    )
     .option('--network <network>', 'Only hosts and addresses in this network', parseNetwork)
     .option('--instance_id <id>', 'Only hosts with this instance-id')
     .option('--tenant <id>', 'Only hosts of this tenant')
@@ -92,16 +98,19 @@ export function listCommand(options: ProgramOptions): Command {
 
 async function listHosts(flags: ListFlags, session: ManageSession): Promise<void> {
   if (flags.profile !== undefined) await readExistingProfile(flags.profile, session);
-  const printer = await printerFor(flags, session);
+  if (flags.column !== undefined && flags.format === undefined)
+    throw new CommandError('--column needs --format', EXIT.usage);
+  let printer: Awaited<ReturnType<typeof printerFor>> | undefined;
   let left = flags.limit ?? Number.POSITIVE_INFINITY;
   let position: ListPosition | null = flags.cursor ?? { list: 'hosts', cursor: null };
   while (position !== null && left > 0 && !session.isOutputClosed()) {
     const page: HostPage = await readPage(position, Math.min(left, MAX_PAGE_HOSTS), flags, session);
+    printer ??= await printerFor(flags, await needsLabels(page, session), session);
     printer.add(page.hosts);
     left -= page.hosts.length;
     position = page.next;
   }
-  printer.end();
+  printer?.end();
   if (flags.reboot === 'at-risk' && position === null) await warnOfUnknown(flags, session);
   if (position !== null && left <= 0)
     process.stderr.write(`For more, add --cursor ${position.list}.${printable(position.cursor ?? '')}\n`);
@@ -129,27 +138,45 @@ async function warnOfUnknown(
   if (total > 0) warn(`the risk of ${plural(total, 'more host')} is unknown; see --reboot unknown`);
 }
 
-async function printerFor(flags: ListFlags, session: ManageSession) {
+/** Whether the list gets a column for the names of enrolled VMs. Its headings are printed with the first page. */
+async function needsLabels({ hosts, next }: HostPage, session: ManageSession): Promise<boolean> {
+  if (hosts.some(({ record }) => record?.enrolled)) return true;
+  return next?.list === 'hosts' && (await readNetworksIfAllowed(session)).some(({ enroll }) => enroll);
+}
+
+async function printerFor(flags: ListFlags, hasLabels: boolean, session: ManageSession) {
   const { format, column, network } = flags;
   if (format !== undefined) {
-    const printer = await (await import('./host-list-formats.ts')).hostPrinter(format, column ?? [], session);
+    const printer = await (await import('./host-list-formats.ts')).hostPrinter(
+      format,
+      column ?? [],
+      hasLabels,
+      session,
+    );
     // A CSV table lists all addresses of a host, even with `--network`, because `apply` would release those that it
     // omits.
     const networkFilter = format === 'csv' ? undefined : network;
-    const listed = ({ name, addressGrants }: Host) =>
+    const listed = ({ name, addressGrants, record }: Host) =>
       name === null
         ? []
-        : [{ name, addresses: inNetwork(addressGrants, networkFilter).map(({ address }) => address) }];
+        : [
+            {
+              name,
+              label: record?.enrolled?.vm,
+              addresses: inNetwork(addressGrants, networkFilter).map(({ address }) => address),
+            },
+          ];
     return { add: (hosts: readonly Host[]) => printer.add(hosts.flatMap(listed)), end: printer.end };
   }
-  if (column !== undefined) throw new CommandError('--column needs --format', EXIT.usage);
   const listing = new Listing(session, [
     'NAME',
     'ADDRESS',
     ...(flags.reboot ? ['VM', 'UUID', 'REBOOT'] : GRANT_HEADINGS),
+    ...(hasLabels ? ['ENROLLED VM'] : []),
   ]);
   const isFiltered =
     (flags.prefix ??
+      flags.search ??
       network ??
       flags.instance_id ??
       flags.tenant ??
@@ -158,7 +185,7 @@ async function printerFor(flags: ListFlags, session: ManageSession) {
       flags.reboot ??
       flags.cursor) !== undefined;
   return {
-    add: (hosts: readonly Host[]) => listing.add(hosts.flatMap((host) => entriesOf(host, flags))),
+    add: (hosts: readonly Host[]) => listing.add(hosts.flatMap((host) => entriesOf(host, flags, hasLabels))),
     end: () =>
       listing.end(
         isFiltered ? 'No host matches.' : 'There are no hosts. Add one with metadctl host add NAME ADDRESS.',
@@ -173,7 +200,7 @@ async function readPage(
   session: ManageSession,
 ): Promise<HostPage> {
   const { client, signal } = session;
-  const { prefix, network, profile, instance_id: instanceId } = flags;
+  const { prefix, search, network, profile, instance_id: instanceId } = flags;
   if ((flags.tenant ?? flags.state ?? flags.reboot) !== undefined)
     return await readPageWithStates(cursor, pageSize, flags, session);
   if (list === 'clients') {
@@ -185,13 +212,13 @@ async function readPage(
     };
   }
   const page = await nullIfUnsupported(
-    client.hosts.page({ prefix, network, profile, instanceId, cursor, pageSize, signal }),
+    client.hosts.page({ prefix, search, network, profile, instanceId, cursor, pageSize, signal }),
   );
   if (page === null) return { hosts: await readHostsBelowLevel3(flags, session), next: null };
   const hosts = page.items.map((record) => hostOf(record, page.version));
   if (page.cursor !== null) return { hosts, next: { list, cursor: page.cursor } };
   const listsAddressesWithoutHost =
-    (prefix ?? profile ?? instanceId) === undefined &&
+    (prefix ?? search ?? profile ?? instanceId) === undefined &&
     (await client.clients.page({ macs: true, pageSize: 1, signal })).items.length > 0;
   return { hosts, next: listsAddressesWithoutHost ? { list: 'clients', cursor: null } : null };
 }
@@ -203,10 +230,10 @@ async function readPage(
 async function readPageWithStates(
   cursor: string | null,
   pageSize: number,
-  { prefix = '', instance_id: instanceId, network, profile, tenant, state, reboot }: ListFlags,
+  { prefix = '', search: text, instance_id: instanceId, network, profile, tenant, state, reboot }: ListFlags,
   { client, signal, warn }: ManageSession,
 ): Promise<HostPage> {
-  const search = instanceId ?? (prefix || undefined);
+  const search = text ?? instanceId ?? (prefix || undefined);
   const page = await client.fleet.roster({
     search,
     network,
@@ -235,7 +262,9 @@ async function readPageWithStates(
  * once.
  */
 async function readHostsBelowLevel3(flags: ListFlags, session: ManageSession): Promise<Host[]> {
-  const flag = (['instance_id', 'limit', 'cursor'] as const).find((one) => flags[one] !== undefined);
+  const flag = (['search', 'instance_id', 'limit', 'cursor'] as const).find(
+    (one) => flags[one] !== undefined,
+  );
   if (flag !== undefined) throw needsUpgrade(`--${flag}`);
   if ((flags.network ?? DEFAULT_NETWORK) !== DEFAULT_NETWORK) throw needsUpgrade('--network');
   const mappings = await readMappings(session);
@@ -264,7 +293,7 @@ function inNetwork(
 }
 
 /** Returns one list entry for each address of a host, or a single entry if it has no address. */
-function entriesOf(host: Host, { network, reboot }: ListFlags) {
+function entriesOf(host: Host, { network, reboot }: ListFlags, hasLabels: boolean) {
   const vm = reboot && (host.record as RosterHost | null)?.vm;
   const vmCells = () =>
     [vm ? `${vm.name} on ${vm.gateway}` : '-', vm?.uuid ?? '-', describeReboot(vm)].map(printable);
@@ -275,6 +304,7 @@ function entriesOf(host: Host, { network, reboot }: ListFlags) {
       printable(host.name ?? '-'),
       grant?.address ?? '-',
       ...(reboot ? vmCells() : grantCells(grant ?? firstGrant(host))),
+      ...(hasLabels ? [printable(host.record?.enrolled?.vm || '-')] : []),
     ];
     return { document: { ...document, ...(vm && { vm }) }, cells, value: grant?.address ?? null };
   });

@@ -2,6 +2,7 @@ import { allNetworksOf } from '@metad/kv-store/internal';
 import type { HostVm, ManagedHost } from '@metad/metad-api/client';
 import { HOST_MEMBERS, membersOf } from '@metad/metad-api/internal/host-members';
 import type { Command } from 'commander';
+import { enrolledText } from '../../shared/differences.ts';
 import { type Grant, releasedGrantsOf } from '../../shared/grant.ts';
 import { type AddressGrant, firstGrant, grantsDiffer, type Host } from '../../shared/hosts/host.ts';
 import { identityFields } from '../../shared/hosts/host-changes.ts';
@@ -88,6 +89,7 @@ export function documentsOf(host: Host, addressGrants: readonly AddressGrant[]):
     session: null,
     ...membersOf(record),
     identity: record.identity ?? null,
+    ...(record.enrolled && { enrolled: record.enrolled }),
     addresses: record.addresses,
     ...(record.macs && { macs: record.macs }),
     networks: allNetworksOf(record),
@@ -143,6 +145,7 @@ function formatRecord({ record }: Host, { last, vm }: Seen): string[] {
   const { audiences = [], claims = [] } = identityFields(record.identity);
   const rows = Object.entries({
     id,
+    enrolled: record.enrolled ? `for ${enrolledText(record.enrolled)}` : '',
     ...Object.fromEntries(members),
     audiences: audiences.join(' '),
     claims: claims.join(' '),

@@ -25,6 +25,7 @@ import {
 import { formatTable } from '../framework/output.ts';
 import { type SingleWrite, type WriteFlags, writeCommand, writeRetrying } from '../framework/write.ts';
 import { sessionOption } from '../hosts/host-flags.ts';
+import { readProfiles } from '../hosts/profiles.ts';
 import { editProxies, type ProxyFlags, proxyOptions } from './proxies.ts';
 
 const NETWORK = [
@@ -37,7 +38,7 @@ const COLUMNS = NETWORK_SETTINGS.toSorted(([a], [b]) => Number(a === 'proxies') 
 /** The words of flags that stand for another value. */
 const FLAG_VALUES: Record<string, boolean | null> = { true: true, false: false, none: null, default: null };
 
-type SetFlags = WriteFlags & ProxyFlags;
+type SetFlags = WriteFlags & ProxyFlags & { readonly enroll?: readonly string[] };
 
 /**
  * `network`: manages the settings of networks. A network is a named address space, such as a tenant's: the same address
@@ -85,7 +86,17 @@ async function planSettings(name: string, flags: SetFlags, session: ManageSessio
   // `--remove-proxies` on a network without settings must not create an empty record for it.
   const wouldBeEmpty = before === null && proxies.length === 0 && Object.keys(others).length === 0;
   const hasNothingToChange = flags.remove_proxies !== undefined && wouldBeEmpty;
+  const profiles = await readProfiles(flags.enroll, session);
+  const configures = profiles.some(({ files }) =>
+    files.some((one) => one === 'user-data' || one === 'vendor-data'),
+  );
   return {
+    warnings:
+      profiles.length === 0 || configures
+        ? []
+        : [
+            `these profiles have no user-data or vendor-data, so new VMs boot unconfigured; run metadctl profile set ${profiles[0]?.name} --cloud-init FILE`,
+          ],
     differences: hasNothingToChange ? [] : networkDifferences(name, before, after),
     send: () => session.client.networks.put(name, after, { onlyIf, signal: session.signal }),
     preview: ({ reach }) =>

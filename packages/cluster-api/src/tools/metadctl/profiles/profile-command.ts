@@ -2,6 +2,7 @@ import { BOOT_FILES, profilePathOf } from '@metad/kv-store/internal/host-model';
 import type { BootFile, ManagedProfile } from '@metad/metad-api/client';
 import { Command, Option } from 'commander';
 import type { Parsed } from '../../shared/files/tree.ts';
+import { enrollmentProfilesOf, readNetworksIfAllowed } from '../../shared/hosts/held-networks.ts';
 import { planProfile } from '../../shared/hosts/profile-changes.ts';
 import { readStoredFiles } from '../../shared/hosts/stored-files.ts';
 import { joinPlans } from '../../shared/previews.ts';
@@ -104,7 +105,7 @@ async function withData(
 }
 
 function removeCommand(options: ProgramOptions): Command {
-  return writeCommand('remove', 'Remove a profile that no host has, with its boot files.')
+  return writeCommand('remove', 'Remove a profile that no host or network has, with its boot files.')
     .argument(...PROFILE)
     .option('--data', 'Remove its data at /profiles/NAME, too')
     .action((name: string, flags: WriteFlags & { readonly data?: true }, command: Command) =>
@@ -144,9 +145,13 @@ function showCommand(options: ProgramOptions): Command {
       withClient(command, options, async (session) => {
         const { value: profile } = await readExistingProfile(name, session);
         if (file !== undefined) return printFile(name, file, session);
+        const networks = (await readNetworksIfAllowed(session)).filter((one) =>
+          enrollmentProfilesOf(one).includes(name),
+        );
         const lines = [
           formatTable([HEADINGS, cellsOf(profile)]),
           `For its data, run metadctl get ${profilePathOf(name)}; for its hosts, metadctl host list --profile ${name}.`,
+          ...networks.map((one) => `The network ${one.name} enrolls VMs with it.`),
           ...(profile.warnings ?? []).map((one) => `warning: ${printable(one)}`),
         ];
         session.show(profile, { table: () => lines.join('\n'), value: () => name });

@@ -82,14 +82,14 @@ export function planChange(change: HostChange): BatchPlan {
 export function planRemoval(host: Host): BatchPlan {
   const { record, conditions } = host;
   if (record === null) return planChange({ before: host, addressGrants: [] });
-  const { name, identity, profiles, files } = record;
+  const { name, identity, profiles, files, enrolled } = record;
   return {
     differences: [
       ...addressDifferences({ before: host, addressGrants: [], edit: () => NO_GRANT }),
       ...releasedGrantDifferences({ before: host, addressGrants: [], edit: () => NO_GRANT }),
       ...recordDifferences(
         `host ${name}`,
-        { ...membersOf(record), ...identityFields(identity), profiles, files },
+        { ...membersOf(record), ...identityFields(identity), profiles, files, enrolled },
         null,
       ),
     ],
