@@ -178,6 +178,18 @@ test.for([
   ],
   [{ type: 'deleteProfile', name: 'p' }, '94a0a090919235a170'],
   [
+    {
+      type: 'enrollHost',
+      network: 'n',
+      uuid: 'u',
+      vm: 'v',
+      nics: ['52:54:00:00:00:13'],
+      tags: ['t'],
+      files: [['f', 'YQ==']],
+    },
+    '94a0a090919736a16ea175a17691b135323a35343a30303a30303a30303a313391a17492a166a459513d3d',
+  ],
+  [
     { type: 'putHost', name: 'a', creates: true, takesOver: false, profiles: ['p'] },
     '94a0a09091dc001020a161010090909090909090909090909191a170',
   ],

@@ -1,7 +1,8 @@
-import { MAX_FEATURE_LEVEL } from '@metad/kv-store';
+import { MAX_FEATURE_LEVEL, writeOf } from '@metad/kv-store';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { hostOf, SHARED_PATH, SHARED_VALUES } from '../../../examples/learner-capacity/fleet.ts';
 import { recordStatements } from '../../../test/statements.ts';
+import { addGateway } from './support/test-gateway.ts';
 import { TestNode } from './support/test-node.ts';
 
 // What the common requests cost. Raise a count only if the work is worth it: compare `npm run bench` before and after.
@@ -54,6 +55,19 @@ test('a registration with 12 values', async () => {
   const { node, expectCosts } = await fleet();
   const register = () => node.write('PUT', '/v1/hosts/host-3', hostOf(3));
   await expectCosts(register, { ...ONE_PROPOSAL, reads: 10, applies: 19 });
+});
+
+test('an enrollment, and the later reads of its VM', async () => {
+  const { node, expectCosts } = await fleet();
+  node.replica.applyAll([writeOf([addGateway('red')])]);
+  await node.write('PUT', '/v1/profiles/base', { cloudInit: { 'user-data': 'base' } });
+  await node.write('PUT', '/v1/networks/red', { enroll: ['base'] });
+  const read = async () => {
+    const response = await node.metadata('/latest/user-data', { client: '52:54:00:00:00:01@red' });
+    expect(await response.text()).toBe('base');
+  };
+  await expectCosts(read, { barriers: 1, proposals: 1, reads: 26, applies: 33 });
+  await expectCosts(read, { ...LOCAL, reads: 0 });
 });
 
 test.for([

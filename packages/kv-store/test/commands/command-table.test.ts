@@ -98,6 +98,21 @@ const EXPECTED: { readonly [Type in Operation['type']]: Expected<Extract<Operati
     'grows',
   ],
   deleteProfile: [{ type: 'deleteProfile', name: 'p' }, 53, 7, 9],
+  enrollHost: [
+    {
+      type: 'enrollHost',
+      network: 'red',
+      uuid: 'u',
+      vm: 'é\n',
+      nics: ['52:54:00:00:00:01@red'],
+      tags: ['t'],
+      files: [['meta-data', 'YQ==']],
+    },
+    54,
+    7,
+    9,
+    'grows',
+  ],
 };
 
 const LEVELS = Array.from({ length: MAX_FEATURE_LEVEL }, (_, below) => below + 1);

@@ -168,6 +168,7 @@ function* ofLife(name: string, host: HostRecord, was: Registry, { result }: Step
   const old = was.hosts.get(name);
   if (old?.id === host.id) {
     yield [host.born === old.born, 'a life keeps its beginning'];
+    yield [isDeepStrictEqual(host.enrolled, old.enrolled), 'a life keeps its VM'];
     yield [host.isRegistered || !old.isRegistered, 'a life stays registered'];
   } else yield [host.born === result.version, 'a new life begins with this version'];
   yield [
@@ -203,12 +204,13 @@ function* ofTable({ rows, hosts, bindings, granted }: Registry): Iterable<Check>
   const owned = [...hosts.values()].flatMap(({ addresses }) => addresses);
   yield [isUnique(owned), 'no address has two owners'];
   const needed = new Set([
-    ...[...hosts].flatMap(([name, { id, instanceId, networks, identity, profiles = [] }]) => [
+    ...[...hosts].flatMap(([name, { id, instanceId, networks, identity, profiles = [], enrolled }]) => [
       `host ${name}`,
       `id ${id}/${name}`,
       `instance ${instanceId}/${name}`,
       ...networks.map((network) => `member ${network}/${name}`),
       ...profiles.map((profile) => `user ${profile}/${name}`),
+      ...(enrolled === undefined ? [] : [`enrolled ${enrolled.network}/${name}`]),
       ...(identity === undefined ? [] : [`identity ${name}`]),
     ]),
     ...owned.map((client) => `address ${client}`),
@@ -221,8 +223,17 @@ function* ofTable({ rows, hosts, bindings, granted }: Registry): Iterable<Check>
     const [, profile] = /^(?:profile |file \/profiles\/)([^/]+)/.exec(row) ?? [];
     const isOwned =
       host === undefined ? profile !== undefined && rows.records.has(`profile ${profile}`) : hosts.has(host);
-    yield [isOwned || needed.has(row), `the row "${row}" has a reason to exist`];
+    yield [
+      isOwned || needed.has(row) || row.startsWith('network '),
+      `the row "${row}" has a reason to exist`,
+    ];
   }
+  for (const [name, { enroll = [], enrollChoices = [] }] of recordsIn<Record<string, string[]>>(
+    rows,
+    'network',
+  ))
+    for (const profile of [...enroll, ...enrollChoices])
+      yield [rows.records.has(`profile ${profile}`), `the profile ${profile} of the network ${name} exists`];
 }
 
 /** The mappings and rules against the grant that the command gives or takes. */
@@ -248,6 +259,12 @@ function* ofCommand(was: Registry, is: Registry, { level, operations, result }: 
       `${name} does not get both profiles and the key \`profile\``,
     ];
   const last = operations.at(-1);
+  if (last?.type === 'enrollHost' && operations.length === 1)
+    yield [
+      [...was.rows.records].every(([row, value]) => is.rows.records.get(row) === value) &&
+        is.hosts.size <= was.hosts.size + 1,
+      'an enrollment changes no record, and adds at most one host',
+    ];
   if (last?.type === 'putHost') {
     const host = is.hosts.get(last.name);
     const grants = [host?.parked ?? [], host?.addresses.map((one) => is.grant(one)) ?? []].flat();

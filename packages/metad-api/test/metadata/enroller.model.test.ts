@@ -157,7 +157,10 @@ class Story {
     const body = kind === 'report' ? btoa(secretOf(vm.tenant)) : (asking.body ?? '');
     const sent = this.#cluster.begin(vm, path, { ...asking, at, headers, body });
     this.#requests.push({ ...sent, vm, tenant: vm.tenant });
-    if (kind === 'token') void sent.ended.then(({ status, text }) => status === 200 && (this.#token = text));
+    if (kind === 'token')
+      void sent.ended.then(({ status, text }) => {
+        if (status === 200) this.#token = text;
+      });
   }
 
   async #give(): Promise<void> {

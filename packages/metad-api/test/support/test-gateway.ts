@@ -2,7 +2,7 @@ import type { ContentCommand } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
 import { storedGatewayKey } from '../../src/credentials/gateway-keys.ts';
 import { addressOf } from '../../src/http/client-name.ts';
-import { NIC_HEADER, QUERY_HEADER, REPORT_HEADER } from '../../src/http/gateway-protocol.ts';
+import { NIC_HEADER, QUERY_HEADER, REPORT_HEADER, UUID_HEADER } from '../../src/http/gateway-protocol.ts';
 import type { MetadApps } from '../../src/metad-apps.ts';
 import { listening } from './listening.ts';
 
@@ -17,7 +17,7 @@ export function addGateway(...networks: string[]): ContentCommand {
 }
 
 export function nicHeaders(client: string): Record<string, string> {
-  return { [NIC_HEADER]: `${addressOf(client)}@${networkNameOf(client)}` };
+  return { [NIC_HEADER]: `${addressOf(client)}@${networkNameOf(client)}`, [UUID_HEADER]: VM_UUID };
 }
 
 export const VM_UUID = '7c9e6679-7425-40de-944b-e07fc1f90ae7';

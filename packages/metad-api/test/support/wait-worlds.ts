@@ -1,6 +1,6 @@
 import type { ContentCommand, Leaf } from '@metad/kv-store';
 import fc from 'fast-check';
-import { addGateway } from './test-gateway.ts';
+import { addGateway, VM_UUID } from './test-gateway.ts';
 
 /** The inputs of the wait model. Each world is small, so that random commands and waits meet often. */
 export interface World {
@@ -229,4 +229,36 @@ export const PROFILES: World = {
   ),
 };
 
-export const WORLDS = [MAPPINGS, LAYERS, HOSTS, PROFILES];
+const NICS = [MAC, '52:54:00:00:00:02@red'];
+const nic = fc.constantFrom(...NICS);
+const enrolling = (settings: object): ContentCommand => ({
+  type: 'setNetwork',
+  name: 'red',
+  value: JSON.stringify(settings),
+});
+
+/** No query is a boot path, so only commands enroll. The models have one VM for each NIC: see enroller.model.test.ts. */
+const ENROLLMENT: World = {
+  name: 'enrollment',
+  clients: NICS,
+  queries: '/ /self /self/profile /self/profile/b /profiles/q'.split(' '),
+  start: fc
+    .tuple(writes(profilePath, { minLength: 4 }), putProfile(oneOf('p')), putProfile(oneOf('q')))
+    .map((first) => [addGateway('red'), ...first, enrolling({ enroll: ['p'], enrollChoices: ['q'] })]),
+  command: fc.oneof(
+    often(3, dataChanges(profilePath)),
+    often(
+      3,
+      fc.tuple(fc.shuffledSubarray(NICS, { minLength: 1 }), list).map(([nics, tags]) => ({
+        ...({ type: 'enrollHost', network: 'red', uuid: VM_UUID, vm: 'vm', files: [] } as const),
+        nics,
+        tags,
+      })),
+    ),
+    fc.record({ enroll: list, enrollChoices: list }).map(enrolling),
+    fc.record({ ...put, name, macs: fc.tuple(nic), profiles: list }),
+    fc.record({ type: fc.constant('deleteHost'), name }),
+  ),
+};
+
+export const WORLDS = [MAPPINGS, LAYERS, HOSTS, PROFILES, ENROLLMENT];

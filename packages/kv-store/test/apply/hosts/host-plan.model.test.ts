@@ -73,6 +73,27 @@ function stepsWith(macs: readonly string[], hasProfiles: boolean) {
   const profile = fc.constantFrom('a', 'p');
   const files = maybe(fc.subarray([['user-data', 'AA=='] as const, ['vendor-data', 'AQ=='] as const]));
   const profiles = fc.shuffledSubarray(['a', 'p']);
+  const enrollSettings = fc
+    .record(
+      { enroll: profiles, enrollChoices: profiles, enrollLimit: fc.constantFrom(1, null) },
+      { requiredKeys: [] },
+    )
+    .map((settings) => JSON.stringify(settings));
+  const enrollment: fc.Arbitrary<ContentCommand> = fc.record({
+    type: is('enrollHost'),
+    network: is('red'),
+    uuid: name,
+    vm: name,
+    nics: fc.constantFrom([...MACS].reverse(), MACS.slice(1), ['52:54:00:00:00:02@red']),
+    tags: profiles,
+    files: is([['meta-data', 'AA==']] as const),
+  });
+  const turnOn: ContentCommand[] = [
+    { type: 'putProfile', name: 'p' },
+    { type: 'setNetwork', name: 'red', value: '{"enroll":["p"]}' },
+  ];
+  // A node sends an enrollment alone.
+  const enrolling = hasProfiles ? [fc.oneof(is(turnOn), fc.tuple(enrollment), fc.tuple(enrollment))] : [];
   const ofProfiles: fc.Arbitrary<ContentCommand> = fc.oneof(
     {
       arbitrary: fc.record({ type: is('putProfile'), name: profile, files, tenant: maybe(name) }),
@@ -81,10 +102,16 @@ function stepsWith(macs: readonly string[], hasProfiles: boolean) {
     fc.record({ type: is('deleteProfile'), name: profile }),
     fc.tuple(putHost, profiles).map(([put, list]) => ({ ...put, profiles: list })),
     fc.record({ type: is('putHost'), name, creates: is(true), takesOver, profiles }),
+    fc.record({ type: is('setNetwork'), name: is('red'), value: enrollSettings }),
   );
   const any = hasProfiles ? fc.oneof(operation, ofProfiles) : operation;
   /** A number undoes the version that many before the newest. */
-  return fc.oneof({ arbitrary: fc.array(any, { minLength: 1, maxLength: 3 }), weight: 3 }, is(0), fc.nat(5));
+  return fc.oneof(
+    { arbitrary: fc.array(any, { minLength: 1, maxLength: 3 }), weight: 3 },
+    is(0),
+    fc.nat(5),
+    ...enrolling,
+  );
 }
 
 const profileRowsIn = ({ records }: Rows) =>

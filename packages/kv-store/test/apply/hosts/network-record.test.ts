@@ -13,6 +13,10 @@ test('a whole value leaves the same text at both levels', () => {
       );
 });
 
+test('an empty list is not stored, except for the proxies', () => {
+  expect(networkRecord('{"enroll":[]}', `{${FIVE},"enroll":["a"]}`, NETWORK_MERGE_LEVEL)).toBe(`{${FIVE}}`);
+});
+
 test('a value is merged only from its level on', () => {
   const before = `{${FIVE},"a":1,"b":true,"c":2}`;
   const value = '{"b":false,"c":null,"d":0}';
