@@ -289,6 +289,8 @@ components:
           required:
             - audiences
             - claims
+        enrolled:
+          $ref: "#/components/schemas/Enrolled"
         addresses:
           type: array
           items:
@@ -367,6 +369,21 @@ components:
         - rules
         - files
         - differs
+    Enrolled:
+      type: object
+      properties:
+        network:
+          type: string
+        uuid:
+          type: string
+          description: Through gateways, the host serves only the VM with this UUID
+        vm:
+          type: string
+          description: The VM's name at that time. Its owner has chosen it, and it need not be unique
+      required:
+        - network
+        - uuid
+        - vm
     Grant:
       type: object
       properties:
@@ -452,6 +469,8 @@ components:
           required:
             - audiences
             - claims
+        enrolled:
+          $ref: "#/components/schemas/Enrolled"
         addresses:
           type: array
           items:
@@ -978,6 +997,8 @@ components:
                 required:
                   - audiences
                   - claims
+              enrolled:
+                $ref: "#/components/schemas/Enrolled"
               addresses:
                 type: array
                 items:
@@ -2272,6 +2293,27 @@ components:
         holdUnregistered:
           type: boolean
           description: Whether an unregistered guest gets 503 on the boot paths, so that it waits. Shown only if true. A write that omits it keeps it. Needs feature level 6
+        enroll:
+          type: array
+          items:
+            type: string
+            pattern: ^[a-zA-Z\d][\w.-]{0,62}$
+          maxItems: 64
+          description: "A VM without a host gets one with these profiles, when it asks a gateway for boot files. Empty: no enrollment. Shown only if set. A write that omits it keeps it. Needs feature level 7"
+        enrollChoices:
+          type: array
+          items:
+            type: string
+            pattern: ^[a-zA-Z\d][\w.-]{0,62}$
+          maxItems: 64
+          description: Further profiles. A VM that is enrolled gets each one for which it has a tag of that name. Shown only if set. A write that omits it keeps it. Needs feature level 7
+        enrollLimit:
+          type:
+            - integer
+            - "null"
+          minimum: 1
+          maximum: 10000
+          description: "How many enrolled hosts it may have. null: 1000. Shown only if set. A write that omits it keeps it. Needs feature level 7"
       required:
         - name
     Gateway:
@@ -8912,9 +8954,9 @@ paths:
         - schema:
             type: string
             maxLength: 1024
-            description: Any part of the name or of an address, in any case
+            description: Any part of the name, of an address or of an enrolled VM's name, in any case
           required: false
-          description: Any part of the name or of an address, in any case
+          description: Any part of the name, of an address or of an enrolled VM's name, in any case
           name: search
           in: query
         - schema:
@@ -10128,6 +10170,129 @@ paths:
             text/plain; charset=utf-8:
               schema:
                 type: string
+        default:
+          description: A problem
+          headers:
+            X-Metad-RequestID:
+              description: Names the request in the audit, error and debug log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the response shows or has made, if any
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: With status 401
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
+  /v1/orphans:
+    get:
+      operationId: listOrphans
+      tags:
+        - hosts
+      summary: List the enrolled hosts whose VM no hypervisor has any more
+      description: Asks each gateway of their networks for its VMs, which can take 30 seconds. Answers 409 unless all send a complete list.
+      security:
+        - {}
+        - token:
+            - rules
+      parameters:
+        - name: Accept
+          in: header
+          description: The format of the response. Without this header it is text
+          schema:
+            type: string
+            default: application/json
+        - schema:
+            type: string
+            pattern: ^[a-z0-9][a-z0-9._-]{0,62}$
+          required: false
+          name: network
+          in: query
+        - schema:
+            type: string
+            description: Format JSON with line breaks; "false" turns it off
+          required: false
+          description: Format JSON with line breaks; "false" turns it off
+          name: pretty
+          in: query
+      responses:
+        "200":
+          description: The hosts, by network and name
+          headers:
+            X-Metad-RequestID:
+              description: Names the request in the audit, error and debug log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the response shows or has made, if any
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  hosts:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        name:
+                          type: string
+                        id:
+                          type: string
+                        enrolled:
+                          $ref: "#/components/schemas/Enrolled"
+                      required:
+                        - name
+                        - id
+                        - enrolled
+                  enrolled:
+                    type: integer
+                    description: How many enrolled hosts were checked
+                required:
+                  - hosts
+                  - enrolled
+            application/yaml:
+              schema:
+                type: object
+                properties:
+                  hosts:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        name:
+                          type: string
+                        id:
+                          type: string
+                        enrolled:
+                          $ref: "#/components/schemas/Enrolled"
+                      required:
+                        - name
+                        - id
+                        - enrolled
+                  enrolled:
+                    type: integer
+                    description: How many enrolled hosts were checked
+                required:
+                  - hosts
+                  - enrolled
         default:
           description: A problem
           headers:
@@ -13618,6 +13783,27 @@ paths:
                 holdUnregistered:
                   type: boolean
                   description: Whether an unregistered guest gets 503 on the boot paths, so that it waits. Shown only if true. A write that omits it keeps it. Needs feature level 6
+                enroll:
+                  type: array
+                  items:
+                    type: string
+                    pattern: ^[a-zA-Z\d][\w.-]{0,62}$
+                  maxItems: 64
+                  description: "A VM without a host gets one with these profiles, when it asks a gateway for boot files. Empty: no enrollment. Shown only if set. A write that omits it keeps it. Needs feature level 7"
+                enrollChoices:
+                  type: array
+                  items:
+                    type: string
+                    pattern: ^[a-zA-Z\d][\w.-]{0,62}$
+                  maxItems: 64
+                  description: Further profiles. A VM that is enrolled gets each one for which it has a tag of that name. Shown only if set. A write that omits it keeps it. Needs feature level 7
+                enrollLimit:
+                  type:
+                    - integer
+                    - "null"
+                  minimum: 1
+                  maximum: 10000
+                  description: "How many enrolled hosts it may have. null: 1000. Shown only if set. A write that omits it keeps it. Needs feature level 7"
                 name:
                   type: string
                   description: The name in the path
@@ -13788,6 +13974,27 @@ paths:
                 holdUnregistered:
                   type: boolean
                   description: Whether an unregistered guest gets 503 on the boot paths, so that it waits. Shown only if true. A write that omits it keeps it. Needs feature level 6
+                enroll:
+                  type: array
+                  items:
+                    type: string
+                    pattern: ^[a-zA-Z\d][\w.-]{0,62}$
+                  maxItems: 64
+                  description: "A VM without a host gets one with these profiles, when it asks a gateway for boot files. Empty: no enrollment. Shown only if set. A write that omits it keeps it. Needs feature level 7"
+                enrollChoices:
+                  type: array
+                  items:
+                    type: string
+                    pattern: ^[a-zA-Z\d][\w.-]{0,62}$
+                  maxItems: 64
+                  description: Further profiles. A VM that is enrolled gets each one for which it has a tag of that name. Shown only if set. A write that omits it keeps it. Needs feature level 7
+                enrollLimit:
+                  type:
+                    - integer
+                    - "null"
+                  minimum: 1
+                  maximum: 10000
+                  description: "How many enrolled hosts it may have. null: 1000. Shown only if set. A write that omits it keeps it. Needs feature level 7"
                 name:
                   type: string
                   description: The name in the path
@@ -14108,6 +14315,27 @@ paths:
                 holdUnregistered:
                   type: boolean
                   description: Whether an unregistered guest gets 503 on the boot paths, so that it waits. Shown only if true. A write that omits it keeps it. Needs feature level 6
+                enroll:
+                  type: array
+                  items:
+                    type: string
+                    pattern: ^[a-zA-Z\d][\w.-]{0,62}$
+                  maxItems: 64
+                  description: "A VM without a host gets one with these profiles, when it asks a gateway for boot files. Empty: no enrollment. Shown only if set. A write that omits it keeps it. Needs feature level 7"
+                enrollChoices:
+                  type: array
+                  items:
+                    type: string
+                    pattern: ^[a-zA-Z\d][\w.-]{0,62}$
+                  maxItems: 64
+                  description: Further profiles. A VM that is enrolled gets each one for which it has a tag of that name. Shown only if set. A write that omits it keeps it. Needs feature level 7
+                enrollLimit:
+                  type:
+                    - integer
+                    - "null"
+                  minimum: 1
+                  maximum: 10000
+                  description: "How many enrolled hosts it may have. null: 1000. Shown only if set. A write that omits it keeps it. Needs feature level 7"
                 name:
                   type: string
                   description: The name in the path
@@ -14295,6 +14523,27 @@ paths:
                 holdUnregistered:
                   type: boolean
                   description: Whether an unregistered guest gets 503 on the boot paths, so that it waits. Shown only if true. A write that omits it keeps it. Needs feature level 6
+                enroll:
+                  type: array
+                  items:
+                    type: string
+                    pattern: ^[a-zA-Z\d][\w.-]{0,62}$
+                  maxItems: 64
+                  description: "A VM without a host gets one with these profiles, when it asks a gateway for boot files. Empty: no enrollment. Shown only if set. A write that omits it keeps it. Needs feature level 7"
+                enrollChoices:
+                  type: array
+                  items:
+                    type: string
+                    pattern: ^[a-zA-Z\d][\w.-]{0,62}$
+                  maxItems: 64
+                  description: Further profiles. A VM that is enrolled gets each one for which it has a tag of that name. Shown only if set. A write that omits it keeps it. Needs feature level 7
+                enrollLimit:
+                  type:
+                    - integer
+                    - "null"
+                  minimum: 1
+                  maximum: 10000
+                  description: "How many enrolled hosts it may have. null: 1000. Shown only if set. A write that omits it keeps it. Needs feature level 7"
                 name:
                   type: string
                   description: The name in the path
@@ -15331,7 +15580,7 @@ paths:
                           type: string
                         reason:
                           type: string
-                          description: Why it is not served
+                          description: Why it is not served, or why its VM is not enrolled
                         host:
                           type:
                             - string
@@ -15476,7 +15725,7 @@ paths:
                           type: string
                         reason:
                           type: string
-                          description: Why it is not served
+                          description: Why it is not served, or why its VM is not enrolled
                         host:
                           type:
                             - string
