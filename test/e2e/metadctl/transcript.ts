@@ -73,6 +73,7 @@ export const CHAPTERS: readonly Chapter[] = [
       'metadctl profile show base --file vendor-data',
       'metadctl history /base --tree profile',
       'metadctl host remove web-1',
+      'metadctl host prune --dry-run',
       'metadctl profile remove base --data',
     ],
   },

@@ -33,7 +33,7 @@ export async function findSparedHosts(
   };
   try {
     await nullIfUnsupported(read());
-    return enrolled.intersection(spared);
+    return new Set([...spared].filter((name) => enrolled.has(name)));
   } catch (error) {
     if (!isForbidden(error)) throw error;
     warn(
