@@ -1,6 +1,7 @@
 import type {
   AccessRule,
   Change,
+  Enrolled,
   HistoryEntry,
   NetworkSettings,
   RecordChange,
@@ -93,7 +94,10 @@ function fieldTextsOf(record: unknown): Map<string | null, string> {
   if (record === null || record === undefined) return new Map();
   if (typeof record !== 'object') return new Map([[null, String(record)]]);
   const fields = Object.entries(record)
-    .map(([field, value]) => [field, fieldText(value)] as const)
+    .map(
+      ([field, value]) =>
+        [field, field === 'enrolled' && value ? enrolledText(value) : fieldText(value)] as const,
+    )
     .filter(([, text]) => text !== '');
   return new Map<string | null, string>(fields.length === 0 ? [[null, '(defaults)']] : fields);
 }
@@ -103,6 +107,11 @@ function fieldText(value: unknown): string {
   if (Array.isArray(value))
     return value.map((item) => (item?.mode === undefined ? fieldText(item) : ruleText(item))).join(', ');
   return typeof value === 'string' ? value : JSON.stringify(value);
+}
+
+/** Names the VM of an enrolled host. Its owner has chosen the name, so that is quoted. */
+export function enrolledText({ vm, uuid, network }: Enrolled): string {
+  return `the VM ${JSON.stringify(vm)} in ${network}, UUID ${uuid}`;
 }
 
 export function dataDifference(path: string, { from, to }: Pick<Difference, 'from' | 'to'>): Difference {

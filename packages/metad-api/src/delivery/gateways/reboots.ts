@@ -33,7 +33,7 @@ export function offerOf(view: StateView, name: string, host: HostRecord): BootOf
 
 /** Null if no gateway reports a running VM of the host. */
 export function vmOfHost(view: StateView, name: string, host: HostRecord, reports: VmReports): HostVm | null {
-  const running = reports.find(host.addresses);
+  const running = reports.find(host.addresses, host.enrolled);
   return running.length === 0 ? null : describeVms(running, offerOf(view, name, host));
 }
 

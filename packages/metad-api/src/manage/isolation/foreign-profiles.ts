@@ -4,6 +4,7 @@ import {
   type Grant,
   PROFILES,
   profilePathOf,
+  profilesOfNetwork,
   type RecordPage,
   type RegistryView,
 } from '@metad/kv-store/internal';
@@ -48,9 +49,10 @@ export class ForeignProfiles {
     this.#owners = new Map(newTenants);
   }
 
-  *describe(changes: readonly AccessChange[]): Steps<string[]> {
+  *describe(changes: readonly AccessChange[], operations: Operations): Steps<string[]> {
     const hasProfiles = this.#feed.read((view) => view.registry().names('profile', { limit: 1 }).length > 0);
     if (!hasProfiles && this.#newTenants.size === 0) return [];
+    for (const one of operations) if (one.type === 'setNetwork') this.#checkNetwork(one.name, one.value);
     for (const change of changes) {
       if (this.#warnings.size >= MAX_WARNINGS) break;
       if (change.type === 'host') this.#checkList(change);
@@ -61,6 +63,15 @@ export class ForeignProfiles {
     for (const [profile, owner] of this.#newTenants)
       if (owner !== '' && this.#warnings.size < MAX_WARNINGS) yield* this.#checkUsers(profile, changedHosts);
     return [...this.#warnings].slice(0, MAX_WARNINGS);
+  }
+
+  /** An enrolled host has no tenant, and nobody reviews the write that makes it. So its network gets the warning. */
+  #checkNetwork(network: string, settings: string): void {
+    for (const profile of profilesOfNetwork(settings))
+      if (this.#isForeign(profile, ''))
+        this.#warnings.add(
+          `any new VM in the network ${quote(network)} can read ${this.#describeProfile(profile)}`,
+        );
   }
 
   /**
@@ -141,10 +152,11 @@ export class ForeignProfiles {
 
   #warn(profile: string, reader: string, tenant: string): void {
     const its = tenant === '' ? 'has no tenant' : `has the tenant ${quote(tenant)}`;
-    const owner = quote(this.#owners.get(profile) ?? '');
-    this.#warnings.add(
-      `${quote(reader)} ${its}, but reads the profile ${quote(profile)} of the tenant ${owner}`,
-    );
+    this.#warnings.add(`${quote(reader)} ${its}, but reads ${this.#describeProfile(profile)}`);
+  }
+
+  #describeProfile(profile: string): string {
+    return `the profile ${quote(profile)} of the tenant ${quote(this.#owners.get(profile) ?? '')}`;
   }
 }
 

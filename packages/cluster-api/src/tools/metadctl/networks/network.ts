@@ -1,15 +1,18 @@
+import { ENROLLMENT_LEVEL } from '@metad/kv-store/internal';
 import type { ManagedNetwork, NetworkSettings } from '@metad/metad-api/client';
 import { readSeconds } from '@metad/metad-api/internal';
 import {
+  MAX_COUNT,
   MAX_LAG_SECONDS,
+  MAX_LISTED_PROFILES,
   NETWORK_SETTINGS,
   type NetworkSetting,
 } from '@metad/metad-api/internal/network-settings';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { networkDifferences } from '../../shared/differences.ts';
 import { printable } from '../../shared/text.ts';
-import { changedNetwork } from '../desired-state/setting-schemas.ts';
-import { parseNetwork } from '../framework/argument-parsers.ts';
+import { COUNT, changedNetwork } from '../desired-state/setting-schemas.ts';
+import { parseNetwork, parseProfiles } from '../framework/argument-parsers.ts';
 import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
 import { expectLevel } from '../framework/feature-level.ts';
 import { Listing } from '../framework/listing.ts';
@@ -22,6 +25,7 @@ import {
 import { formatTable } from '../framework/output.ts';
 import { type SingleWrite, type WriteFlags, writeCommand, writeRetrying } from '../framework/write.ts';
 import { sessionOption } from '../hosts/host-flags.ts';
+import { readProfiles } from '../hosts/profiles.ts';
 import { editProxies, type ProxyFlags, proxyOptions } from './proxies.ts';
 
 const NETWORK = [
@@ -31,14 +35,10 @@ const NETWORK = [
 ] as const;
 /** The list of proxies can be long, so it comes last. */
 const COLUMNS = NETWORK_SETTINGS.toSorted(([a], [b]) => Number(a === 'proxies') - Number(b === 'proxies'));
-const HEADINGS = [
-  'NAME',
-  ...COLUMNS.map(([, one]) => one.column ?? one.flag.slice(2).replaceAll('_', ' ').toUpperCase()),
-];
 /** The words of flags that stand for another value. */
 const FLAG_VALUES: Record<string, boolean | null> = { true: true, false: false, none: null, default: null };
 
-type SetFlags = WriteFlags & ProxyFlags;
+type SetFlags = WriteFlags & ProxyFlags & { readonly enroll?: readonly string[] };
 
 /**
  * `network`: manages the settings of networks. A network is a named address space, such as a tenant's: the same address
@@ -63,6 +63,11 @@ function setCommand(options: ProgramOptions): Command {
 function optionsOf({ type, flag, description, help = description }: NetworkSetting): Option[] {
   if (type === 'proxies') return proxyOptions(flag, help);
   if (type === 'session') return [sessionOption(flag, help)];
+  if (type === 'count') return [new Option(`${flag} <count>`, help).argParser(parseCount)];
+  if (type === 'profiles') {
+    const parse = (text: string, earlier?: string[]) => parseProfiles(text, earlier, MAX_LISTED_PROFILES);
+    return [new Option(`${flag} <profiles>`, help).argParser(parse)];
+  }
   if (type === 'seconds') return [new Option(`${flag} <seconds>`, help).argParser(parseLag)];
   return [new Option(`${flag} <switch>`, help).choices(['true', 'false'])];
 }
@@ -74,14 +79,24 @@ async function planSettings(name: string, flags: SetFlags, session: ManageSessio
   for (const [setting, { type, flag }] of NETWORK_SETTINGS) {
     const given = Reflect.get(flags, flag.slice(2));
     if (given !== undefined && type !== 'proxies')
-      others[setting] = given in FLAG_VALUES ? FLAG_VALUES[given] : given;
+      others[setting] = typeof given === 'string' && given in FLAG_VALUES ? FLAG_VALUES[given] : given;
   }
   const after = changedNetwork(before, { proxies, ...others });
   const onlyIf = before === null ? 'absent' : { version };
   // `--remove-proxies` on a network without settings must not create an empty record for it.
   const wouldBeEmpty = before === null && proxies.length === 0 && Object.keys(others).length === 0;
   const hasNothingToChange = flags.remove_proxies !== undefined && wouldBeEmpty;
+  const profiles = await readProfiles(flags.enroll, session);
+  const configures = profiles.some(({ files }) =>
+    files.some((one) => one === 'user-data' || one === 'vendor-data'),
+  );
   return {
+    warnings:
+      profiles.length === 0 || configures
+        ? []
+        : [
+            `these profiles have no user-data or vendor-data, so new VMs boot unconfigured; run metadctl profile set ${profiles[0]?.name} --cloud-init FILE`,
+          ],
     differences: hasNothingToChange ? [] : networkDifferences(name, before, after),
     send: () => session.client.networks.put(name, after, { onlyIf, signal: session.signal }),
     preview: ({ reach }) =>
@@ -122,8 +137,9 @@ function listCommand(options: ProgramOptions): Command {
         for await (const one of session.client.networks.list({ signal: session.signal }))
           networks.set(one.name, one);
         const sorted = [...networks.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
-        const listing = new Listing(session, HEADINGS);
-        listing.add(sorted.map((one) => ({ document: one, cells: cellsOf(one), value: one.name })));
+        const [headings = [], ...rows] = tableOf(sorted);
+        const listing = new Listing(session, headings);
+        listing.add(sorted.map((one, at) => ({ document: one, cells: rows[at] ?? [], value: one.name })));
         listing.end('No network has settings or hosts. To give it settings, run metadctl network set NAME.');
       }),
     );
@@ -148,7 +164,7 @@ function showCommand(options: ProgramOptions): Command {
         const { settings } = await readNetwork(name, session);
         if (settings === null) throw noSettings(name);
         const network = { name, ...settings };
-        session.show(network, { table: () => formatTable([HEADINGS, cellsOf(network)]), value: () => name });
+        session.show(network, { table: () => formatTable(tableOf([network])), value: () => name });
       }),
     );
 }
@@ -168,13 +184,32 @@ function noSettings(name: string): CommandError {
   return new CommandError(`the network ${name} has no settings`, EXIT.notFound);
 }
 
-function cellsOf(network: ManagedNetwork): string[] {
-  const cells = COLUMNS.map(([name, { type }]) => {
+/** Returns the headings and the rows. A column of enrollment is there only if a network has that setting. */
+function tableOf(networks: readonly ManagedNetwork[]): string[][] {
+  const columns = COLUMNS.filter(
+    ([name, { since }]) => since?.level !== ENROLLMENT_LEVEL || networks.some((one) => name in one),
+  );
+  const headings = columns.map(
+    ([, one]) => one.column ?? one.flag.slice(2).replaceAll('_', ' ').toUpperCase(),
+  );
+  return [['NAME', ...headings], ...networks.map((one) => cellsOf(one, columns))];
+}
+
+function cellsOf(network: ManagedNetwork, columns: typeof COLUMNS): string[] {
+  const cells = columns.map(([name, { type }]) => {
     const value = network[name] ?? null;
     if (type === 'switch') return value ? 'yes' : 'no';
-    return type === 'seconds' && value !== null ? `${value} s` : [value].flat().join(' ') || '-';
+    return type === 'seconds' && value !== null
+      ? `${value} s`
+      : [value].flat().join(type === 'profiles' ? ',' : ' ') || '-';
   });
   return [network.name, ...cells].map(printable);
+}
+
+function parseCount(text: string): number | 'default' {
+  if (text === '' || text === 'default') return 'default';
+  if (COUNT.safeParse(text).success) return Number(text);
+  throw new InvalidArgumentError(`Expected 1 to ${MAX_COUNT}, or "default".`);
 }
 
 function parseLag(text: string): number | 'none' {

@@ -11,6 +11,7 @@ import { MAX_LATEST } from '../../../delivery/peer-queries/peer-query.ts';
 import { REQUEST_KINDS, UNIDENTIFIED } from '../../../delivery/request-log/client-record.ts';
 import { HELD_GUEST } from '../../../delivery/request-log/reasons.ts';
 import { isRegistered } from '../../../delivery/request-log/request-log.ts';
+import { isOtherVm, readHolder } from '../../../hosts/enrollment.ts';
 import { clientInAnySpelling } from '../../../http/client-name.ts';
 import { badRequest, type Checked, ok, refuse } from '../../../http/problem.ts';
 import { addRoute } from '../../../routing/add-route.ts';
@@ -173,9 +174,12 @@ function newestFirst(a: SeenRequest, b: SeenRequest): number {
   return b.time - a.time || a.node - b.node || Number(a.client > b.client) - Number(a.client < b.client);
 }
 
-/** A range does not count for a guest that was told to wait for its registration. */
-function hasOwner(view: StateView, { client, reason }: SeenRequest): boolean {
-  if (client.startsWith(UNIDENTIFIED)) return false;
+/** A range does not count for a guest that was told to wait for its registration, nor does the host of another VM. */
+function hasOwner(view: StateView, { client, reason, place }: SeenRequest): boolean {
+  if (client.startsWith(UNIDENTIFIED)) {
+    const holder = place && readHolder(view, client.slice(UNIDENTIFIED.length));
+    return Boolean(holder) && !isOtherVm(holder, place?.uuid);
+  }
   return isRegistered(view, client) || (reason !== HELD_GUEST && findRange(view.registry(), client) !== null);
 }
 
@@ -187,7 +191,8 @@ function requestOf(view: StateView, request: SeenRequest): GuestRequest {
     time: new Date(request.time).toISOString(),
     node,
     address: identified ? client : client.slice(UNIDENTIFIED.length),
-    identified,
+    // Only a NIC has a place.
+    identified: identified || Boolean(place),
     host: binding !== undefined && version >= binding.since ? binding.host : null,
     ...(place && { gateway: place.gateway }),
     ...(place?.vm && { vm: place.vm }),
