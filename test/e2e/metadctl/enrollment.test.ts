@@ -227,7 +227,7 @@ test('host prune removes the hosts of deleted VMs with their data, in one write 
   });
   hypervisor.problem = '';
   expect(await prune()).toMatchObject({ code: 2, output: expect.stringContaining('Remove 2 hosts') });
-  expect((await prune('--network other --yes')).output).toContain('Nothing to change');
+  expect((await prune('--network other --yes')).output).toContain('other has no gateway');
   const { output } = await prune('--dry-run');
   expect(output).toContain(`${gone[0]}  lan      ${uuidOf(2)}  gone\\u{202e}\n`);
   expect(output).toContain(`- /nodes/${gone[0]}/role`);
@@ -296,4 +296,21 @@ test('host prune removes as many hosts as one write can, and says how many are l
     output: expect.stringContaining('again for the other 2\n'),
   });
   expect(await names()).toHaveLength(2);
+});
+
+test('a mistyped network is no silent success', async () => {
+  const { ok, prune } = await open({ enrolls: false });
+  expect(await ok('network set lan --enroll base')).not.toContain('no gateway');
+  expect(await ok('network set lna --enroll base')).toContain('no gateway serves the network lna');
+  expect(await prune('--network lna --yes')).toMatchObject({ code: 4 });
+});
+
+test('a VM with a new MAC address is found by its UUID, and gets no suggestion of a second host', async () => {
+  const { ok, boot } = await open();
+  const name = await boot(1, 'web');
+  await boot(1, 'web', nicOf(2));
+  expect(await ok(`host list --search ${uuidOf(1).toUpperCase()}`)).toContain(name);
+  const output = await ok('requests --unknown');
+  expect(output).toContain(`metadctl host bind ${name} ${nicOf(2)}`);
+  expect(output).not.toContain('host add');
 });

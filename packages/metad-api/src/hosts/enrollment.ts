@@ -56,7 +56,7 @@ function findReason(view: StateView, nic: string, vm: VmFacts, counts?: Enrolled
   if (holder !== null) {
     if (!isOtherVm(holder, vm.uuid)) return null;
     return vm.uuid === ''
-      ? `${holder.host} serves only the VM with its UUID, and the gateway names none; upgrade the gateway, or restore the UUID`
+      ? `${holder.host} serves only the VM with its UUID, and the gateway names none; restore the UUID, or upgrade a gateway of 0.6.0`
       : reused('its MAC address', holder.host);
   }
   const obstacle = findEnrollmentObstacle(view.registry(), vm, counts);
@@ -73,7 +73,7 @@ function findReason(view: StateView, nic: string, vm: VmFacts, counts?: Enrolled
         ? reused(obstacle.nic, obstacle.host)
         : `the VM has a host; run metadctl host bind ${obstacle.host} ${nic}`;
     case 'uuidTaken':
-      return `a host has its UUID; change it, or if it is that VM, run metadctl host bind ${obstacle.host} ${nic}`;
+      return `a host has its UUID; change a clone's, or for a new MAC: metadctl host bind ${obstacle.host} ${nic}`;
     case 'noUuid':
       return 'the gateway names no UUID for the VM; give it one, upgrade a gateway of 0.6.0, or use metadctl host add';
     case 'tooManyProfiles':
@@ -87,7 +87,7 @@ function findReason(view: StateView, nic: string, vm: VmFacts, counts?: Enrolled
 
 /** Makes a VM's name a DNS label: `Büro_PC.1` becomes `buro-pc-1`. Returns '' if nothing is left. */
 export function hostnameOf(vm: string): string {
-  const letters = vm.normalize('NFKD').replace(/\p{M}/gu, '').toLowerCase();
+  const letters = vm.normalize('NFKD').replace(/\p{M}/gu, '').toLowerCase().replaceAll('ß', 'ss');
   return letters
     .replace(/[^a-z\d]+/g, '-')
     .replace(/^-/, '')

@@ -15,6 +15,7 @@ import {
 test.for([
   ['web-1', 'web-1'],
   ['Büro_PC.1', 'buro-pc-1'],
+  ['Straße', 'strasse'],
   ['--a  b--', 'a-b'],
   ['a"\nruncmd: [x]', 'a-runcmd-x'],
   [`${'a'.repeat(62)}.b`, 'a'.repeat(62)],
@@ -45,7 +46,7 @@ async function populated() {
 test.for<[string, TestVm, RegExp, object?]>([
   ['a reused MAC address', vm(9, { nics: [nic(1)] }), /its MAC address is enrolled .* ENROLLED; .*prune$/],
   ['another reused one', vm(9, { nics: [nic(9), nic(1)] }), /00:01@\S+ is enrolled .* ENROLLED; .*prune$/],
-  ['a host and no UUID', vm(1, { uuid: '' }), /ENROLLED serves only the VM with its UUID.*the UUID$/],
+  ['a host and no UUID', vm(1, { uuid: '' }), /ENROLLED serves only the VM with its UUID.*gateway of 0.6.0$/],
   ['a NIC of a host', vm(9, { nics: [nic(9), nic(2)] }), /the VM has a host; .* bind db-\S+ \S+09@\S+42$/],
   ['a new NIC', vm(1, { nics: [nic(9), nic(1)] }), /the VM has a host; .* bind ENROLLED \S+09@\S+42$/],
   ['a NIC with rules', vm(9, { nics: [nic(9), nic(3)] }), /03@\S+ has a mapping or rules; .*host add$/],

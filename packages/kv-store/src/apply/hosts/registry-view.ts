@@ -97,7 +97,7 @@ export class RegistryView {
   }
 
   /**
-   * The hosts of a page, up to `last`, that contain `text` in their name, in an address, or in the name of their enrolled VM. `text` must be lower case.
+   * The hosts of a page, up to `last`, that contain `text` in their name, in an address, or in the name or UUID of their enrolled VM. `text` must be lower case.
    */
   hostsWith(text: string, page: Omit<RecordPage, 'limit'> & { readonly last: string }): string[] {
     const { prefix = '', after, last } = page;
@@ -259,7 +259,8 @@ function prepareStatements(db: Database.Database) {
       .prepare<{ text: string; prefix: string; from: string; last: string }, string>(
         `SELECT name FROM registry AS host WHERE kind = 'host' AND name >= max(:prefix, :from) AND name <= :last
            AND (instr(lower(name), :text)
-             OR (instr(host.value, '"enrolled":') AND instr(lower(host.value ->> '$.enrolled.vm'), :text))
+             OR (instr(host.value, '"enrolled":') AND
+               instr(lower(host.value ->> '$.enrolled.vm') || ' ' || (host.value ->> '$.enrolled.uuid'), :text))
              OR (instr(host.value, :text) AND EXISTS
              (SELECT 1 FROM json_each(host.value, '$.addresses') AS address WHERE instr(address.value, :text))))
          ORDER BY name`,

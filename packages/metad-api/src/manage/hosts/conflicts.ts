@@ -40,7 +40,9 @@ export function describeConflict(
           'release it first, or take it over ("takeOver": true, or take_over=true)',
           'takeOver',
         );
-      const advice = isUndoing ? 'an undo never takes an address from its new owner' : 'release it first';
+      const advice = isUndoing
+        ? 'an undo never takes an address from its new owner, so release it first'
+        : 'release it first';
       return { ...taken, message: `${taken.message}; ${advice}` };
     }
     case 'noHost':

@@ -66,22 +66,27 @@ async function findOrphans(network: string | undefined, parts: ManageParts): Pro
   // Only the hosts that exist now count. The VM of a later one may be newer than the lists.
   const { version } = feed;
   const hosts = await readEnrolled(network, parts);
-  const networks = new Set(hosts.map(({ enrolled }) => enrolled.network));
+  const networks = new Set(network === undefined ? hosts.map(({ enrolled }) => enrolled.network) : [network]);
+  const gateways = feed.read((view) => gatewaysOf(view, networks));
+  if (gateways.type === 'problem') return gateways;
   const missing = new Set(hosts.map(({ enrolled }) => enrolled.uuid));
   for (let round = 0; round < ROUNDS && missing.size > 0; round++) {
-    const gateways = feed.read((view) => gatewaysOf(view, networks));
-    if (gateways.type === 'problem') return gateways;
     if (inventories.openRounds >= MAX_OPEN_ROUNDS)
       return refuse(tooManyRequests('this node is already asking the gateways for their VMs; try again'));
     const failures = await inventories.collect(gateways.value, missing);
     if (!feed.isLive) return refuse(unavailable('this node is stopping'));
     if (failures.length > 0) return refuse({ reason: 'conflict', message: describeFailures(failures) });
   }
-  // A VM may run behind a gateway of another network.
+  // A VM may run behind a gateway of another network. And one without a UUID may be the VM of the host that has its NIC.
+  const withoutUuid: string[] = [];
   for (const sender of [...vmReports.senders.values()].flat())
     if (vmReports.isRecent(sender.confirmedAt))
-      for (const { uuid } of sender.report?.body.vms ?? []) missing.delete(uuid);
-  const body = { hosts: hosts.filter(({ enrolled }) => missing.has(enrolled.uuid)), enrolled: hosts.length };
+      for (const [nic, { uuid }] of sender.report?.served ?? [])
+        if (uuid === '') withoutUuid.push(nic);
+        else missing.delete(uuid);
+  const spared = feed.read((view) => new Set(withoutUuid.map((nic) => view.registry().binding(nic)?.host)));
+  const orphans = hosts.filter(({ name, enrolled }) => missing.has(enrolled.uuid) && !spared.has(name));
+  const body = { hosts: orphans, enrolled: hosts.length };
   return ok({ body, version });
 }
 
@@ -113,7 +118,7 @@ function gatewaysOf(view: StateView, networks: ReadonlySet<string>): Checked<Set
   const served = new Set(keys.flatMap((key) => key.networks));
   const lonely = [...networks].find((one) => !served.has(one));
   if (lonely === undefined) return ok(new Set(keys.map(({ name }) => name)));
-  const message = `the network ${lonely} has no gateway that could list its VMs; use metadctl host remove`;
+  const message = `the network ${lonely} has no gateway that could list its VMs; check its name, or use metadctl host remove`;
   return refuse({ reason: 'conflict', message });
 }
 

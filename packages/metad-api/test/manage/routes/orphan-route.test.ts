@@ -43,7 +43,7 @@ test('only the enrolled hosts that no gateway lists are orphans, and nothing is 
   const version = cluster.replica.version();
   expect(await orphans(cluster)).toEqual(['guest3']);
   expect(await orphans(cluster, '?network=red')).toEqual(['guest3']);
-  expect(await orphans(cluster, '?network=re')).toEqual([]);
+  expect(await orphans(cluster, '?network=re')).toMatch(/^409 the network re has no gateway/);
   expect(cluster.replica.version()).toBe(version);
 });
 
@@ -59,6 +59,12 @@ test('a VM that runs behind a gateway of another network is no orphan, and that 
   const other = cluster.start(await cluster.addKey('hv3', null, ['blue']));
   expect(await orphans(cluster)).toEqual(['guest3']);
   other.report = reportOf(vmOf(3, { nics: [nicOf(3, 'blue')] }));
+  expect(await orphans(cluster)).toEqual([]);
+});
+
+test('a host is no orphan while a VM without a UUID runs with its MAC address', async () => {
+  const { cluster, first } = await twoGateways();
+  first.report = { ...first.report, ...reportOf(vmOf(3, { uuid: '' })) };
   expect(await orphans(cluster)).toEqual([]);
 });
 

@@ -19,7 +19,9 @@ export async function suggestHosts(
   const nics = requests.filter(({ address }) => canonicalClient(address) === address && isMacClient(address));
   const suggested = new Set<string>();
   const lines: string[] = [];
-  for (const { address, path, vm = '', uuid } of nics) {
+  for (const { address, path, vm = '', uuid, reason } of nics) {
+    // This VM may have a host already, and a second one would set it up anew.
+    if (reason?.includes('metadctl host bind')) continue;
     const options = { consistency: 'local', signal } as const;
     // The MAC address of another VM's enrolled host is listed too. Its note has the remedy.
     if ((await client.hosts.page({ address, pageSize: 1, ...options })).items.length > 0) continue;

@@ -24,17 +24,12 @@ export function addressesToReach(added: readonly string[], all: readonly string[
  */
 export async function warningsOfUnreached(
   addresses: readonly string[],
-  { client, signal }: ManageSession,
+  session: ManageSession,
 ): Promise<string[]> {
   const groups = Map.groupBy(addresses, (one) => `${isMacClient(one)} ${networkNameOf(one)}`);
   const warnings: string[] = [];
   for (const [ip = ''] of [...groups.values()].slice(0, MAX_CHECKED)) {
-    // This path shows no data, so the answer is cheap.
-    const { refusals = [] } = await unlessMacsAreUnknown(
-      ip,
-      client.explain({ ip, path: '/favicon.ico', limit: 1 }, { signal }),
-    );
-    if (!refusals.some(({ cause, certain }) => cause === 'network' && certain)) continue;
+    if (!(await isUnreached(ip, session))) continue;
     const network = networkNameOf(ip);
     warnings.push(
       printable(
@@ -45,4 +40,19 @@ export async function warningsOfUnreached(
     );
   }
   return warnings;
+}
+
+/** Warns of a network that no gateway serves. Any MAC address stands for all. */
+export async function warningsOfNoGateway(network: string, session: ManageSession): Promise<string[]> {
+  if (!(await isUnreached(`02:00:00:00:00:00@${network}`, session))) return [];
+  return [
+    `no gateway serves the network ${network}; check the name, or run metadctl gateway add NAME --network ${network}`,
+  ];
+}
+
+async function isUnreached(ip: string, { client, signal }: ManageSession): Promise<boolean> {
+  // This path shows no data, so the answer is cheap.
+  const asking = client.explain({ ip, path: '/favicon.ico', limit: 1 }, { signal });
+  const { refusals = [] } = await unlessMacsAreUnknown(ip, asking);
+  return refusals.some(({ cause, certain }) => cause === 'network' && certain);
 }

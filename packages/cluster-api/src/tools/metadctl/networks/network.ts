@@ -14,7 +14,7 @@ import { printable } from '../../shared/text.ts';
 import { COUNT, changedNetwork } from '../desired-state/setting-schemas.ts';
 import { parseNetwork, parseProfiles } from '../framework/argument-parsers.ts';
 import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
-import { expectLevel } from '../framework/feature-level.ts';
+import { expectLevel, needsUpgrade } from '../framework/feature-level.ts';
 import { Listing } from '../framework/listing.ts';
 import {
   type ManageSession,
@@ -26,6 +26,7 @@ import { formatTable } from '../framework/output.ts';
 import { type SingleWrite, type WriteFlags, writeCommand, writeRetrying } from '../framework/write.ts';
 import { sessionOption } from '../hosts/host-flags.ts';
 import { readProfiles } from '../hosts/profiles.ts';
+import { warningsOfNoGateway } from '../hosts/unreached-networks.ts';
 import { editProxies, type ProxyFlags, proxyOptions } from './proxies.ts';
 
 const NETWORK = [
@@ -81,6 +82,8 @@ async function planSettings(name: string, flags: SetFlags, session: ManageSessio
     if (given !== undefined && type !== 'proxies')
       others[setting] = typeof given === 'string' && given in FLAG_VALUES ? FLAG_VALUES[given] : given;
   }
+  if (NETWORK_SETTINGS.some(([one, { since }]) => since?.level === ENROLLMENT_LEVEL && one in others))
+    await expectEnrollment(session);
   const after = changedNetwork(before, { proxies, ...others });
   const onlyIf = before === null ? 'absent' : { version };
   // `--remove-proxies` on a network without settings must not create an empty record for it.
@@ -90,18 +93,25 @@ async function planSettings(name: string, flags: SetFlags, session: ManageSessio
   const configures = profiles.some(({ files }) =>
     files.some((one) => one === 'user-data' || one === 'vendor-data'),
   );
+  const warnings = flags.enroll?.length ? await warningsOfNoGateway(name, session) : [];
+  if (profiles.length > 0 && !configures)
+    warnings.push(
+      `these profiles have no user-data or vendor-data, so new VMs boot unconfigured; run metadctl profile set ${profiles[0]?.name} --cloud-init FILE`,
+    );
   return {
-    warnings:
-      profiles.length === 0 || configures
-        ? []
-        : [
-            `these profiles have no user-data or vendor-data, so new VMs boot unconfigured; run metadctl profile set ${profiles[0]?.name} --cloud-init FILE`,
-          ],
+    warnings,
     differences: hasNothingToChange ? [] : networkDifferences(name, before, after),
     send: () => session.client.networks.put(name, after, { onlyIf, signal: session.signal }),
     preview: ({ reach }) =>
       session.client.dryRun.network(name, after, { onlyIf, reach, signal: session.signal }),
   };
+}
+
+/** Otherwise the user would hear of a missing profile, or of an unknown key. Without a status, the write decides. */
+async function expectEnrollment({ client, signal }: ManageSession): Promise<void> {
+  const status = await client.cluster.status({ signal }).catch(() => null);
+  if (status !== null && status.feature_level < ENROLLMENT_LEVEL)
+    throw needsUpgrade('enrollment', ENROLLMENT_LEVEL);
 }
 
 function removeCommand(options: ProgramOptions): Command {
