@@ -77,7 +77,7 @@ test('the guide can be read in an hour, and the manual stays short', () => {
     pages.filter(({ path }) => path.startsWith(folder)).flatMap(({ text }) => text.match(/\S+/g) ?? [])
       .length;
   expect(wordsIn('docs/guide/')).toBeLessThan(9000);
-  expect(wordsIn('docs/')).toBeLessThan(58_500);
+  expect(wordsIn('docs/')).toBeLessThan(56_000);
 });
 
 test('the links in messages, alerts, packages and earlier releases lead to their page', () => {

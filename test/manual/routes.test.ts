@@ -13,8 +13,8 @@ import { ROOT } from '../parts.ts';
 
 const INTRODUCTION = `# Routes
 
-This page is generated from \`GET /openapi.json\`, which also has all parameters, bodies and responses. [API](api.md) explains the
-conventions, and the metadata port.
+This page is generated. The OpenAPI descriptions of the [manage](openapi/manage.yaml) and [cluster](openapi/cluster.yaml) ports say what each
+request does. [API](api.md) explains the conventions, and the metadata port.
 
 A [credential](operations/credentials.md) needs one of the listed scopes, or \`admin\`. A credential that is limited to paths or networks
 can send only the requests marked with \\*. In a batch, an undo or the history, \`rules\` covers everything but data. The history shows a
@@ -48,7 +48,7 @@ async function routesOf(port: 'manage' | 'cluster'): Promise<Route[]> {
       method: method.toUpperCase(),
       path,
       scopes: scopesOf(declared),
-      summary: declared.summary.replace(/^Preview: .*/, 'Preview the write'),
+      summary: declared.summary,
     })),
   );
 }
@@ -68,13 +68,13 @@ function hasTwin(routes: readonly Route[], route: Route, path: string): boolean 
 /** `/v1/data` and `/v1/data/{path}` share a row. */
 function tableOf(routes: readonly Route[]): string {
   const rows = routes.flatMap((route) => {
-    const { method, path, scopes, summary } = route;
+    const { method, path, scopes } = route;
     if (hasTwin(routes, route, `${path}/{path}`)) return [];
     const base = path.replace(/\/\{path\}$/, '');
     const shown = base !== path && hasTwin(routes, route, base) ? `${base}[/{path}]` : path;
-    return `| \`${method} ${shown}\` | ${scopes} | ${summary} |`;
+    return `| \`${method} ${shown}\` | ${scopes} |`;
   });
-  return ['| request | scope | effect |', '| --- | --- | --- |', ...rows].join('\n');
+  return ['| request | scope |', '| --- | --- |', ...rows].join('\n');
 }
 
 test('docs/routes.md lists every route with its scopes', async () => {
