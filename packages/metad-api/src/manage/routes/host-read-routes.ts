@@ -73,7 +73,7 @@ const HOST_QUERY = PAGE_QUERY.extend({
     .string()
     .max(MAX_SEARCH_CHARACTERS, `expected at most ${MAX_SEARCH_CHARACTERS} characters`)
     .optional()
-    .describe("Any part of the name, of an address or of an enrolled VM's name, in any case"),
+    .describe("Any part of the name, an address, or an enrolled VM's name or UUID, in any case"),
   network: z.string().regex(NETWORK_NAME, EXPECTED_NETWORK).optional(),
   address: z
     .string()

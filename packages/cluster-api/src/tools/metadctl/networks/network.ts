@@ -14,7 +14,7 @@ import { printable } from '../../shared/text.ts';
 import { COUNT, changedNetwork } from '../desired-state/setting-schemas.ts';
 import { parseNetwork, parseProfiles } from '../framework/argument-parsers.ts';
 import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
-import { expectLevel, needsUpgrade } from '../framework/feature-level.ts';
+import { expectLevel, needsUpgrade, nullIfUnsupported } from '../framework/feature-level.ts';
 import { Listing } from '../framework/listing.ts';
 import {
   type ManageSession,
@@ -109,7 +109,7 @@ async function planSettings(name: string, flags: SetFlags, session: ManageSessio
 
 /** Otherwise the user would hear of a missing profile, or of an unknown key. Without a status, the write decides. */
 async function expectEnrollment({ client, signal }: ManageSession): Promise<void> {
-  const status = await client.cluster.status({ signal }).catch(() => null);
+  const status = await nullIfUnsupported(client.cluster.status({ signal }));
   if (status !== null && status.feature_level < ENROLLMENT_LEVEL)
     throw needsUpgrade('enrollment', ENROLLMENT_LEVEL);
 }
