@@ -17,6 +17,7 @@ import {
 } from './managed-records.ts';
 import type { TreeWriteOptions } from './managed-tree.ts';
 import { MetadError } from './metad-error.ts';
+import { isMissingRoute } from './older-nodes.ts';
 
 export type BootFile = 'user-data' | 'vendor-data' | 'meta-data' | 'network-config' | 'network_data.json';
 
@@ -124,7 +125,7 @@ export interface HostWriteResult extends WriteResult {
 export interface HostListOptions extends PageOptions {
   /** Only hosts whose name starts with this. */
   readonly prefix?: string | undefined;
-  /** Any part of the name, of an address or of an enrolled VM's name, in any case. A node of release 0.3.0 ignores it. */
+  /** Any part of the name, an address, or an enrolled VM's name or UUID, in any case. A node of release 0.3.0 ignores it. */
   readonly search?: string | undefined;
   readonly network?: string | undefined;
   /** Only hosts that have this profile. */
@@ -258,13 +259,12 @@ export class ManagedHosts extends ManagedFileOwners<ManagedHost, HostSettings, H
     OrphanList & { readonly version: number }
   > {
     const target = targetOf('/v1/orphans', '/', { network });
-    const { document, version } = await this.calls.read(target, {
-      ...options,
-      timeoutMs,
-      attemptTimeoutMs: ORPHANS_ATTEMPT_MS,
-    });
-    if (document === null)
-      throw new MetadError('notFound', 'this node has no /v1/orphans; upgrade it', { status: 404, version });
+    const { document, version } = await this.calls
+      .read(target, { ...options, timeoutMs, attemptTimeoutMs: ORPHANS_ATTEMPT_MS })
+      .catch((error: unknown) => {
+        if (!(error instanceof MetadError && isMissingRoute(error))) throw error;
+        throw new MetadError('notFound', 'this node has no /v1/orphans; upgrade it', { status: 404 });
+      });
     return { ...expectDocument(document, isOrphanList, 'a list of hosts'), version };
   }
 
