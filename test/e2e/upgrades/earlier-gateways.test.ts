@@ -1,11 +1,18 @@
-import { readdirSync, readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { isLong, isShortPass } from '../../effort.ts';
 import { missingGo } from '../../harness/agent.ts';
 import { Cluster, useCluster } from '../../harness/cluster.ts';
-import { addGateways, buildFleet, GuestFleet, publish, registerGuests } from '../../harness/guest-fleet.ts';
-import { metadctl } from '../../harness/metadctl.ts';
+import {
+  addGateways,
+  buildFleet,
+  type FleetOptions,
+  GuestFleet,
+  publish,
+  registerGuests,
+} from '../../harness/guest-fleet.ts';
+import { metadctl, metadctlOk } from '../../harness/metadctl.ts';
 import { METAD, ScriptProcess } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { LONG_RUN, skipFor } from '../../skips.ts';
@@ -17,6 +24,7 @@ import { buildMetadctl, buildRelease, whyNoReleases } from './earlier-releases.t
 const cluster = useCluster();
 const [NEW, OLD] = [1, 2];
 const NIC = '52:54:00:00:00:13@lan';
+const UUID = '5e1f0000-0000-4000-8000-000000000001';
 
 test('a node of 0.5.0 never answers a gateway, and serves it after its upgrade', {
   ...skipFor(isLong || isShortPass ? whyNoReleases() : LONG_RUN),
@@ -75,7 +83,72 @@ test('a node of 0.5.0 never answers a gateway, and serves it after its upgrade',
   }
 });
 
-test('guests behind gateways of 0.6.0 and new ones get no error while the nodes are upgraded', {
+/** Node 1 is new, and node 3 is old. */
+async function enrollEarly(mixed: Cluster): Promise<void> {
+  for (const id of [1, 3]) {
+    const run = (line: string) => metadctl(...line.split(' '), ...mixed.endpoints(id));
+    for (const line of ['network set lan --enroll base', 'network set lan --enroll-limit 5', 'host prune']) {
+      const { code, output } = await run(line);
+      expect([code === 0, output], `${line} at ${id}`).toEqual([false, expect.stringMatching(/upgrade/i)]);
+    }
+    expect(await run(`network set lan --max_lag ${id}00`)).toMatchObject({ code: 0 });
+    expect((await mixed.client([1]).networks.get('lan'))?.value.maxLag).toBe(id * 100);
+  }
+}
+
+/** All nodes are new. Only a new gateway enrolls one more guest. Returns the name of its host. */
+async function enrollLate(
+  mixed: Cluster,
+  programs: readonly string[],
+  options: FleetOptions,
+): Promise<string> {
+  const ctl = (line: string) => metadctlOk(...line.split(' '), ...mixed.endpoints(1));
+  const manage = mixed.client([1]);
+  await waitUntil(async () => (await manage.cluster.status()).feature_level >= 7, 'feature level 7');
+  await manage.profiles.put('base', { cloudInit: { 'user-data': '#!base' } });
+  await ctl('network set lan --enroll base --enroll-choices base --enroll-limit 5');
+  await mixed.converged();
+  const { guests } = options;
+  const vmOf = (n: number) => (n === guests ? { name: 'late', uuid: UUID } : {});
+  const bootBehind = async (program = '') => {
+    using fleet = new GuestFleet(program, { ...options, guests: guests + 1, vmOf });
+    await waitUntil(async () => (await fleet.report()).states.current === 6, 'current nodes');
+    return (await fleet.bootOnce(['/openstack/latest/user_data'])).at(-1)?.[0];
+  };
+  const [older, newer] = programs;
+  expect(await bootBehind(older)).toMatchObject({ status: 404 });
+  expect(await ctl('requests --unknown')).toContain('upgrade a gateway of 0.6.0');
+  expect(await bootBehind(newer)).toEqual({ status: 200, body: '#!base' });
+  await mixed.converged();
+  expect(await bootBehind(older)).toMatchObject({ status: 404 });
+  expect(await ctl('requests --unknown')).toContain('serves only the VM with its UUID');
+  return (await manage.hosts.page({ prefix: 'vm-' })).items[0]?.name ?? '';
+}
+
+/** The old metadctl erases neither the enrollment of a network, nor the mark of a host. */
+async function useOlderTool(mixed: Cluster, host: string): Promise<void> {
+  const folder = mixed.scratch('older-tool');
+  const state = { networks: { lan: { maxLag: 500 } }, hosts: { [host]: { tenant: 'red' } } };
+  writeFileSync(join(folder, 'state.json'), JSON.stringify(state));
+  for (const line of [
+    'host list',
+    `host edit ${host} --path role=/roles/web`,
+    'network set lan --reports true',
+    `apply ${folder}/state.json --yes`,
+  ]) {
+    const tool = new ScriptProcess(buildMetadctl('0.6.0'), [...line.split(' '), ...mixed.endpoints(2)]);
+    expect((await tool.exited).code, `${line}: ${tool.log}`).toBe(0);
+  }
+  const manage = mixed.client([2]);
+  expect(await manage.networks.get('lan')).toMatchObject({
+    value: { enroll: ['base'], enrollChoices: ['base'], enrollLimit: 5, reports: true, maxLag: 500 },
+  });
+  expect(await manage.hosts.get(host)).toMatchObject({
+    value: { enrolled: { uuid: UUID }, instanceId: UUID, profiles: ['base'], tenant: 'red' },
+  });
+}
+
+test('guests behind gateways of 0.6.0 and new ones get no error while the nodes are upgraded, and enrollment follows', {
   ...skipFor(isLong || isShortPass ? (whyNoReleases() ?? missingGo) : LONG_RUN),
   timeout: 20 * 60_000,
 }, async () => {
@@ -112,7 +185,10 @@ test('guests behind gateways of 0.6.0 and new ones get no error while the nodes 
     await publish(manage, `after ${id}`);
     for (const fleet of fleets)
       expect(await fleet.until(`after ${id}`)).toMatchObject({ errors: 0, lastError: null });
+    if (id === 2) await enrollEarly(mixed);
   }
+  for (const fleet of fleets) fleet[Symbol.dispose]();
+  await useOlderTool(mixed, await enrollLate(mixed, programs, options));
 });
 
 test('beside a node of 0.6.0, no request is shown as that of another VM, and the tools work with both', {
