@@ -1,19 +1,23 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { Random } from '@metad/raft-core/simulation';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { SEED } from '../../effort.ts';
 import { GO_LIMIT_MS } from '../../harness/go.ts';
 import { METADCTL } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { skipFor } from '../../skips.ts';
-import { Hypervisor, whyNoHypervisor } from './hypervisor.ts';
+import { Hypervisor, MANAGE, whyNoHypervisor } from './hypervisor.ts';
 
 // The real gateway enrolls the VMs in libvirt's and Proxmox's files, and lists them for pruning. The tests build on each other.
 
 const NODES = '/etc/pve/nodes';
 const TAGS = '<metadata><m:tags xmlns:m="urn:metad">web</m:tags></metadata>';
 const macOf = (n: number) => `52:54:00:00:00:0${n}`;
-const uuidOf = (n: number) => `5e1f0000-0000-4000-8000-00000000000${n}`;
+const uuidOf = (n: number) => `5e1f0000-0000-4000-8000-${String(n).padStart(12, '0')}`;
+/** The profile of each network of the seeded test. Its bridge has the network's name. */
+const PROFILES = { red: 'base', blue: 'web' };
 
 let folder: string;
 let hypervisor: Hypervisor;
@@ -38,10 +42,140 @@ async function startProxmoxVm(n: number, { mac = n, uuid = n, tags = '' }): Prom
   await hypervisor.untilPort(`tap10${n}i0`, { state: 'served' });
 }
 
+interface Vm {
+  /** Its id in Proxmox, and its name. Its UUID follows from it. */
+  readonly id: number;
+  readonly network: keyof typeof PROFILES;
+  readonly mac: string;
+}
+
+const nicOf = ({ mac, network }: Vm) => `${mac}@${network}`;
+/** Both networks have the same few MAC addresses, so that new VMs reuse them. */
+const NICS = (['red', 'blue'] as const).flatMap((network) => [1, 2].map((n) => ({ network, mac: macOf(n) })));
+
+/** Each step acts on the hypervisor or the node, and notes what should follow from it. */
+class Model {
+  readonly #random: Random;
+  /** The Proxmox node that has the file of each VM. */
+  readonly #vms = new Map<Vm, 'a' | 'b'>();
+  readonly #running = new Set<Vm>();
+  /** The VMs that have a host, even if they are gone. */
+  #hosts: Vm[] = [];
+  #backedUp: Vm[] = [];
+  #lastPruning: { readonly version: string; readonly hosts: Vm[] } | undefined;
+  #nextId = 200;
+
+  constructor(random: Random) {
+    this.#random = random;
+  }
+
+  async create(): Promise<void> {
+    const used = [...this.#vms.keys()].map(nicOf);
+    const free = NICS.map((nic) => ({ ...nic, id: this.#nextId })).filter((vm) => !used.includes(nicOf(vm)));
+    const vm = this.#random.pick(free);
+    if (vm === undefined) return;
+    this.#nextId += 1;
+    this.#vms.set(vm, 'a');
+    await run(`
+      printf '%s\\n' 'name: s${vm.id}' 'smbios1: uuid=${uuidOf(vm.id)}' 'net0: virtio=${vm.mac},bridge=${vm.network}' \
+        > ${this.#fileOf(vm)}`);
+    await this.start(vm);
+  }
+
+  async start(
+    vm = this.#random.pick([...this.#vms.keys()].filter((one) => !this.#running.has(one))),
+  ): Promise<void> {
+    if (vm === undefined) return;
+    await run(`plug s${vm.id} ${vm.network} tap${vm.id}i0 ${vm.mac} 10.0.0.${vm.id}`);
+    await hypervisor.untilPort(`tap${vm.id}i0`, { state: 'served' });
+    this.#running.add(vm);
+  }
+
+  async stop(vm = this.#random.pick([...this.#running])): Promise<void> {
+    if (vm !== undefined && this.#running.delete(vm)) await run(`destroy s${vm.id} tap${vm.id}i0`);
+  }
+
+  async delete(vm = this.#random.pick([...this.#vms.keys()])): Promise<void> {
+    if (vm === undefined) return;
+    await this.stop(vm);
+    await run(`rm ${this.#fileOf(vm)}`);
+    this.#vms.delete(vm);
+  }
+
+  async move(vm = this.#random.pick([...this.#vms.keys()])): Promise<void> {
+    if (vm === undefined) return;
+    const from = this.#fileOf(vm);
+    this.#vms.set(vm, this.#vms.get(vm) === 'a' ? 'b' : 'a');
+    await run(`mv ${from} ${this.#fileOf(vm)}`);
+  }
+
+  async prune(): Promise<void> {
+    const hosts = this.#hosts.filter((vm) => !this.#vms.has(vm));
+    const output = await ctl('host prune --yes');
+    const listed = [...output.matchAll(/^vm-\w+ +\w+ +(\S+)/gm)].map(([, uuid]) => uuid);
+    expect(listed.sort(), output).toEqual(hosts.map(({ id }) => uuidOf(id)).sort());
+    this.#hosts = this.#hosts.filter((vm) => this.#vms.has(vm));
+    if (hosts.length > 0) this.#lastPruning = { version: output.match(/undo (\d+)/)?.[1] ?? '', hosts };
+  }
+
+  /** The undo is refused if a newer host has one of the MAC addresses. */
+  async undo(): Promise<void> {
+    if (this.#lastPruning === undefined) return;
+    const { version, hosts } = this.#lastPruning;
+    this.#lastPruning = undefined;
+    const undone = ctl(`undo ${version} --yes`);
+    if (hosts.some((vm) => this.#isTaken(vm))) return await expect(undone).rejects.toThrow('exit code 4');
+    await undone;
+    this.#hosts.push(...hosts);
+  }
+
+  /** One VM goes and another comes while the node is down. */
+  async outage(): Promise<void> {
+    await hypervisor.stopService('node', 'KILL');
+    await this.delete();
+    await this.create();
+    await hypervisor.startNode();
+  }
+
+  async backup(): Promise<void> {
+    await ctl(`backup ${folder}/metad.backup`);
+    this.#backedUp = [...this.#hosts];
+  }
+
+  async restore(): Promise<void> {
+    await hypervisor.stopService('node', 'KILL');
+    await run(`rm -r ${folder}/data`);
+    await hypervisor.startNode(`--restore ${folder}/metad.backup`);
+    this.#hosts = [...this.#backedUp];
+    this.#lastPruning = undefined;
+  }
+
+  /** Each running VM asks for its boot files. It may retry only if the node has just started. */
+  async check(step: string, mayRetry: boolean): Promise<void> {
+    const curl = `curl -sf -m 20 --retry ${mayRetry ? 40 : 0} --retry-delay 1 -w ' %{http_code} '`;
+    for (const vm of this.#running) {
+      if (!this.#isTaken(vm)) this.#hosts.push(vm);
+      const got = await run(`on s${vm.id} ${curl} http://169.254.169.254/nocloud/{meta,user}-data || true`);
+      const own = new RegExp(`${uuidOf(vm.id)}.* 200 #!${PROFILES[vm.network]} 200 $`, 's');
+      expect(got, `VM ${vm.id} after ${step}`).toMatch(this.#hosts.includes(vm) ? own : /^ 404 +404 $/);
+    }
+    const listed = (await ctl('host list --format csv')).match(/[\w:]+@(red|blue),.*/g) ?? [];
+    expect(listed.sort(), `after ${step}`).toEqual(this.#hosts.map((vm) => `${nicOf(vm)},s${vm.id}`).sort());
+  }
+
+  #isTaken(vm: Vm): boolean {
+    return this.#hosts.some((one) => nicOf(one) === nicOf(vm));
+  }
+
+  #fileOf(vm: Vm): string {
+    return `${NODES}/${this.#vms.get(vm)}/qemu-server/${vm.id}.conf`;
+  }
+}
+
 describe('enrollment on a hypervisor', { ...skipFor(whyNoHypervisor()), timeout: 120_000 }, () => {
   beforeAll(async () => {
     folder = mkdtempSync(join(tmpdir(), 'metad-gateway-'));
-    hypervisor = await Hypervisor.start(folder, ['lan=br0']);
+    hypervisor = await Hypervisor.start(folder, ['lan=br0', 'red=red', 'blue=blue']);
     for (const name of ['base', 'web', 'unlisted'])
       await waitUntil(
         () =>
@@ -49,9 +183,12 @@ describe('enrollment on a hypervisor', { ...skipFor(whyNoHypervisor()), timeout:
         'profiles',
       );
     await ctl('network set lan --enroll base --enroll-choices web');
+    for (const [network, profile] of Object.entries(PROFILES))
+      await hypervisor.put(`networks/${network}`, { enroll: [profile], holdUnregistered: false });
     await run(`
       mount -t tmpfs none /mnt; cp -a /etc /mnt; mount --bind /mnt/etc /etc; rm -rf /mnt/etc/{pve,libvirt}
-      mkdir -p ${NODES}/{a,b}/qemu-server /etc/libvirt/qemu; ip link add br0 up type bridge`);
+      mkdir -p ${NODES}/{a,b}/qemu-server /etc/libvirt/qemu
+      for bridge in br0 red blue; do ip link add $bridge up type bridge; done`);
     await hypervisor.startService('run');
   }, GO_LIMIT_MS);
 
@@ -94,6 +231,50 @@ describe('enrollment on a hypervisor', { ...skipFor(whyNoHypervisor()), timeout:
 
     expect(await ctl('host prune --yes')).toContain('gone: 1 of 3');
     expect(await read('vm5', 'meta-data')).toContain(uuidOf(5));
+  });
+
+  test('the host of a VM has all its NICs in the network that it asks first, and no other', async () => {
+    const nics = ['br0', 'br0', 'red'].map((bridge, at) => ({ bridge, at, mac: macOf(6 + at) }));
+    const lines = nics.map(({ bridge, at, mac }) => `net${at}: virtio=${mac},bridge=${bridge}`);
+    await run(`echo 'smbios1: uuid=${uuidOf(6)}\n${lines.join('\n')}' > ${NODES}/a/qemu-server/106.conf`);
+    for (const { bridge, at, mac } of nics) {
+      await run(`plug nic${at} ${bridge} tap106i${at} ${mac} 10.0.0.${6 + at}`);
+      await hypervisor.untilPort(`tap106i${at}`, { state: 'served' });
+    }
+    expect(await read('nic1', 'meta-data')).toContain(uuidOf(6));
+    const { hosts } = JSON.parse(
+      await run(`curl -sf -H 'Accept: application/json' ${MANAGE}/v1/hosts?instance_id=${uuidOf(6)}`),
+    );
+    expect(hosts).toMatchObject([{ macs: [`${macOf(7)}@lan`, `${macOf(6)}@lan`] }]);
+    expect(await read('nic0', 'meta-data')).toContain(uuidOf(6));
+    expect(await read('nic2', 'meta-data')).not.toContain(uuidOf(6));
+    expect(await ctl('requests --unknown')).toContain(`host bind ${hosts[0].name} ${macOf(8)}@red`);
+  });
+
+  test('a stopped domain of libvirt survives pruning until it is undefined', async () => {
+    const definition = '/etc/libvirt/qemu/vm1.xml';
+    await run(`
+      echo "<domain type='kvm'><name>vm1</name><uuid>${uuidOf(1)}</uuid></domain>" > ${definition}
+      destroy vm1 vnet1`);
+    expect(await orphans()).toBe('0 of 4');
+    await run(`rm ${definition}`);
+    expect(await ctl('host prune --yes')).toMatch(new RegExp(`gone: 1 of 4.*${uuidOf(1)}`, 's'));
+  });
+
+  test(`hosts and guests follow a model, seed ${SEED}`, { timeout: 300_000 }, async () => {
+    const random = new Random(SEED);
+    const model = new Model(random);
+    // No MAC address has been reused at the first undo, so it succeeds.
+    const steps = [
+      ...(['create', 'create', 'create', 'backup', 'delete', 'prune', 'undo', 'stop'] as const),
+      ...random.shuffled(['create', 'create', 'start', 'delete', 'move', 'outage', 'prune'] as const),
+      ...random.shuffled(['create', 'stop', 'start', 'move', 'undo', 'restore'] as const),
+      'prune' as const,
+    ];
+    for (const [at, step] of steps.entries()) {
+      await model[step]();
+      await model.check(steps.slice(0, at + 1).join(), step === 'outage' || step === 'restore');
+    }
   });
 
   test('pruning refuses while /etc/pve is unavailable', async () => {

@@ -53,6 +53,7 @@ export interface Port {
 export class Hypervisor {
   readonly #init: ChildProcess;
   readonly #path: string;
+  #nodeFlags = '';
 
   private constructor(init: ChildProcess, gateway: string) {
     this.#init = init;
@@ -73,16 +74,22 @@ export class Hypervisor {
     const hypervisor = await Hypervisor.startEmpty();
     const { flags, ca } = await writeManageCertificate(folder);
     const ports = `--listen 127.0.0.1:${METADATA_PORT} --listen_manage 127.0.0.1:9611 --listen_cluster 127.0.0.1:9613`;
-    await hypervisor.run(
-      `${process.execPath} ${METAD} --id 1 --data_dir ${folder}/data --xff ${ports} ${flags.join(' ')} &> /run/node.log &`,
-    );
-    const hasGateways = `curl -sf ${MANAGE}/metrics | grep -E '^metad_feature_level ([6-9]|[0-9]{2})'`;
-    await waitUntil(() => hypervisor.run(`${hasGateways} || { cat /run/node.log; false; }`), 'the node');
+    hypervisor.#nodeFlags = `--id 1 --data_dir ${folder}/data --xff ${ports} ${flags.join(' ')}`;
+    await hypervisor.startNode();
     await hypervisor.run(
       `${process.execPath} ${METADCTL} gateway add hv1 ${networks.map((one) => `--network ${one}`).join(' ')} \
         --out ${FILE} --endpoints https://127.0.0.1:9611 --ca ${ca}`,
     );
     return hypervisor;
+  }
+
+  /** Starts the node of `start`, and waits until it supports gateways. */
+  async startNode(flags = ''): Promise<void> {
+    await this.run(
+      `${process.execPath} ${METAD} ${this.#nodeFlags} ${flags} &> /run/node.log & echo $! > /run/node.pid`,
+    );
+    const hasGateways = `curl -sf ${MANAGE}/metrics | grep -E '^metad_feature_level ([6-9]|[0-9]{2})'`;
+    await waitUntil(() => this.run(`${hasGateways} || { cat /run/node.log; false; }`), 'the node');
   }
 
   /** Makes ports of the test's 127.0.0.1 reachable at that of the hypervisor, through sockets in an empty folder. */
@@ -132,7 +139,7 @@ export class Hypervisor {
     await waitUntil(() => this.run(isReady), `metad-gateway ${command}`);
   }
 
-  async stopService(command: 'run' | 'guard', signal: 'TERM' | 'KILL' = 'TERM'): Promise<void> {
+  async stopService(command: 'run' | 'guard' | 'node', signal: 'TERM' | 'KILL' = 'TERM'): Promise<void> {
     await this.run(`kill -${signal} $(< /run/${command}.pid)`);
     await waitUntil(() => this.run(`test ! -e /proc/$(< /run/${command}.pid)`), `the end of ${command}`);
   }
