@@ -36,6 +36,8 @@ describe.for(seeds(isLong ? 3 : 1))('enrollment, seed %i', skipFor(missingGo), a
     return new GuestFleet(program, { nodes, keys, ca: readFileSync(tls.ca, 'utf8'), guests, vmOf, relay });
   }
 
+  const logIndexOf = async (id: number) => (await cluster.metrics(id)).Ok.last_log_index ?? 0;
+
   const untilCurrent = (fleet: GuestFleet, nodes: number) =>
     waitUntil(async () => (await fleet.report()).states.current === nodes * keys.length, 'current nodes');
 
@@ -56,14 +58,19 @@ describe.for(seeds(isLong ? 3 : 1))('enrollment, seed %i', skipFor(missingGo), a
     await untilCurrent(fleet, VOTERS.length);
     const leader = await cluster.leader();
     const before = await cluster.version(leader);
-    const killAt = before + 1 + new Random(seed).below(GUESTS / 2);
+    const logBefore = await logIndexOf(leader);
+    // The kill comes a little after this version, so most guests must still be left.
+    const killAt = before + 1 + new Random(seed).below(GUESTS / 5);
 
     const booted = fleet.bootOnce(PATHS);
     let reached = before;
     while (reached < killAt) reached = await cluster.version(leader);
     await cluster.kill9(leader);
+    // Each enrollment takes one entry. So the next leader inherits fewer enrollments than there are guests.
+    const inherited = Math.max(...(await Promise.all(cluster.runningIds.map(logIndexOf)))) - logBefore;
     const answers = await booted;
 
+    expect(inherited, 'enrollments before the kill').toBeLessThan(GUESTS);
     expect(answers.flat().filter(({ status }) => status !== 200)).toEqual([]);
     expect(answers).toHaveLength(GUESTS);
     for (const [n, [metaData, userData]] of answers.entries()) {
