@@ -124,7 +124,7 @@ class Model {
     const { version, hosts } = this.#lastPruning;
     this.#lastPruning = undefined;
     const undone = ctl(`undo ${version} --yes`);
-    if (hosts.some((vm) => this.#isTaken(vm))) return await expect(undone).rejects.toThrow('exit code 4');
+    if (hosts.some((vm) => this.#isTaken(vm))) return await expect(undone).rejects.toThrow('new owner');
     await undone;
     this.#hosts.push(...hosts);
   }
