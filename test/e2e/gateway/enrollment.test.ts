@@ -56,7 +56,8 @@ describe.for(seeds(isLong ? 3 : 1))('enrollment, seed %i', skipFor(missingGo), a
     await untilCurrent(fleet, VOTERS.length);
     const leader = await cluster.leader();
     const before = await cluster.version(leader);
-    const killAt = before + 1 + new Random(seed).below(GUESTS / 2);
+    // The kill comes a little after this version, so most guests must still be left.
+    const killAt = before + 1 + new Random(seed).below(GUESTS / 5);
 
     const booted = fleet.bootOnce(PATHS);
     let reached = before;
