@@ -92,7 +92,7 @@ async function enrollEarly(mixed: Cluster): Promise<void> {
       expect([code === 0, output], `${line} at ${id}`).toEqual([false, expect.stringMatching(/upgrade/i)]);
     }
     expect(await run(`network set lan --max_lag ${id}00`)).toMatchObject({ code: 0 });
-    expect((await mixed.client([1]).networks.get('lan'))?.value.maxLag).toBe(id * 100);
+    expect(await mixed.client([1]).networks.get('lan')).toMatchObject({ value: { maxLag: id * 100 } });
   }
 }
 
