@@ -15,6 +15,7 @@ import { grantChangesIn } from './gained-access.ts';
 import { ANY, accessOf, allowedPaths } from './host-visibility.ts';
 
 const NAMES_PER_STEP = 128;
+const FEW_CHANGES = 16;
 const MAX_WARNINGS = 5;
 
 /** The tenant that a write gives to a profile, by the profile's name. */
@@ -50,8 +51,10 @@ export class ForeignProfiles {
   }
 
   *describe(changes: readonly AccessChange[], operations: Operations): Steps<string[]> {
-    const hasProfiles = this.#feed.read((view) => view.registry().names('profile', { limit: 1 }).length > 0);
-    if (!hasProfiles && this.#newTenants.size === 0) return [];
+    const hasProfiles = () =>
+      this.#feed.read((view) => view.registry().names('profile', { limit: 1 }).length);
+    // For a small write, that query would cost more than it saves.
+    if (changes.length > FEW_CHANGES && this.#newTenants.size === 0 && !hasProfiles()) return [];
     for (const one of operations) if (one.type === 'setNetwork') this.#checkNetwork(one.name, one.value);
     for (const change of changes) {
       if (this.#warnings.size >= MAX_WARNINGS) break;
