@@ -147,7 +147,7 @@ const EXAMPLES: Readonly<Record<'manage' | 'cluster', Readonly<Record<string, re
     'GET /v1/reports/{name}': [{ at: 'web' }, { at: 'db', status: 404 }],
     'DELETE /v1/reports/{name}': [{ at: 'web' }],
     'DELETE /v1/hosts/{name}': [{ at: 'web?data=true' }],
-    'GET /v1/orphans': [{}, { at: '?network=red' }, { at: '?network=a/b', status: 400 }],
+    'GET /v1/orphans': [{}, { at: '?network=nowhere', status: 409 }, { at: '?network=a/b', status: 400 }],
     'GET /v1/clients': [{}],
     'GET /v1/sessions': [{}],
     'PUT /v1/sessions': [

@@ -12,7 +12,7 @@ test(
   async () => {
     const lab = await Lab.open(ONE, '10.0.0.2');
     expect(await lab.ok(ONE, 'metadctl setup --bridge br0')).toMatch(
-      /with 1 voter\nthe gateway runs\n+Console: https:\/\/10\.0\.0\.1:9611\/console\/.*MAC@lan/s,
+      /with 1 voter\nthe gateway runs\n+Console: https:\/\/10\.0\.0\.1:9611\/console\/.*network set lan --enroll base/s,
     );
     expect(lab.read(ONE, 'etc/metad-gateway/gateway.yaml')).toMatch(
       /nodes: \["https:\/\/10\.0\.0\.1:9611"\].*"lan" , bridge: br0/s,
