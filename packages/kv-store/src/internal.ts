@@ -9,9 +9,9 @@ export { REPAIR_AUTHOR } from './apply/command-applier.ts';
 export { ERASED } from './apply/history/history-changes.ts';
 export type { AccessPrior, EarlierAccess } from './apply/hosts/earlier-access.ts';
 export {
-  DEFAULT_ENROLL_LIMIT,
   type EnrolledCounts,
   findEnrollmentObstacle,
+  mayBeEnrolledName,
   profilesOfNetwork,
   type VmFacts,
 } from './apply/hosts/enrollment.ts';
@@ -19,6 +19,7 @@ export { isUnset } from './apply/hosts/network-record.ts';
 export { firstGrantOf, hostsToRegister } from './apply/hosts/registration.ts';
 export {
   type BootFileRow,
+  lowerAscii,
   mapsSeed,
   mayHaveProfiles,
   type RecordPage,

@@ -1,7 +1,7 @@
 import { defaultGrantWithRule } from '../../commands/host-model.ts';
 import { MAX_HOST_PROFILES } from '../../commands/profile.ts';
 import { type EnrollHost, networkNameOf, type PutHost } from '../../commands/registry.ts';
-import { indexName, type RegistryView } from './registry-view.ts';
+import { indexName, lowerAscii, type RegistryView } from './registry-view.ts';
 
 // Enrollment creates the host of a VM that asks for boot files. The state decides it, so that the limit of a network is
 // exact, and a VM that asks several nodes at once gets one host. Nodes call the same check to explain a refusal.
@@ -9,6 +9,7 @@ import { indexName, type RegistryView } from './registry-view.ts';
 /** These are part of the format. */
 export const DEFAULT_ENROLL_LIMIT = 1000;
 const NAME_DIGITS = 12;
+const ENROLLED_NAME = RegExp(`^vm-[\\da-f]{${NAME_DIGITS}}$`);
 
 /** The settings of a network that the state interprets. */
 interface EnrollSettings {
@@ -42,9 +43,8 @@ function settingsOf(registry: RegistryView, network: string): EnrollSettings {
 
 /** In the order of the network, never in that of the VM. Case is ignored, because Proxmox lowers the case of tags. */
 function profilesFor({ enroll = [], enrollChoices = [] }: EnrollSettings, tags: readonly string[]): string[] {
-  const lower = (text: string) => text.replace(/[A-Z]/g, (letter) => letter.toLowerCase());
-  const wanted = new Set(tags.map(lower));
-  return [...new Set([...enroll, ...enrollChoices.filter((name) => wanted.has(lower(name)))])];
+  const wanted = new Set(tags.map(lowerAscii));
+  return [...new Set([...enroll, ...enrollChoices.filter((name) => wanted.has(lowerAscii(name)))])];
 }
 
 /** The number of enrolled hosts by network. Calls on the same state can share it, because counting reads a row for each. */
@@ -78,6 +78,11 @@ export function findEnrollmentObstacle(
 /** The name of an enrolled host. It comes from the host's random id, so nobody can choose or foresee it. */
 export function enrolledNameOf(id: string): string {
   return `vm-${id.slice(-NAME_DIGITS)}`;
+}
+
+/** Whether `enrolledNameOf` can give this name. An admin's host may have such a name too. */
+export function mayBeEnrolledName(name: string): boolean {
+  return ENROLLED_NAME.test(name);
 }
 
 /** The parts of the host that a VM gets. */

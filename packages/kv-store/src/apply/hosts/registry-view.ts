@@ -297,3 +297,8 @@ function prepareStatements(db: Database.Database) {
     leaf: db.prepare<[path: string], string>('SELECT value FROM data WHERE path = ? AND hidden = 0').pluck(),
   };
 }
+
+/** Lowers the case of ASCII letters only, like SQLite's `lower`. A text for `hostsWith` needs that. */
+export function lowerAscii(text: string): string {
+  return text.replace(/[A-Z]+/g, (letters) => letters.toLowerCase());
+}

@@ -1,5 +1,5 @@
 import type { StateView } from '@metad/kv-store';
-import type { HostRecord } from '@metad/kv-store/internal';
+import { type HostRecord, lowerAscii } from '@metad/kv-store/internal';
 import type { RosterOptions } from '../../client/delivery-states.ts';
 import type { PageOptions } from '../../client/managed-records.ts';
 import { canonicalClient, clientInAnySpelling } from '../../http/client-name.ts';
@@ -148,9 +148,4 @@ function searchOf(view: StateView, typed = '') {
       lowerAscii(part).includes(text),
     );
   return { text: address === text ? text : undefined, byInstance, matches };
-}
-
-/** Like SQLite's `lower`. */
-function lowerAscii(text: string): string {
-  return text.replace(/[A-Z]+/g, (letters) => letters.toLowerCase());
 }

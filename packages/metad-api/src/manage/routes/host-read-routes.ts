@@ -5,6 +5,7 @@ import {
   bootPathOf,
   fileOwnersOf,
   isMacClient,
+  lowerAscii,
   profilePathOf,
   type RecordPage,
 } from '@metad/kv-store/internal';
@@ -326,8 +327,7 @@ function* findClients(view: StateView, { macs }: Filter, page: RecordPage): Step
 function* findHosts(view: StateView, query: Filter, page: RecordPage): Steps<string[]> {
   const { search } = query;
   if (search === undefined) return candidates(view, query, page);
-  // SQLite lowers the case of ASCII letters only, so the text must be lowered in the same way.
-  const text = canonicalClient(search) ?? search.replace(/[A-Z]/g, (letter) => letter.toLowerCase());
+  const text = canonicalClient(search) ?? lowerAscii(search);
   // A MAC address without colons may also be a part of a name.
   const texts = [...new Set([text, clientInAnySpelling(search) ?? text])];
   const hasIndexedFilter =

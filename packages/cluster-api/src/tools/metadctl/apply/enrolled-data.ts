@@ -1,4 +1,5 @@
 import { isAtOrBelow } from '@metad/kv-store';
+import { mayBeEnrolledName } from '@metad/kv-store/internal';
 import { isForbidden } from '../data/selection.ts';
 import type { DesiredState } from '../desired-state/desired-state.ts';
 import { nullIfUnsupported } from '../framework/feature-level.ts';
@@ -9,7 +10,8 @@ import type { ActualState } from './actual-state.ts';
 
 /** Returns the host whose data have this path, if its name could be that of an enrolled host. */
 export function possiblyEnrolledOwner(path: string): string {
-  return /^\/nodes\/(vm-[\da-f]{12})(?:\/|$)/.exec(path)?.[1] ?? '';
+  const [, top, name = ''] = path.split('/', 3);
+  return top === 'nodes' && mayBeEnrolledName(name) ? name : '';
 }
 
 /** Returns the enrolled hosts that have data within `prune`, and that the files don't list. */
