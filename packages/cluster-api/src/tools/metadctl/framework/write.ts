@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { isDeepStrictEqual } from 'node:util';
 import type { Batch, BatchOperation, BatchPatch, WritePreview, WriteResult } from '@metad/metad-api/client';
 import type { Command } from 'commander';
 import type { Difference } from '../../shared/differences.ts';
@@ -29,7 +30,10 @@ interface Plan {
   readonly needsConsent?: boolean;
   /** Replaces the question that counts the values. */
   readonly consentQuestion?: string;
-  /** Runs between the user's consent and the write. It throws if the plan no longer holds. */
+  /**
+   * For a write whose conditions don't cover all that it changes. Runs between the user's consent and the write, and throws
+   * if the plan no longer holds. `write` then also repeats the preview, which must be unchanged.
+   */
   readonly afterConsent?: () => Promise<void>;
   /** The command's own warnings. They are printed together with those of the cluster. */
   readonly warnings?: readonly string[];
@@ -59,6 +63,8 @@ const MAX_REMOVED_UNASKED = 100;
  */
 const MAX_ATTEMPTS = 100;
 const PAUSE_MS = { first: 10, longest: 500 };
+const CHANGED_MEANWHILE =
+  'somebody else has changed this meanwhile, so nothing was written; run the command again';
 
 /** Creates a command for the manage port that has `--dry-run` and `--yes`. */
 export function writeCommand(name: string, description: string): Command {
@@ -73,7 +79,15 @@ export async function write(
   flags: WriteFlags,
   session: ManageSession,
 ): Promise<void> {
-  await confirmAndSend(await withAdvice(withPreview(plan, flags, session)), flags, session);
+  const preview = () => withAdvice(withPreview(plan, flags, session));
+  const shown = await preview();
+  const afterConsent = async () => {
+    if (plan.afterConsent === undefined) return;
+    await plan.afterConsent();
+    if (!isDeepStrictEqual((await preview()).differences, shown.differences))
+      throw new CommandError(CHANGED_MEANWHILE, EXIT.conflict);
+  };
+  await confirmAndSend({ ...shown, afterConsent }, flags, session);
 }
 
 /**
@@ -256,8 +270,7 @@ async function withAdvice<T>(writing: Promise<T>): Promise<T> {
     return await writing;
   } catch (error) {
     if (error instanceof Error && 'kind' in error && error.kind === 'preconditionFailed')
-      error.message =
-        'somebody else has changed this meanwhile, so nothing was written; run the command again';
+      error.message = CHANGED_MEANWHILE;
     throw error;
   }
 }
