@@ -50,6 +50,8 @@ async function open({ enrolls = true } = {}) {
       (await node.get<{ hosts: ManagedHost[] }>(`/v1/hosts?instance_id=${uuidOf(vm)}`)).hosts[0]?.name ?? ''
     );
   };
+  const hostname = (vm: number) =>
+    send('/latest/meta-data/local-hostname', { nic: nicOf(vm), uuid: uuidOf(vm) });
   /** Plays the gateway while the command runs. */
   const prune = async (flags = '') => {
     let ran: Ran | undefined;
@@ -67,7 +69,7 @@ async function open({ enrolls = true } = {}) {
   await ok(`profile set base --cloud-init ${file('user-data', '#cloud-config\n{}\n')}`);
   if (enrolls) await ok('network set lan --enroll base');
   const names = async () => (await hosts()).map(({ name }) => name);
-  return { node, folder, run, ok, file, boot, prune, hypervisor, names };
+  return { node, folder, run, ok, file, boot, hostname, prune, hypervisor, names };
 }
 
 test('network set turns enrollment on and off, and the columns appear only when they are used', async () => {
@@ -256,15 +258,21 @@ function agreeAfter(thinking: () => Promise<void>): void {
   });
 }
 
-test('host prune writes nothing if a host changes, or its VM returns, while the user thinks', async () => {
+test('host prune writes nothing if a host or its data change, or its VM returns, while the user thinks', async () => {
   const { node, boot, prune, hypervisor, names } = await open();
   const name = await boot(1, 'web');
   hypervisor.vms.clear();
-  agreeAfter(async () => void (await node.write('PATCH', `/v1/hosts/${name}`, { tenant: 'red' })));
-  expect(await prune()).toMatchObject({
-    code: 4,
-    output: expect.stringContaining('somebody else has changed'),
-  });
+  for (const [method, path, body] of [
+    ['PATCH', `/v1/hosts/${name}`, { tenant: 'red' }],
+    ['PUT', `/v1/data/nodes/${name}`, { role: 'web' }],
+    ['PUT', `/v1/data/nodes/${name}`, { role: 'db' }],
+  ] as const) {
+    agreeAfter(async () => void (await node.write(method, path, body)));
+    expect(await prune()).toMatchObject({
+      code: 4,
+      output: expect.stringContaining('somebody else has changed'),
+    });
+  }
 
   const agreeLate = (meanwhile: () => void) =>
     agreeAfter(async () => {
@@ -279,6 +287,27 @@ test('host prune writes nothing if a host changes, or its VM returns, while the 
   agreeLate(() => undefined);
   expect((await prune()).code).toBe(0);
   expect(await names()).toEqual([]);
+});
+
+test('host prune goes on if only the data of other hosts change while the user thinks', async () => {
+  const { node, boot, prune, hypervisor, names } = await open();
+  const [stays] = [await boot(1, 'web'), await boot(2, 'gone')];
+  hypervisor.vms.delete(2);
+  agreeAfter(async () => void (await node.write('PUT', `/v1/data/nodes/${stays}`, { role: 'web' })));
+  expect((await prune()).code).toBe(0);
+  expect(await names()).toEqual([stays]);
+});
+
+test("a guest keeps its VM's name when its boot files are replaced, unless they set another", async () => {
+  const { ok, boot, file, folder, hostname } = await open();
+  const name = await boot(1, 'Web 1');
+  file('meta-data', 'role: web\n');
+  await ok(`host edit ${name} --cloud-init ${folder}`);
+  expect(await hostname(1)).toBe('web-1');
+  await ok(`host edit ${name} --meta hostname=shop`);
+  expect(await hostname(1)).toBe('shop');
+  const nameless = await boot(2, '日本');
+  expect(await hostname(2)).toBe(nameless);
 });
 
 test('host prune removes as many hosts as one write can, and says how many are left', async () => {

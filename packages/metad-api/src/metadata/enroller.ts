@@ -1,7 +1,7 @@
 import { writeOf } from '@metad/kv-store';
 import { type EnrollHost, networkNameOf } from '@metad/kv-store/internal';
 import type { Caller, Callers } from '../hosts/callers.ts';
-import { explainNotEnrolled, hostnameOf, NOT_ENROLLED } from '../hosts/enrollment.ts';
+import { explainNotEnrolled, NOT_ENROLLED } from '../hosts/enrollment.ts';
 import type { Gateways } from '../hosts/gateways.ts';
 import type { Networks } from '../hosts/networks.ts';
 import type { Owners } from '../hosts/owners.ts';
@@ -66,7 +66,7 @@ export class Enroller {
     const { client, via } = caller;
     if (via !== 'gateway' || client === null) return null;
     if (this.#needsHost(caller)) return this.#enroll(reply, client);
-    if (caller.refusal) this.#explain(reply, client, this.#commandFor(reply, client));
+    if (caller.refusal) this.#explain(reply, client, this.#commandFor(reply, client, caller));
     return null;
   }
 
@@ -92,7 +92,7 @@ export class Enroller {
       // The key of the gateway may have been revoked meanwhile.
       const caller = callers.identify(request);
       if (caller.client === null) return null;
-      const command = this.#commandFor(reply, nic);
+      const command = this.#commandFor(reply, nic, caller);
       if (this.#explain(reply, nic, command) || !isBoot || !this.#needsHost(caller)) return null;
       if (isInvited(replica.status())) return refuse(NEEDS_VOTER);
       if (writes === MAX_WRITES) return refuse(failure);
@@ -122,19 +122,15 @@ export class Enroller {
     return reply.notEnrolled !== null;
   }
 
-  #commandFor({ request }: Reply, nic: string): EnrollHost {
-    const { callers, gateways } = this.#parts;
-    const { vm = '', uuid = '' } = callers.identify(request);
-    const hostname = hostnameOf(vm);
-    // With a file of its own, the host boots even while its profiles have none.
-    const metaData = hostname === '' ? '{}\n' : `local-hostname: "${hostname}"\n`;
+  #commandFor({ request }: Reply, nic: string, { vm = '', uuid = '' }: Caller): EnrollHost {
     return {
       type: 'enrollHost',
       network: networkNameOf(nic),
       uuid,
       vm,
-      ...gateways.describeVm(request, nic),
-      files: [['meta-data', Buffer.from(metaData).toString('base64')]],
+      ...this.#parts.gateways.describeVm(request, nic),
+      // With a file of its own, the host boots even while its profiles have none.
+      files: [['meta-data', btoa('{}\n')]],
     };
   }
 }

@@ -13,6 +13,7 @@ import { readMetaData, VALUE_WEIGHT, weigh } from '../boot/files/meta-data.ts';
 import { EMPTY_MAP, type YamlMap } from '../boot/files/value.ts';
 import { findInSeed } from '../boot/views/find.ts';
 import type { HostFacts, Seed } from '../boot/views/seed.ts';
+import { hostnameOf } from '../hosts/enrollment.ts';
 import { addressOf } from '../http/client-name.ts';
 import { type Document, record } from '../render/document.ts';
 
@@ -34,8 +35,9 @@ export function bootOf(
 ): Boot | null {
   const files = winningFiles(fileOwnersOf(name, host.profiles), (owner) => registry.files(owner));
   if (files.length === 0) return null;
-  const { instanceId, tenant } = host;
-  return { host: name, instanceId, tenant, ...addressesOf(host, client), ...macsOf(host, client), files };
+  const { instanceId, tenant, enrolled } = host;
+  const names = { host: name, ...(enrolled && { vmLabel: hostnameOf(enrolled.vm) }) };
+  return { ...names, instanceId, tenant, ...addressesOf(host, client), ...macsOf(host, client), files };
 }
 
 /**

@@ -24,6 +24,8 @@ export interface Seed {
 export interface HostFacts {
   /** The name of the host. */
   readonly host: string;
+  /** Only for an enrolled host: the name of its VM as a DNS label. It replaces `host` as the default host name. */
+  readonly vmLabel?: string;
   readonly instanceId: string;
   /** Empty if the host has no tenant. `ipv4` and `ipv6` are empty if it has no such address. */
   readonly tenant: string;
@@ -68,7 +70,7 @@ export function instanceFactsOf({ metaData, host }: Seed): InstanceFacts {
     text('placement', 'region') ?? text('region') ?? /^(.*\d)[a-z]$/.exec(zone ?? '')?.[1] ?? DEFAULT_REGION;
   return {
     instanceId: host.instanceId,
-    hostname: text('local-hostname') ?? text('hostname') ?? host.host,
+    hostname: text('local-hostname') ?? text('hostname') ?? (host.vmLabel || host.host),
     zone: zone ?? `${region}a`,
     region,
   };
