@@ -117,7 +117,8 @@ func (f Folders) listProxmox(files map[string]uuidParser) error {
 
 // uuidsOfProxmoxVM reads all sections, because a rollback to a snapshot brings its UUID back.
 func uuidsOfProxmoxVM(text []byte) (uuids []string, err error) {
-	isUnfinished := false
+	// A file is empty between its creation and its first write.
+	isUnfinished := len(text) == 0
 	for line := range strings.Lines(string(text)) {
 		name, value, _ := strings.Cut(line, ":")
 		switch value = strings.TrimSpace(value); name {

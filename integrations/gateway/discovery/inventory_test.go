@@ -64,6 +64,7 @@ func TestAnyDoubtMakesTheInventoryIncomplete(t *testing.T) {
 	for want, prepare := range map[string]func(m *machine){
 		"100.conf: the VM is being created": func(m *machine) { m.proxmoxVM("a", "100", "lock: create\n") },
 		"101.conf: the VM is being created": func(m *machine) { m.proxmoxVM("a", "101", "# qmclone temporary file\nlock: clone\n") },
+		"102.conf: the VM is being created": func(m *machine) { m.proxmoxVM("a", "102", "") },
 		"100.conf is not a regular file":    func(m *machine) { m.write(m.folders.Proxmox+"/a/qemu-server/100.conf/x", "") },
 		"check that pve-cluster runs":       func(m *machine) { os.Mkdir(filepath.Dir(m.folders.Proxmox), 0o700) },
 		"nodes is empty":                    func(m *machine) { os.MkdirAll(m.folders.Proxmox, 0o700) },

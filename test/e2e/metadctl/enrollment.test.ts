@@ -274,17 +274,11 @@ test('host prune writes nothing if a host or its data change, or its VM returns,
     });
   }
 
-  const agreeLate = (meanwhile: () => void) =>
-    agreeAfter(async () => {
-      meanwhile();
-      vi.setSystemTime(Date.now() + 61_000);
-    });
-  onTestFinished(() => void vi.useRealTimers());
-  agreeLate(() => hypervisor.vms.add(1));
+  agreeAfter(async () => void hypervisor.vms.add(1));
   expect(await prune()).toMatchObject({ code: 4, output: expect.stringContaining('has its VM again') });
   expect(await names()).toEqual([name]);
   hypervisor.vms.clear();
-  agreeLate(() => undefined);
+  agreeAfter(async () => undefined);
   expect((await prune()).code).toBe(0);
   expect(await names()).toEqual([]);
 });

@@ -15,8 +15,6 @@ interface PruneFlags extends WriteFlags {
 
 /** A batch has at most 1000 operations, and one of them removes the data. */
 const MAX_PRUNED = 999;
-/** If the user takes longer to agree, a VM may have been restored meanwhile. */
-const LIST_LIFETIME_MS = 60_000;
 
 /** `host prune`: removes the enrolled hosts whose VM is gone. */
 export function pruneCommand(options: ProgramOptions): Command {
@@ -32,7 +30,6 @@ export function pruneCommand(options: ProgramOptions): Command {
 
 async function prune(flags: PruneFlags, session: ManageSession): Promise<void> {
   const list = await askGateways(flags, session);
-  const listedMs = Date.now();
   const hosts = list.hosts.slice(0, MAX_PRUNED);
   const left = list.hosts.length - hosts.length;
   if (session.output === 'table') {
@@ -49,8 +46,8 @@ async function prune(flags: PruneFlags, session: ManageSession): Promise<void> {
     ...planPruning(hosts, list.version),
     warnings: left > 0 ? [`one write removes ${MAX_PRUNED} hosts; run this again for the other ${left}`] : [],
     consentQuestion: `Remove ${plural(hosts.length, 'host')}, with all data and files?`,
+    // A VM may have been restored while the user was thinking.
     afterConsent: async () => {
-      if (Date.now() - listedMs <= LIST_LIFETIME_MS) return;
       const ids = new Set((await askGateways(flags, session)).hosts.map(({ id }) => id));
       const back = hosts.find(({ id }) => !ids.has(id));
       if (back === undefined) return;
