@@ -215,6 +215,17 @@ test('requests --unknown gives the reason for a reused MAC address, and suggests
   expect(output).not.toContain('host add');
 });
 
+test('requests --unknown suggests no host add for a NIC if any of its rows advises host bind', async () => {
+  const { ok, boot } = await open();
+  const [first] = [await boot(1, 'old'), await boot(2, 'new')];
+  await boot(2, 'new', nicOf(1));
+  await ok(`host release ${first} ${nicOf(1)}`);
+  await boot(2, 'new', nicOf(1));
+  const output = await ok('requests --unknown');
+  expect(output).toMatch(/host bind[^]*host prune or release|host prune or release[^]*host bind/);
+  expect(output).not.toContain('host add');
+});
+
 test('host prune removes the hosts of deleted VMs with their data, in one write that can be undone', async () => {
   const { node, ok, run, boot, prune, hypervisor, names } = await open();
   expect(await prune()).toMatchObject({ code: 0, output: expect.stringContaining('Nothing to change') });
@@ -328,12 +339,25 @@ test('a mistyped network is no silent success', async () => {
   expect(await prune('--network lna --yes')).toMatchObject({ code: 4 });
 });
 
-test('a VM with a new MAC address is found by its UUID, and gets no suggestion of a second host', async () => {
+test.for(['--tenant red', '--instance-id again-1'])(
+  'after host edit %s, a VM with a new MAC address gets no second host',
+  async (edit) => {
+    const { ok, boot, names } = await open();
+    const name = await boot(1, 'web');
+    await ok(`host edit ${name} ${edit}`);
+    await boot(1, 'web', nicOf(2));
+    expect(await names()).toEqual([name]);
+    expect(await ok(`host list --search ${uuidOf(1).toUpperCase()}`)).toContain(name);
+    const output = await ok('requests --unknown');
+    expect(output).toContain(`metadctl host bind ${name} ${nicOf(2)}`);
+    expect(output).not.toContain('host add');
+  },
+);
+
+test('a VM whose host got another instance id is enrolled again once that host is removed', async () => {
   const { ok, boot } = await open();
   const name = await boot(1, 'web');
-  await boot(1, 'web', nicOf(2));
-  expect(await ok(`host list --search ${uuidOf(1).toUpperCase()}`)).toContain(name);
-  const output = await ok('requests --unknown');
-  expect(output).toContain(`metadctl host bind ${name} ${nicOf(2)}`);
-  expect(output).not.toContain('host add');
+  await ok(`host edit ${name} --instance-id again-1`);
+  await ok(`host remove ${name}`);
+  expect(await boot(1, 'web', nicOf(2))).toMatch(/^vm-/);
 });

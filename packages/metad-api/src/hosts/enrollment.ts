@@ -51,7 +51,7 @@ export function explainNotEnrolled(
 
 function findReason(view: StateView, nic: string, vm: VmFacts, counts?: EnrolledCounts): string | null {
   const reused = (mac: string, host: string) =>
-    `${mac} is enrolled for another VM, as ${host}; change it, or if that VM is gone, run metadctl host prune`;
+    `${mac} is enrolled for another VM, as ${host}; change it, or if unused, run metadctl host prune or release`;
   const holder = readHolder(view, nic);
   if (holder !== null) {
     if (!isOtherVm(holder, vm.uuid)) return null;

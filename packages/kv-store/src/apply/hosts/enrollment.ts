@@ -62,10 +62,11 @@ export function findEnrollmentObstacle(
     if (host !== undefined) return { cause: 'nicTaken', nic, host };
   }
   if (vm.uuid === '') return { cause: 'noUuid' };
-  // cloud-init ignores the case of a UUID.
-  const [host] = [vm.uuid, vm.uuid.toUpperCase()].flatMap((id) =>
-    registry.hostsBy('instance', id, { limit: 1 }),
-  );
+  const [host] = [
+    ...registry.hostsBy('vm', vm.uuid, { limit: 1 }),
+    // cloud-init ignores the case of a UUID.
+    ...[vm.uuid, vm.uuid.toUpperCase()].flatMap((id) => registry.hostsBy('instance', id, { limit: 1 })),
+  ];
   if (host !== undefined) return { cause: 'uuidTaken', host };
   if (profilesFor(settings, vm.tags).length > MAX_HOST_PROFILES) return { cause: 'tooManyProfiles' };
   const limit = settings.enrollLimit ?? DEFAULT_ENROLL_LIMIT;

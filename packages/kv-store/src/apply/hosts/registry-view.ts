@@ -23,12 +23,13 @@ import type { Version } from '../../commands/version.ts';
  *   the members of the cluster.
  * - `user`: the hosts by profile.
  * - `enrolled`: the enrolled hosts by the network that has enrolled them.
+ * - `vm`: the enrolled hosts by the UUID of their VM, if that is not their instance id.
  * - `unnamed`: the clients that have a mapping or rules, but no host.
  * - `empty`: the clients that have a host, but neither a mapping nor rules.
  * - `identity`: the hosts that can get identity tokens.
  */
 export type IndexKind =
-  'address' | 'id' | 'instance' | 'member' | 'user' | 'enrolled' | 'unnamed' | 'empty' | 'identity';
+  'address' | 'id' | 'instance' | 'member' | 'user' | 'enrolled' | 'vm' | 'unnamed' | 'empty' | 'identity';
 export type RowKind = RecordKind | IndexKind | 'report';
 
 export interface RecordRow {
@@ -63,7 +64,7 @@ export interface PageSpan {
   readonly last: string | null;
 }
 
-/** The name of a row that leads from an id, an instance id, a network or a profile to a host. */
+/** The name of a row that leads from an id, an instance id, a network, a profile or a VM to a host. */
 export function indexName(key: string, host: string): string {
   return `${encodeURIComponent(key)}/${host}`;
 }
@@ -123,9 +124,9 @@ export class RegistryView {
       .map(([name, value]) => [name, JSON.parse(value)]);
   }
 
-  /** The names of the hosts with this id, with this instance id, in this network, or with this profile. */
+  /** The names of the hosts with this id, with this instance id, in this network, with this profile, or of this VM. */
   hostsBy(
-    index: 'id' | 'instance' | 'member' | 'user',
+    index: 'id' | 'instance' | 'member' | 'user' | 'vm',
     key: string,
     { prefix = '', after, limit }: RecordPage,
   ): string[] {

@@ -71,7 +71,7 @@ const KINDS = new Map([
   ['undo', 'undo of version'],
   ['kept', 'undo of version'],
   ['position', 'digest, time or membership'],
-  ...['address', 'id', 'instance', 'member', 'user', 'enrolled', 'unnamed', 'empty', 'identity'].map(
+  ...['address', 'id', 'instance', 'member', 'user', 'enrolled', 'vm', 'unnamed', 'empty', 'identity'].map(
     (index) => [index, `index of hosts: ${index}`] as const,
   ),
 ]);

@@ -17,11 +17,14 @@ export async function suggestHosts(
 ): Promise<string[]> {
   // An invited learner may report any text as an address. Valid names and addresses need no quotes in a shell.
   const nics = requests.filter(({ address }) => canonicalClient(address) === address && isMacClient(address));
+  // Such a VM may have a host already, and a second one would set it up anew. A NIC has a row for each reason.
+  const toBind = new Set(
+    nics.filter(({ reason }) => reason?.includes('metadctl host bind')).map(({ address }) => address),
+  );
   const suggested = new Set<string>();
   const lines: string[] = [];
-  for (const { address, path, vm = '', uuid, reason } of nics) {
-    // This VM may have a host already, and a second one would set it up anew.
-    if (reason?.includes('metadctl host bind')) continue;
+  for (const { address, path, vm = '', uuid } of nics) {
+    if (toBind.has(address)) continue;
     const options = { consistency: 'local', signal } as const;
     // The MAC address of another VM's enrolled host is listed too. Its note has the remedy.
     if ((await client.hosts.page({ address, pageSize: 1, ...options })).items.length > 0) continue;
