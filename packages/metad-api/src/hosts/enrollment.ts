@@ -85,12 +85,30 @@ function findReason(view: StateView, nic: string, vm: VmFacts, counts?: Enrolled
   }
 }
 
-/** Makes a VM's name a DNS label: `Büro_PC.1` becomes `buro-pc-1`. Returns '' if nothing is left. */
+/** Latin letters that Unicode does not split into a plain letter and a mark. */
+const SPELLINGS: Readonly<Record<string, string>> = {
+  ß: 'ss',
+  æ: 'ae',
+  œ: 'oe',
+  ø: 'o',
+  ł: 'l',
+  đ: 'd',
+  ı: 'i',
+};
+
+/**
+ * Makes a VM's name a DNS label: `Büro_PC.1` becomes `buro-pc-1`. Returns '' if no letter is left, because resolvers read
+ * a number as an IP address.
+ */
 export function hostnameOf(vm: string): string {
-  const letters = vm.normalize('NFKD').replace(/\p{M}/gu, '').toLowerCase().replaceAll('ß', 'ss');
-  return letters
+  const label = vm
+    .normalize('NFKD')
+    .replace(/\p{M}/gu, '')
+    .toLowerCase()
+    .replace(/\p{L}/gu, (letter) => SPELLINGS[letter] ?? letter)
     .replace(/[^a-z\d]+/g, '-')
     .replace(/^-/, '')
     .slice(0, 63)
     .replace(/-$/, '');
+  return /[a-z]/.test(label) ? label : '';
 }

@@ -15,7 +15,9 @@ import {
 test.for([
   ['web-1', 'web-1'],
   ['Büro_PC.1', 'buro-pc-1'],
-  ['Straße', 'strasse'],
+  ['Straße Ørsted', 'strasse-orsted'],
+  ['сервер-1', ''],
+  ['141', ''],
   ['--a  b--', 'a-b'],
   ['a"\nruncmd: [x]', 'a-runcmd-x'],
   [`${'a'.repeat(62)}.b`, 'a'.repeat(62)],
