@@ -96,7 +96,7 @@ func TestAnyDoubtMakesTheInventoryIncomplete(t *testing.T) {
 func TestAMigrationHidesNoVM(t *testing.T) {
 	m := newBareMachine(t)
 	for n := range 20 {
-		m.proxmoxVM(fmt.Sprintf("node%02d", n), fmt.Sprint(n), "")
+		m.proxmoxVM(fmt.Sprintf("node%02d", n), fmt.Sprint(n), "name: other")
 	}
 	m.proxmoxVM("node19", "100", "smbios1: uuid="+uuidOf(1))
 	from, to := m.folders.Proxmox+"/node19/qemu-server/100.conf", m.folders.Proxmox+"/node00/qemu-server/100.conf"

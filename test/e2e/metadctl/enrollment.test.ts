@@ -222,7 +222,8 @@ test('requests --unknown suggests no host add for a NIC if any of its rows advis
   await ok(`host release ${first} ${nicOf(1)}`);
   await boot(2, 'new', nicOf(1));
   const output = await ok('requests --unknown');
-  expect(output).toMatch(/host bind[^]*host prune or release|host prune or release[^]*host bind/);
+  expect(output).toContain('metadctl host bind');
+  expect(output).toContain('metadctl host prune or release');
   expect(output).not.toContain('host add');
 });
 
