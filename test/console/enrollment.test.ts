@@ -90,7 +90,9 @@ describe('enrollment in the console', NEEDS_CHROMIUM, () => {
     for (const vm of refused) await boot(vm);
     await gateway.report(port(), { vms: refused.map((vm) => guideVm(vm.nic, vm)) });
     const reasons = [
-      expect.stringMatching(/clone .*not enrolled: its MAC address is enrolled .* metadctl host prune$/),
+      expect.stringMatching(
+        /clone .*not enrolled: its MAC address is enrolled .* metadctl host prune or release$/,
+      ),
       expect.stringMatching(/surplus .*not enrolled: the network has its limit .* --enroll-limit N$/),
     ];
     await tab.go('#/');

@@ -46,8 +46,16 @@ async function populated() {
 }
 
 test.for<[string, TestVm, RegExp, object?]>([
-  ['a reused MAC address', vm(9, { nics: [nic(1)] }), /its MAC address is enrolled .* ENROLLED; .*prune$/],
-  ['another reused one', vm(9, { nics: [nic(9), nic(1)] }), /00:01@\S+ is enrolled .* ENROLLED; .*prune$/],
+  [
+    'a reused MAC address',
+    vm(9, { nics: [nic(1)] }),
+    /its MAC address is enrolled .* ENROLLED; .*prune or release$/,
+  ],
+  [
+    'another reused one',
+    vm(9, { nics: [nic(9), nic(1)] }),
+    /00:01@\S+ is enrolled .* ENROLLED; .*prune or release$/,
+  ],
   ['a host and no UUID', vm(1, { uuid: '' }), /ENROLLED serves only the VM with its UUID.*gateway of 0.6.0$/],
   ['a NIC of a host', vm(9, { nics: [nic(9), nic(2)] }), /the VM has a host; .* bind db-\S+ \S+09@\S+42$/],
   ['a new NIC', vm(1, { nics: [nic(9), nic(1)] }), /the VM has a host; .* bind ENROLLED \S+09@\S+42$/],
