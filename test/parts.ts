@@ -14,7 +14,8 @@ type Patterns = Readonly<Record<string, readonly string[]>>;
 /** `main` is `npm test`: what needs no real node, and real nodes for each main path. */
 const FOR_EACH_CHANGE: Patterns = {
   main: [
-    'packages/*/test/**/*',
+    // That model alone takes minutes.
+    'packages/*/test/**/!(rollout.model)',
     'test/{find-programs,go,parts,repository}',
     'test/compatibility/stored-data',
     'test/manual/*',
@@ -31,7 +32,7 @@ const FOR_EACH_CHANGE: Patterns = {
     'test/e2e/examples/tours',
     'test/e2e/security/credentials',
   ],
-  api: ['test/{conformance,garbage}/**/*', 'test/e2e/{api,identity,proxies}/*'],
+  api: ['packages/*/test/**/*', 'test/{conformance,garbage}/**/*', 'test/e2e/{api,identity,proxies}/*'],
   console: ['test/console/**/*'],
   cluster: ['test/e2e/{failures,learners,membership}/*', 'test/{faults,simulation}/**/*'],
   security: ['test/e2e/security/*'],
