@@ -55,6 +55,12 @@ interface CachedEntitlement {
   readonly period: Period | null;
 }
 
+/** The rules and the mapping that are stored for a client. */
+interface OwnGrant {
+  readonly rules: readonly AccessRule[] | undefined;
+  readonly mapping: Mapping | null;
+}
+
 /**
  * The versions between two changes of a network or its ranges, or of the boot files of profiles. Ending the period invalidates, in one step, the entitlements
  * of all clients that depend on them.
@@ -105,7 +111,7 @@ export class Entitlements {
   /** Equal rule lists are one `Access`, even for clients with different mappings. `scopeKey` relies on this. */
   readonly #byRules: BoundedCache<Access>;
   /** Entitlements that `forSelf` keeps only for the next few requests. They are not shared between clients. */
-  readonly #shortLived = new BoundedCache<CachedEntitlement>({ maxWeight: MAX_SHORT_LIVED });
+  readonly #shortLived = new BoundedCache<CachedEntitlement & OwnGrant>({ maxWeight: MAX_SHORT_LIVED });
   readonly #history: EntitlementHistory<Entitlement>;
   /** The current period of each network, and of `PROFILES`. */
   readonly #periods = new Map<string, Period>();
@@ -151,7 +157,7 @@ export class Entitlements {
       mapping,
       view.registry().profilesOf(client),
     );
-    this.#shortLived.set(client, { entitlement, readAt: at.version, period: null });
+    this.#shortLived.set(client, { entitlement, readAt: at.version, period: null, rules, mapping });
     return entitlement;
   }
 
@@ -163,8 +169,10 @@ export class Entitlements {
   /** Reads the entitlement from the view and caches it. */
   load(view: StateView, client: string, at: VersionBounds): Entitlement {
     this.#addToHistory(client, at.changesKnownTo);
+    // A guest's connection has often just read them, and its request for a boot file then needs the whole entitlement.
+    const recent = this.#shortLived.get(client);
+    const { rules, mapping } = recent && validEntitlement(recent, at) ? recent : readOwnGrant(view, client);
     this.#shortLived.delete(client);
-    const { rules, mapping } = readOwnGrant(view, client);
     const registry = view.registry();
     const owner = registry.binding(client)?.host;
     const host = owner === undefined ? undefined : registry.host(owner);
@@ -281,10 +289,7 @@ export class Entitlements {
   }
 }
 
-function readOwnGrant(
-  view: StateView,
-  client: string,
-): { rules: readonly AccessRule[] | undefined; mapping: Mapping | null } {
+function readOwnGrant(view: StateView, client: string): OwnGrant {
   const clientPath = `/${client}`;
   return { rules: view.rules(client), mapping: readMapping(clientPath, view.leaves('mapping', clientPath)) };
 }
