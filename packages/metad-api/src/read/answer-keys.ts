@@ -1,4 +1,5 @@
 import { isAtOrBelow, ROOT } from '@metad/kv-store';
+import { decidingFilesOf } from '../boot/views/find.ts';
 import type { Form } from '../http/negotiate.ts';
 import { formKeyOf } from '../render/render.ts';
 import { compareUtf8 } from '../sort.ts';
@@ -35,20 +36,19 @@ export function isEmbedded({ isEvent, reply }: RequestedResource): boolean {
  * Returns the cache key of the fragment (the rendered text) that holds a whole answer. Two reads with equal keys have
  * the same answer at the same version, and depend on the same paths. Where it can, the key describes only the data
  * paths and the rules below them. So thousands of clients that map one branch at `/self/cluster` share its answer,
- * whatever their other rules are.
+ * whatever their other rules are. Likewise, all hosts of a profile share the answer with its `user-data`.
  */
 export function answerKey(entitlement: Entitlement, resource: RequestedResource): string {
   const { path, form } = resource;
   const source = onlySourceOf(entitlement, path);
   const content = source && entitlement.access && describe(source, entitlement.access);
   if (content) return JSON.stringify([formKeyOf(form), ...content]);
-  return JSON.stringify([
-    entitlement.id,
-    isEmbedded(resource) && bootAt(entitlement, path) !== null
-      ? `embedded ${formKeyOf(form)}`
-      : formKeyOf(form),
-    path,
-  ]);
+  const boot = bootAt(entitlement, path);
+  if (boot === null) return JSON.stringify([entitlement.id, formKeyOf(form), path]);
+  const files = decidingFilesOf(path);
+  // A file's owner, name and version identify its content.
+  const origin = files === null ? entitlement.id : boot.files.filter(({ name }) => files.includes(name));
+  return JSON.stringify([origin, formKeyOf(form), path, isEmbedded(resource)]);
 }
 
 /**

@@ -20,7 +20,7 @@ import { type Document, record } from '../render/document.ts';
 /**
  * Everything that decides which documents a guest agent, such as cloud-init, gets: the versions of its boot files
  * (`user-data` and the like), and facts from its host, the record of the VM. A `Boot` is part of the `Entitlement`,
- * and so of cache keys: no two hosts share these answers.
+ * and decides the cache keys of these answers: see `answerKey`.
  */
 export interface Boot extends HostFacts {
   /** See `winningFiles`. */

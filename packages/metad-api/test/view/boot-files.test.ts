@@ -1,6 +1,6 @@
 import { gzipSync } from 'node:zlib';
 import { writeOf } from '@metad/kv-store';
-import type { PutHost } from '@metad/kv-store/internal';
+import { PROFILES_LEVEL, type PutHost } from '@metad/kv-store/internal';
 import { expect, test } from 'vitest';
 import { Entitlements } from '../../src/view/entitlements.ts';
 import { ManagePort } from '../support/manage-port.ts';
@@ -55,7 +55,7 @@ test.for([
   },
 );
 
-test('hosts share no boot answers, and those without files share an entitlement', async () => {
+test('hosts share no answer from their meta-data, and those without files share an entitlement', async () => {
   const port = ManagePort.open();
   const path = '/latest/meta-data/local-hostname';
   await port.must(`PUT /v1/data${path}`, 'data');
@@ -73,6 +73,34 @@ test('hosts share no boot answers, and those without files share an entitlement'
     const at = { version: view.version(), changesKnownTo: view.version() };
     expect(entitlements.load(view, '10.1.0.0', at)).toBe(entitlements.load(view, '10.1.0.1', at));
   });
+});
+
+test('the hosts of a profile share one cached copy of its files, and nothing of their own', async () => {
+  const port = ManagePort.open(PROFILES_LEVEL);
+  const script = (word: string) => `#!/bin/sh\n${`echo ${word}\n`.repeat(5000)}`;
+  await port.must('PUT /v1/profiles/web', {
+    cloudInit: { 'user-data': script('u'), 'vendor-data': script('v') },
+  });
+  const own = [{}, { 'meta-data': 'zone: b' }, { 'user-data': 'own' }, { 'vendor-data': 'own' }];
+  for (const [n, files] of own.entries()) putHost(port, n, files, { profiles: ['web'] });
+  const ofAll = (path: string) => Promise.all(own.map((_, n) => text(port, path, n)));
+  const each = (word: string, ownAt: number) => own.map((_, n) => (n === ownAt ? 'own' : script(word)));
+  const inJson = (file: string) => expect.stringContaining(JSON.stringify(file));
+  for (const [path, expected] of Object.entries({
+    '/nocloud/user-data': each('u', 2),
+    '/latest/user-data': each('u', 2),
+    '/openstack/2018-08-27/user_data': each('u', 2),
+    '/nocloud/vendor-data': each('v', 3),
+    '/openstack/latest/vendor_data.json': each('v', 3).map(inJson),
+    '/nocloud/meta-data': own.map((_, n) => inJson(`web-${n}`)),
+  })) {
+    const before = port.node.apps.cache().bytes;
+    expect(await ofAll(path), path).toEqual(expected);
+    expect(port.node.apps.cache().bytes - before, path).toBeLessThan(1.5 * script('u').length);
+  }
+  await port.must('PUT /v1/profiles/web', { cloudInit: { 'user-data': script('w') } });
+  expect(await ofAll('/nocloud/user-data')).toEqual(each('w', 2));
+  expect(await ofAll('/nocloud/vendor-data')).toEqual(['', '', '', 'own']);
 });
 
 test('a wait for a boot file ends with a change of the files, and with no other change', async () => {

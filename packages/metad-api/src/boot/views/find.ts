@@ -16,6 +16,21 @@ export function findInSeed(seed: Seed, path: string): string | Buffer | null {
   return (typeof found === 'function' ? found() : found) ?? findUnlisted(seed, source, names.join('/'));
 }
 
+const DECIDING_FILES: readonly (readonly [path: RegExp, files: readonly string[]])[] = [
+  [/^\/(?:[^/]+\/user-data|openstack\/[^/]+\/user_data)$/, ['user-data']],
+  [/^\/(?:nocloud\/vendor-data|openstack\/[^/]+\/vendor_data\.json)$/, ['vendor-data']],
+  [/^\/nocloud\/network-config$/, ['network-config', 'user-data']],
+  [/^\/openstack\/[^/]+\/network_data\.json$/, ['network_data.json', 'network-config']],
+];
+
+/**
+ * Returns the boot files that alone decide what `findInSeed` finds for a host at a path. Null if the host's record or
+ * `meta-data` may matter too.
+ */
+export function decidingFilesOf(path: string): readonly string[] | null {
+  return DECIDING_FILES.find(([pattern]) => pattern.test(path))?.[1] ?? null;
+}
+
 /**
  * Returns the default of a file that NixOS fetches without a listing. These defaults are not listed: cloud-init would
  * request each of them, and during an upgrade it may ask a node that lacks them.
