@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { type FleetHost, nameOf, send } from '../../../examples/learner-capacity/fleet.ts';
-import { compare, printRows, repeated, type SuiteOptions, warmUp } from '../fleet/comparison.ts';
+import { ask, repeated, type SuiteOptions, type Work, warmUp } from '../fleet/comparison.ts';
 import { type Question, sourceOf } from '../fleet/requests.ts';
 import { FleetNode, type Server, urlOf } from '../fleet/servers.ts';
 import { end } from '../processes.mjs';
@@ -8,7 +8,7 @@ import { digits, printTable } from '../report.mjs';
 import { timeOf } from './operator.ts';
 
 const HOSTS = 100_000;
-const BOOTING_HOSTS = 4000;
+const BOOTING_HOSTS = 80_000;
 const CHANGES_PER_PASS = 15;
 const PROFILE = '/v1/profiles/web';
 const USER_DATA = '/nocloud/user-data';
@@ -48,7 +48,7 @@ export async function measureProfiles({ dir, passes, scale }: SuiteOptions): Pro
   ];
   console.log(`Registering took ${registrationMs.map((ms) => digits(ms / 1000, 1)).join(' and ')} s.\n`);
 
-  const servers: [Server, Server] = [
+  const servers: Server[] = [
     { name: 'a profile', port: shared.port, child: shared.child },
     { name: 'own files', port: copied.port, child: copied.child },
   ];
@@ -58,11 +58,7 @@ export async function measureProfiles({ dir, passes, scale }: SuiteOptions): Pro
     seconds: null,
   });
   await warmUp(servers, part(passes));
-  const rows = await compare(`${PATHS.length} new connections`, servers, repeated(passes, part));
-  printRows(`first boots among ${hosts.count} hosts`, rows);
-  const cpuMs = servers.map(
-    ({ name }) => (1000 * PATHS.length) / (rows.find(({ server }) => server === name)?.perCpuSecond ?? 0),
-  );
+  const cpuMs = await measureBoots(servers, repeated(passes, part));
 
   const mib = [];
   for (const node of [shared, copied]) mib.push((await node.metric('metad_state_bytes')) / 2 ** 20);
@@ -73,7 +69,7 @@ export async function measureProfiles({ dir, passes, scale }: SuiteOptions): Pro
     goal,
   ];
   printTable(
-    ['comparison', ...servers.map(({ name }) => name), 'ratio', 'goal'],
+    [`${hosts.count} hosts`, ...servers.map(({ name }) => name), 'ratio', 'goal'],
     [
       row('a change of user-data, median ms', changeMs, 'at most 3'),
       row("the node's CPU for a first boot, ms", cpuMs, 'at most 1'),
@@ -82,6 +78,23 @@ export async function measureProfiles({ dir, passes, scale }: SuiteOptions): Pro
   );
   console.log('After each change, the next request for user-data got the new file.\n');
   for (const { child } of servers) await end(child, 'SIGTERM');
+}
+
+/**
+ * Returns each server's CPU time for a boot. The servers get their load at the same time, because a machine's speed can
+ * vary by more than they differ. It is the mean of all passes, so that each major garbage collection counts.
+ */
+async function measureBoots(servers: readonly Server[], passes: readonly Work[]): Promise<number[]> {
+  const meanOf = async (server: Server): Promise<number> => {
+    let ms = 0;
+    for (const work of passes) {
+      const { perCpuSecond, firstFailure } = await ask(server, work);
+      if (firstFailure !== null) throw new Error(`a boot has failed: ${firstFailure}`);
+      ms += (1000 * PATHS.length) / perCpuSecond;
+    }
+    return ms / passes.length;
+  };
+  return await Promise.all(servers.map(meanOf));
 }
 
 /** Changes the profile and one host's own files in turns. Returns the median time of each. */
