@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { MAX_TEXT_CHARACTERS } from '../../src/delivery/request-log/recorder.ts';
 import { hostnameOf } from '../../src/hosts/enrollment.ts';
+import { WARNING_HEADER } from '../../src/http/headers.ts';
 import {
   EnrollingCluster,
   hostIn,
@@ -140,4 +141,20 @@ test('the requests of a VM with a reused MAC address say nothing about the host 
   await cluster.write('DELETE', `/v1/hosts/${host}`);
   await cluster.boot(other);
   expect(await cluster.unknown()).toEqual([]);
+});
+
+test("binding a running clone's NIC to the original's host warns, and binding the original's new NIC does not", async () => {
+  const cluster = await EnrollingCluster.open();
+  const name = await cluster.boot(vmOf(1));
+  cluster.hypervisor.report = reportOf(vmOf(1, { nics: [nicOf(1), nicOf(2)] }), vmOf(3, { uuid: uuidOf(1) }));
+  await cluster.probe(cluster.hypervisor, 1);
+  const warningOf = async (method: string, path: string, body?: object) => {
+    const response = await cluster.manage(method, `/v1/hosts/${name}${path}`, body);
+    expect(response.status).toBe(200);
+    return response.headers.get(WARNING_HEADER) ?? '';
+  };
+  expect(await warningOf('PUT', `/addresses/${nicOf(2)}`)).not.toContain('several running VMs');
+  expect(await warningOf('PUT', `/addresses/${nicOf(3)}`)).toContain('several running VMs');
+  expect(await warningOf('PATCH', '', { macs: [nicOf(1), nicOf(2)] })).not.toContain('several running VMs');
+  expect(await warningOf('PATCH', '', { macs: [nicOf(1), nicOf(3)] })).toContain('several running VMs');
 });

@@ -113,7 +113,7 @@ export function warningsOfNewMacs(
   return inTurns(steps);
 }
 
-function storedMacs(name: string, feed: ChangeFeed): readonly string[] {
+export function storedMacs(name: string, feed: ChangeFeed): readonly string[] {
   return feed.read((view) => view.registry().host(name))?.addresses.filter(isMacClient) ?? [];
 }
 

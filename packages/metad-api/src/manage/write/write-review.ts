@@ -7,6 +7,7 @@ import { isAdministrative } from '../base/permissions.ts';
 import type { Warning } from '../base/warning-list.ts';
 import { type BootChange, warningsOfBootedGuests } from '../hosts/booted-guests.ts';
 import { warningsOfFiles, warningsOfNewMacs } from '../hosts/file-warnings.ts';
+import { warningsOfSharedHosts } from '../hosts/shared-hosts.ts';
 import { ForeignProfiles, type NewTenants } from '../isolation/foreign-profiles.ts';
 import { hasHandover } from '../isolation/new-machines.ts';
 import { warningsOf } from './warnings.ts';
@@ -53,6 +54,7 @@ export async function reviewWrite(
       ...(await inTurns(
         new ForeignProfiles(feed, write.newTenants).describe(mayReadRules ? access : [], operations),
       )),
+      ...(mayReadRules ? warningsOfSharedHosts(operations, parts) : []),
       ...write.warnings,
       ...(await warningsOfNewMacs(operations, feed, write.identity)),
       ...(await warningsOfBootedGuests(write.bootChanges, mayReadRules, parts)),
