@@ -8954,9 +8954,9 @@ paths:
         - schema:
             type: string
             maxLength: 1024
-            description: Any part of the name, an address, or an enrolled VM's name or UUID, in any case
+            description: Any part of the name, an address, or an enrolled VM's name, UUID or default host name, in any case
           required: false
-          description: Any part of the name, an address, or an enrolled VM's name or UUID, in any case
+          description: Any part of the name, an address, or an enrolled VM's name, UUID or default host name, in any case
           name: search
           in: query
         - schema:

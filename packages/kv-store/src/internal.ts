@@ -19,6 +19,7 @@ export { isUnset } from './apply/hosts/network-record.ts';
 export { firstGrantOf, hostsToRegister } from './apply/hosts/registration.ts';
 export {
   type BootFileRow,
+  INDEX_KINDS,
   lowerAscii,
   mapsSeed,
   mayHaveProfiles,

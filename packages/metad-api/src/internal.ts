@@ -17,6 +17,7 @@ export { credentialsIn } from './credentials/stored-credentials.ts';
 export { admitWrite } from './credentials/write-admission.ts';
 export { isBootFile } from './delivery/request-log/reasons.ts';
 export { readDuration, readQuantity, readSeconds } from './duration.ts';
+export { hostnameOf } from './hosts/enrollment.ts';
 export { MEMBER_SCHEMAS } from './hosts/member-schemas.ts';
 export { readRange } from './hosts/range.ts';
 export { isStoredReport } from './hosts/report-body.ts';

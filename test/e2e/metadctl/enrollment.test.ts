@@ -142,6 +142,7 @@ test('lists show and find the name of an enrolled VM, and keep it text', async (
   expect(table).toContain('=a;=b{{c}}\\u{202e}');
   expect(await ok('host list --search WEB -o value')).toBe(`${nicOf(1)}\n`);
   expect(await ok(`host show ${web}`)).toContain(`for the VM "Web 1" in lan, UUID ${uuidOf(1)}`);
+  expect(await ok(`host show ${web}`)).toMatch(/host name: +web-1,/);
   expect(await ok('history --tree host')).toContain('the gateway hv1');
   const csv = await ok('host list --format csv');
   expect(csv).toContain(`${hostile},${nicOf(2)},"'=a,=b{{c}}\\u{202e}"`);

@@ -125,7 +125,7 @@ export interface HostWriteResult extends WriteResult {
 export interface HostListOptions extends PageOptions {
   /** Only hosts whose name starts with this. */
   readonly prefix?: string | undefined;
-  /** Any part of the name, an address, or an enrolled VM's name or UUID, in any case. A node of release 0.3.0 ignores it. */
+  /** Any part of the name, an address, or an enrolled VM's name, UUID or default host name, in any case. A node of release 0.3.0 ignores it. */
   readonly search?: string | undefined;
   readonly network?: string | undefined;
   /** Only hosts that have this profile. */

@@ -2,6 +2,7 @@ import type { StateView } from '@metad/kv-store';
 import {
   type EnrolledCounts,
   findEnrollmentObstacle,
+  lowerAscii,
   MAX_HOST_PROFILES,
   networkNameOf,
   type VmFacts,
@@ -83,6 +84,14 @@ function findReason(view: StateView, nic: string, vm: VmFacts, counts?: Enrolled
     default:
       return unreachable(obstacle);
   }
+}
+
+/** Whether a lower-case search text is a part of an enrolled VM's name, of its UUID, or of its default host name. */
+export function isVmFoundBy(
+  text: string,
+  { vm, uuid }: { readonly vm: string; readonly uuid: string },
+): boolean {
+  return lowerAscii(vm).includes(text) || uuid.includes(text) || hostnameOf(vm).includes(text);
 }
 
 /** Latin letters that Unicode does not split into a plain letter and a mark. */

@@ -233,12 +233,13 @@ test('a linearizable read gets no data of a host that its barrier shows to be fo
   expect([answer.status, answer.text, (await cluster.hosts()).length]).toEqual([0, '', 1]);
 });
 
-test("lists find a host by any part of its VM's name, in any case", async () => {
+test("lists find a host by any part of its VM's name, host name or UUID, in any case", async () => {
   const cluster = await EnrollingCluster.open();
   const name = await cluster.boot(vmOf(1, { name: 'Shop "Web" 1' }));
   await cluster.boot(vmOf(2));
   for (const list of ['hosts', 'roster']) {
-    expect(await cluster.get(`/v1/${list}?search=P%20%22web`)).toMatchObject({ hosts: [{ name }] });
+    for (const text of ['P%20%22web', 'Shop-web-1', uuidOf(1).slice(8)])
+      expect(await cluster.get(`/v1/${list}?search=${text}`), text).toMatchObject({ hosts: [{ name }] });
     expect(await cluster.get(`/v1/${list}?search=enrolled`)).toMatchObject({ hosts: [] });
   }
   expect((await cluster.manage('GET', '/v1/hosts/guest2')).status).toBe(404);

@@ -28,8 +28,19 @@ import type { Version } from '../../commands/version.ts';
  * - `empty`: the clients that have a host, but neither a mapping nor rules.
  * - `identity`: the hosts that can get identity tokens.
  */
-export type IndexKind =
-  'address' | 'id' | 'instance' | 'member' | 'user' | 'enrolled' | 'vm' | 'unnamed' | 'empty' | 'identity';
+export const INDEX_KINDS = [
+  'address',
+  'id',
+  'instance',
+  'member',
+  'user',
+  'enrolled',
+  'vm',
+  'unnamed',
+  'empty',
+  'identity',
+] as const;
+export type IndexKind = (typeof INDEX_KINDS)[number];
 export type RowKind = RecordKind | IndexKind | 'report';
 
 export interface RecordRow {
@@ -48,6 +59,12 @@ export interface BootFileRow {
   readonly owner: string;
   readonly name: string;
   readonly version: Version;
+}
+
+interface EnrolledRow {
+  readonly name: string;
+  readonly vm: string;
+  readonly uuid: string;
 }
 
 export interface RecordPage {
@@ -97,19 +114,23 @@ export class RegistryView {
     return this.#statements.span.get(kind, prefix, from, `${prefix}\u{10ffff}`, limit) as PageSpan;
   }
 
-  /**
-   * The hosts of a page, up to `last`, that contain `text` in their name, in an address, or in the name or UUID of their enrolled VM. `text` must be lower case.
-   */
+  /** The hosts of a page, up to `last`, that contain `text` in their name or in an address. `text` must be lower case. */
   hostsWith(text: string, page: Omit<RecordPage, 'limit'> & { readonly last: string }): string[] {
     const { prefix = '', after, last } = page;
     const from = after === undefined ? prefix : `${after}\0`;
     return this.#statements.hostsWith.all({ text, prefix, from, last });
   }
 
+  /** The enrolled hosts of a page, up to `last`, each with the name and the UUID of its VM. */
+  enrolledHosts(page: Omit<RecordPage, 'limit'> & { readonly last: string }): EnrolledRow[] {
+    const { prefix = '', after, last } = page;
+    return this.#statements.enrolledHosts.all(prefix, after === undefined ? prefix : `${after}\0`, last);
+  }
+
   /**
    * The hosts after `after`, up to `last`. `tenant` and the lower-case `text` are rough filters, so the caller must
    * check again: a host passes if its record contains the tenant anywhere, and its name or its record contains the
-   * text.
+   * text. Each enrolled host passes `text`, because its guest's host name is not stored.
    */
   hostRecords(
     { after, last }: { readonly after: string; readonly last: string },
@@ -260,20 +281,22 @@ function prepareStatements(db: Database.Database) {
       .prepare<{ text: string; prefix: string; from: string; last: string }, string>(
         `SELECT name FROM registry AS host WHERE kind = 'host' AND name >= max(:prefix, :from) AND name <= :last
            AND (instr(lower(name), :text)
-             OR (instr(host.value, '"enrolled":') AND
-               instr(lower(host.value ->> '$.enrolled.vm') || ' ' || (host.value ->> '$.enrolled.uuid'), :text))
              OR (instr(host.value, :text) AND EXISTS
              (SELECT 1 FROM json_each(host.value, '$.addresses') AS address WHERE instr(address.value, :text))))
          ORDER BY name`,
       )
       .pluck(),
+    enrolledHosts: db.prepare<[prefix: string, from: string, last: string], EnrolledRow>(
+      `SELECT name, value ->> '$.enrolled.vm' AS vm, value ->> '$.enrolled.uuid' AS uuid FROM registry
+       WHERE kind = 'host' AND name >= max(?, ?) AND name <= +? AND instr(value, '"enrolled":') AND vm IS NOT NULL`,
+    ),
     hostRecords: db
       .prepare<
         Record<'after' | 'last' | 'text' | 'escaped' | 'quoted', string>,
         [name: string, value: string]
       >(
         `SELECT name, value FROM registry WHERE kind = 'host' AND name > +:after AND name <= +:last AND instr(value, :quoted)
-           AND (instr(lower(name), :text) OR instr(lower(value), :escaped))
+           AND (instr(lower(name), :text) OR instr(lower(value), :escaped) OR instr(value, '"enrolled":'))
          ORDER BY name`,
       )
       .raw(),

@@ -2,6 +2,7 @@ import type { StateView } from '@metad/kv-store';
 import { type HostRecord, lowerAscii } from '@metad/kv-store/internal';
 import type { RosterOptions } from '../../client/delivery-states.ts';
 import type { PageOptions } from '../../client/managed-records.ts';
+import { isVmFoundBy } from '../../hosts/enrollment.ts';
 import { canonicalClient, clientInAnySpelling } from '../../http/client-name.ts';
 import { compareUtf8 } from '../../sort.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../steps.ts';
@@ -144,8 +145,7 @@ function searchOf(view: StateView, typed = '') {
     text === '' ||
     withInstanceId.has(name) ||
     host.addresses.some((one) => one.includes(address)) ||
-    [name, ...host.addresses, host.instanceId, host.enrolled?.vm ?? ''].some((part) =>
-      lowerAscii(part).includes(text),
-    );
+    [name, ...host.addresses, host.instanceId].some((part) => lowerAscii(part).includes(text)) ||
+    (host.enrolled !== undefined && isVmFoundBy(text, host.enrolled));
   return { text: address === text ? text : undefined, byInstance, matches };
 }

@@ -14,6 +14,7 @@ import { warningsOfForeignNics } from '../../boot/network/nics.ts';
 import type { ManagedHost, UnnamedClient } from '../../client/managed-hosts.ts';
 import type { PageBody } from '../../client/managed-records.ts';
 import { findLack } from '../../credentials/permission.ts';
+import { isVmFoundBy } from '../../hosts/enrollment.ts';
 import { PROFILE } from '../../hosts/networks.ts';
 import type { Answer } from '../../http/answer.ts';
 import {
@@ -74,7 +75,9 @@ const HOST_QUERY = PAGE_QUERY.extend({
     .string()
     .max(MAX_SEARCH_CHARACTERS, `expected at most ${MAX_SEARCH_CHARACTERS} characters`)
     .optional()
-    .describe("Any part of the name, an address, or an enrolled VM's name or UUID, in any case"),
+    .describe(
+      "Any part of the name, an address, or an enrolled VM's name, UUID or default host name, in any case",
+    ),
   network: z.string().regex(NETWORK_NAME, EXPECTED_NETWORK).optional(),
   address: z
     .string()
@@ -338,9 +341,9 @@ function* findHosts(view: StateView, query: Filter, page: RecordPage): Steps<str
     const step = { ...page, after, limit: HOSTS_PER_STEP };
     const { last } = registry.span('host', step);
     if (last === null) break;
-    const names = [...new Set(texts.flatMap((one) => registry.hostsWith(one, { ...step, last })))].sort(
-      compareUtf8,
-    );
+    const byRecord = texts.flatMap((one) => registry.hostsWith(one, { ...step, last }));
+    const byVm = registry.enrolledHosts({ ...step, last }).filter((one) => isVmFoundBy(text, one));
+    const names = [...new Set([...byRecord, ...byVm.map(({ name }) => name)])].sort(compareUtf8);
     const allowed = hasIndexedFilter && names.length > 0 ? new Set(candidates(view, query, step)) : null;
     found.push(...names.filter((name) => allowed?.has(name) ?? true));
     after = last;

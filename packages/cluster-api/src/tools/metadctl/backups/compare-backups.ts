@@ -1,4 +1,9 @@
-import { findDifferences, type StateDifference, type StateDifferences } from '@metad/kv-store/internal';
+import {
+  findDifferences,
+  INDEX_KINDS,
+  type StateDifference,
+  type StateDifferences,
+} from '@metad/kv-store/internal';
 import { plural, printable } from '../../shared/text.ts';
 
 /** Maximum number of differences that are listed for two files. */
@@ -71,9 +76,7 @@ const KINDS = new Map([
   ['undo', 'undo of version'],
   ['kept', 'undo of version'],
   ['position', 'digest, time or membership'],
-  ...['address', 'id', 'instance', 'member', 'user', 'enrolled', 'vm', 'unnamed', 'empty', 'identity'].map(
-    (index) => [index, `index of hosts: ${index}`] as const,
-  ),
+  ...INDEX_KINDS.map((index) => [index, `index of hosts: ${index}`] as const),
 ]);
 
 const CAUSES = { none: '', unknown: ' (perhaps written in between)', write: ' (written in between)' };

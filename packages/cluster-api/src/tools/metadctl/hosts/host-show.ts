@@ -1,5 +1,6 @@
 import { allNetworksOf } from '@metad/kv-store/internal';
 import type { HostVm, ManagedHost } from '@metad/metad-api/client';
+import { hostnameOf } from '@metad/metad-api/internal';
 import { HOST_MEMBERS, membersOf } from '@metad/metad-api/internal/host-members';
 import type { Command } from 'commander';
 import { enrolledText } from '../../shared/differences.ts';
@@ -146,6 +147,9 @@ function formatRecord({ record }: Host, { last, vm }: Seen): string[] {
   const rows = Object.entries({
     id,
     enrolled: record.enrolled ? `for ${enrolledText(record.enrolled)}` : '',
+    'host name': record.enrolled
+      ? `${hostnameOf(record.enrolled.vm) || record.name}, unless meta-data sets one`
+      : '',
     ...Object.fromEntries(members),
     audiences: audiences.join(' '),
     claims: claims.join(' '),
