@@ -13,6 +13,7 @@ export const RELEASES = {
   '0.4.0': { commit: '5256d8d', level: 4 },
   '0.5.0': { commit: 'e3d82be', level: 5 },
   '0.6.0': { commit: '50edf59', level: 6 },
+  '0.7.0': { commit: 'd378282', level: 7 },
 } as const;
 export type Release = keyof typeof RELEASES;
 
