@@ -47,6 +47,7 @@ export class SimulatedCluster {
         limits: {
           ...profile.limits,
           ranksSuccessors: { all: true, odd: id % 2 === 1, none: false }[profile.ranking],
+          readAttempts: id % 2 === 1 ? 3 : 1,
         },
       });
     });

@@ -39,6 +39,11 @@ export interface RaftConfig {
    * dropped.
    */
   readonly maxPendingReads: number;
+  /**
+   * How often a follower asks its leader for one read index, once per election timeout, before it drops the read. A late
+   * response to an earlier attempt counts, so more attempts let a follower read over a slow link. Default: 1.
+   */
+  readonly readAttempts?: number;
 }
 
 export const DEFAULT_RAFT_LIMITS: Omit<RaftConfig, 'id' | 'random'> = {
@@ -64,12 +69,13 @@ const POSITIVE = [
   'maxCommittedBytes',
   'maxTailBytes',
   'maxPendingReads',
+  'readAttempts',
 ] as const;
 
 /** Throws a RangeError that names the first invalid setting. */
 export function validateConfig(config: RaftConfig): void {
   for (const name of POSITIVE) {
-    const value = config[name];
+    const value = name === 'readAttempts' ? (config[name] ?? 1) : config[name];
     if (!Number.isSafeInteger(value) || value < 1) {
       throw new RangeError(`${name} must be a positive integer, not ${value}`);
     }

@@ -62,23 +62,29 @@ export function forwardReads(state: RaftState, follower: FollowerState, wireId: 
     reads.push(travelling);
   }
   follower.unsentReads = [];
-  sendEarly(state, {
-    from: state.config.id,
-    to: follower.leader,
-    term: state.term,
-    type: 'readIndexRequest',
-    reads,
-  });
+  sendReads(state, follower, reads);
 }
 
-/** Drops the reads that the leader has not answered within an election timeout. */
+function sendReads(state: RaftState, { leader }: FollowerState, reads: readonly ReadId[]): void {
+  if (leader !== null && reads.length > 0)
+    sendEarly(state, { ...envelope(state, leader), type: 'readIndexRequest', reads });
+}
+
+/**
+ * Repeats the reads that the leader has not answered within an election timeout, or drops them after their last attempt.
+ * A read keeps its id: each attempt was sent after the read began, so the response to any of them is valid.
+ */
 export function ageForwardedReads(state: RaftState, follower: FollowerState): void {
+  const { electionTimeoutTicks, readAttempts = 1 } = state.config;
+  const repeated: ReadId[] = [];
   for (const [travelling, read] of follower.forwardedReads) {
     read.ageTicks += 1;
-    if (read.ageTicks < state.config.electionTimeoutTicks) continue;
-    follower.forwardedReads.delete(travelling);
-    state.outbox.droppedReads.push(read.id);
+    if (read.ageTicks >= readAttempts * electionTimeoutTicks) {
+      follower.forwardedReads.delete(travelling);
+      state.outbox.droppedReads.push(read.id);
+    } else if (read.ageTicks % electionTimeoutTicks === 0) repeated.push(travelling);
   }
+  sendReads(state, follower, repeated);
 }
 
 /** Drops all reads that the leader has not answered. Their requests or responses may be lost. */

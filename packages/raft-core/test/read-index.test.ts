@@ -241,6 +241,30 @@ describe('a follower or learner', () => {
     expect(solo.reads, 'a late response is ignored').toEqual([]);
   });
 
+  test('with several attempts repeats a read, takes a late response once, and drops the read after the last', () => {
+    const solo = new Solo({ config: { readAttempts: 3 } });
+    solo.receive(append(solo, { from: 2, term: 2, previous: [1, 1] }));
+    const electionTimeout = () =>
+      Array.from({ length: 10 }, (_, round) => {
+        solo.receive({ type: 'heartbeat', ...solo.envelope(2), committed: logIndex(1), round });
+        return solo.tick(1);
+      }).flat();
+    read(solo, 10);
+    read(solo, 11);
+    const { reads } = one(solo.run(), 'readIndexRequest');
+    expect(one(electionTimeout(), 'readIndexRequest').reads).toEqual(reads);
+    for (const _ of [1, 2])
+      solo.receive({
+        type: 'readIndexResponse',
+        ...solo.envelope(2),
+        reads: reads.slice(0, 1),
+        index: logIndex(1),
+      });
+    expect(one(electionTimeout(), 'readIndexRequest').reads).toEqual(reads.slice(1));
+    expect([solo.reads, solo.droppedReads]).toEqual([[{ id: 10, index: 1 }], []]);
+    expect([electionTimeout(), solo.droppedReads]).toEqual([[], [11]]);
+  });
+
   test('drops its reads after an election timeout without an answer', () => {
     const solo = following();
     read(solo, 10);

@@ -199,6 +199,7 @@ export function raftConfig(config: NodeConfig, { instance }: NodeIdentity): Raft
     id: config.id,
     instance,
     ranksSuccessors: true,
+    readAttempts: Math.ceil(config.limits.proposeTimeoutMs / config.electionTimeoutMs),
     heartbeatTicks: 1,
     electionTimeoutTicks: Math.round(config.electionTimeoutMs / config.heartbeatIntervalMs),
     maxUncommittedBytes: config.limits.maxUncommittedBytes,
