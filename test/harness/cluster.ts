@@ -146,7 +146,7 @@ export class Cluster extends NodeSet {
 
   /** The version that this node has applied, by a local read. */
   async version(id: number): Promise<number> {
-    return versionOf(await this.metadata(id, '/', '203.0.113.255'));
+    return versionOf(await this.metadata(id, '/?consistency=local', '203.0.113.255'));
   }
 
   /** Waits until the nodes have applied the same log index, and returns it. */

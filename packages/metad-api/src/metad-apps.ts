@@ -24,11 +24,14 @@ import type { TokenSigner } from './identity/token-claims.ts';
 import { IsolationWarnings } from './manage/isolation/isolation-warnings.ts';
 import { createManageApp } from './manage/manage-app.ts';
 import type { MetricsPage } from './manage/routes/node-routes.ts';
+import { Admission } from './metadata/admission.ts';
+import { BootsInProgress } from './metadata/boots-in-progress.ts';
 import { type BudgetAccounts, createBudgetAccounts } from './metadata/budget-accounts.ts';
 import { Enroller } from './metadata/enroller.ts';
 import { EventStreams } from './metadata/event-stream.ts';
 import { GatewayConnections } from './metadata/gateway-connections.ts';
 import { GatewayRequests } from './metadata/gateway-requests.ts';
+import { GuestConsistency } from './metadata/guest-consistency.ts';
 import { GuestReports } from './metadata/guest-reports.ts';
 import { IdentityTokens } from './metadata/identity-tokens.ts';
 import { MetadataApi } from './metadata/metadata-api.ts';
@@ -37,6 +40,7 @@ import { StreamOpener } from './metadata/stream-opener.ts';
 import { UnregisteredGuests } from './metadata/unregistered-guests.ts';
 import { Answers, type CacheUse } from './read/answers.ts';
 import { Freshness } from './read/freshness.ts';
+import { SharedBarriers } from './read/shared-barriers.ts';
 import { Staleness } from './read/staleness.ts';
 import { TreeAnswers } from './read/tree-answers.ts';
 import { clusterTimeOf, type Replica } from './replica.ts';
@@ -143,6 +147,11 @@ export interface MetadDependencies extends DeliveryOptions {
   readonly gatewayPollMs?: number | undefined;
   /** Returns more JSON fields for the answer to a gateway's probe. `gateways` is how many gateways this node knows. */
   readonly describeNode?: (gateways: number) => object;
+  /**
+   * Minimum time between two read barriers of boots and unknown clients.
+   * @internal
+   */
+  readonly barrierSpacingMs?: number;
   readonly clock?: Clock;
   /** Returns a number from 0 (included) to 1 (excluded), like `Math.random`. */
   readonly random?: () => number;
@@ -207,6 +216,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   const streams = new EventStreams({ feed, waiters, clock, random });
   const staleness = new Staleness(replica, clock, dependencies.staleAfterMs);
   const freshness = new Freshness({ replica, feed, catchUp, clock, staleness, networks });
+  const barriers = new SharedBarriers({ ...dependencies, freshness, staleness, clock });
   const gatewayWatch = new GatewayWatch({ ...dependencies, ...heard, freshness, queries: gatewayQueries });
   const waits = waitBudget(settings);
   const trees = new TreeAnswers({ state: replica.state, feed, clock });
@@ -220,7 +230,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     answers: rechecked,
     permits,
     freshness,
-    catchUp,
+    consistency: new GuestConsistency({ feed, freshness, barriers, catchUp, owners }),
     waits,
     transfers,
     sessions,
@@ -228,16 +238,16 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   };
   const opener = new StreamOpener({ ...parts, streams });
   const reports = new GuestReports({ ...parts, replica, callers, networks, clock });
+  const enroller = new Enroller({ ...parts, ...heard, barriers, callers, networks, owners });
   const metadata = new MetadataApi({
     ...parts,
     reports,
     unregistered: new UnregisteredGuests({ networks, owners }),
-    enroller: new Enroller({ ...parts, ...heard, callers, networks, owners }),
+    admission: new Admission({ ...parts, callers, enroller, boots: new BootsInProgress(clock) }),
     tokens: new IdentityTokens({ ...parts, callers, clock, signer: dependencies.signer }),
     feedCatchUp,
     waiters,
     streams: opener,
-    callers,
     observer,
     recorder: deliveryTracker.recorder,
     onIgnoredWait: dependencies.onIgnoredWait,
@@ -259,6 +269,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
       replica,
       feed,
       freshness,
+      barriers,
       catchUp,
       entitlements,
       answers,

@@ -85,9 +85,7 @@ export class WaitingClient {
     if (version === null) return { path, headers };
     const hasTag = number % 5 === 3;
     if (hasTag) headers['If-None-Match'] = `"${version}.json"`;
-    // Without this header, a wait whose timeout passes before the node has caught up gets an older state.
-    const demandsVersion = hasTag ? waits === SHORT_WAIT_S : waits === null || number % 2 === 0;
-    if (demandsVersion) headers['X-Metad-Version'] = `${version}`;
+    else if (waits === null || number % 2 === 0) headers['X-Metad-Version'] = `${version}`;
     if (waits === null) return { path, headers };
     const since = hasTag ? '' : `&prev_version=${version}`;
     return { path: `${path}?wait=true${since}&timeout=${waits}`, headers };

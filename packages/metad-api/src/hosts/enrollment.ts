@@ -1,4 +1,4 @@
-import type { StateView } from '@metad/kv-store';
+import type { StateView, Version } from '@metad/kv-store';
 import {
   type EnrolledCounts,
   findEnrollmentObstacle,
@@ -18,14 +18,18 @@ export const NOT_ENROLLED = 'not enrolled: ';
 /** The host that has a NIC. */
 export interface Holder {
   readonly host: string;
+  /** The version that gave it the NIC. */
+  readonly since: Version;
   /** The only VM that an enrolled host serves. Undefined for other hosts. */
   readonly uuid: string | undefined;
 }
 
 export function readHolder(view: StateView, nic: string): Holder | null {
   const registry = view.registry();
-  const host = registry.binding(nic)?.host;
-  return host === undefined ? null : { host, uuid: registry.host(host)?.enrolled?.uuid };
+  const binding = registry.binding(nic);
+  if (binding === undefined) return null;
+  const { host, since } = binding;
+  return { host, since, uuid: registry.host(host)?.enrolled?.uuid };
 }
 
 /** Whether a VM with this UUID has the MAC address of an enrolled host, but is not that host's VM. */

@@ -27,6 +27,8 @@ export const GUEST_FORWARDED_HEADER = 'x-metad-gateway-forwarded';
 export const QUERY_HEADER = 'x-metad-gateway-query';
 /** In an answer: the name of the host that has the NIC, percent-encoded. */
 export const HOST_HEADER = 'x-metad-gateway-host';
+/** In an answer: the version that gave the NIC to that host. An older state shows an earlier host, or none. */
+export const SINCE_HEADER = 'x-metad-gateway-since';
 /** In an answer: why the VM is not enrolled, percent-encoded. */
 export const REASON_HEADER = 'x-metad-gateway-reason';
 /** In an answer over HTTP/2: the node is about to stop. Over HTTP/1.1, `Connection: close` says that. */

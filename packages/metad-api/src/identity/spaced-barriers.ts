@@ -2,15 +2,18 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 /**
  * Minimum time between two read barriers. A barrier costs the cluster as much as signing an identity token. So under
- * load many requests for tokens share a barrier, and wait this long at most.
+ * load many requests share a barrier, and wait this long at most.
  */
 const SPACING_MS = 10;
 
 /**
- * Wraps `passBarrier`, so that calls share read barriers. The barriers begin at least `SPACING_MS` apart. Each caller
+ * Wraps `passBarrier`, so that calls share read barriers. The barriers begin at least `spacingMs` apart. Each caller
  * gets the outcome of a barrier that began after its call.
  */
-export function spacedBarriers<Outcome>(passBarrier: () => Promise<Outcome>): () => Promise<Outcome> {
+export function spacedBarriers<Outcome>(
+  passBarrier: () => Promise<Outcome>,
+  spacingMs = SPACING_MS,
+): () => Promise<Outcome> {
   let begunAt = Number.NEGATIVE_INFINITY;
   let next: Promise<Outcome> | null = null;
   const begin = (): Promise<Outcome> => {
@@ -20,7 +23,7 @@ export function spacedBarriers<Outcome>(passBarrier: () => Promise<Outcome>): ()
   };
   return () => {
     if (next !== null) return next;
-    const waitMs = begunAt + SPACING_MS - performance.now();
+    const waitMs = begunAt + spacingMs - performance.now();
     if (waitMs <= 0) return begin();
     next = sleep(waitMs).then(begin);
     return next;

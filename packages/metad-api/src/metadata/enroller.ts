@@ -7,10 +7,9 @@ import type { Networks } from '../hosts/networks.ts';
 import type { Owners } from '../hosts/owners.ts';
 import { UNREGISTERED_HEADER } from '../http/headers.ts';
 import { type Problem, unavailable } from '../http/problem.ts';
-import { parseTarget } from '../http/target.ts';
 import type { Freshness, FreshnessResult } from '../read/freshness.ts';
+import type { SharedBarriers } from '../read/shared-barriers.ts';
 import { isInvited, type Replica } from '../replica.ts';
-import type { MetadSettings } from '../settings.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { Clock } from '../wait/deadlines.ts';
 import { RateLimiter } from './rate-limiter.ts';
@@ -35,11 +34,11 @@ interface EnrollerParts {
   readonly replica: Replica;
   readonly feed: ChangeFeed;
   readonly freshness: Freshness;
+  readonly barriers: SharedBarriers;
   readonly callers: Callers;
   readonly gateways: Gateways;
   readonly networks: Networks;
   readonly owners: Owners;
-  readonly settings: MetadSettings;
   readonly clock: Clock;
 }
 
@@ -77,18 +76,17 @@ export class Enroller {
   }
 
   async #enroll(reply: Reply, nic: string): Promise<Problem | null> {
-    const { replica, freshness, callers, settings } = this.#parts;
-    const { request } = reply;
+    const { replica, freshness, barriers, callers } = this.#parts;
+    const { request, path } = reply;
     const refuse = (reason: string, problem = TRY_AGAIN): Problem => {
       reply.notEnrolled = NOT_ENROLLED + reason;
       return freshness.findProblem() ?? problem;
     };
-    const target = parseTarget(request.target, settings);
-    const isBoot = target.type === 'ok' && isBootRequest(request, target.value.path);
+    const isBoot = path !== null && isBootRequest(request, path);
     let failure = NO_QUORUM;
     for (let writes = 0; ; writes++) {
-      if (freshness.findProblem() || freshness.isStale || (await freshness.passBarrier()) !== null)
-        return refuse(NO_QUORUM);
+      if (writes > 0 || reply.barrier === null) reply.barrier = (await barriers.pass()) ? 'passed' : 'failed';
+      if (freshness.findProblem() || reply.barrier === 'failed') return refuse(NO_QUORUM);
       // The key of the gateway may have been revoked meanwhile.
       const caller = callers.identify(request);
       if (caller.client === null) return null;

@@ -3,10 +3,17 @@ import type { Inventories } from '../delivery/gateways/inventories.ts';
 import type { VmReports } from '../delivery/gateways/vm-reports.ts';
 import type { Recorder } from '../delivery/request-log/recorder.ts';
 import type { Caller, Callers } from '../hosts/callers.ts';
+import type { Holder } from '../hosts/enrollment.ts';
 import type { Gateways } from '../hosts/gateways.ts';
 import { type Answer, answerOf, CONNECTION_RESET, withFields } from '../http/answer.ts';
 import type { ApiRequest, EventSink, ResponseWriter } from '../http/api-request.ts';
-import { HOST_HEADER, NIC_HEADER, QUERY_HEADER, REPORT_HEADER } from '../http/gateway-protocol.ts';
+import {
+  HOST_HEADER,
+  NIC_HEADER,
+  QUERY_HEADER,
+  REPORT_HEADER,
+  SINCE_HEADER,
+} from '../http/gateway-protocol.ts';
 import { canonicalAddress } from '../http/ip-address.ts';
 import type { Observer } from '../http/observer.ts';
 import { badRequest, type Checked, ok, refuse, STATUS_OF } from '../http/problem.ts';
@@ -116,7 +123,7 @@ export class GatewayRequests {
     const { name, networks } = key.value;
     const current = !freshness.isStale && !freshness.isLastState && !freshness.isStopping;
     const caller = nic && callers.identify(request);
-    const host = caller && { host: this.#hostOf(caller) };
+    const host = caller && { host: this.#holderOf(caller)?.host ?? null };
     const wantsVms = vmReports.noteProbe(key.value, addressOf(request), request.header(REPORT_HEADER));
     const about = host ?? this.#parts.describeNode?.(vmReports.senders.size);
     const wantsInventory = inventories.wantedFrom(name, addressOf(request));
@@ -148,14 +155,15 @@ export class GatewayRequests {
     return ok(jsonAnswer({}));
   }
 
-  #hostOf({ client, refusal }: Caller): string | null {
-    return client === null || refusal ? null : (this.#parts.gateways.holders.get(client)?.host ?? null);
+  #holderOf({ client, refusal }: Caller): Holder | null {
+    return client === null || refusal ? null : this.#parts.gateways.holders.get(client);
   }
 
   #confirmation(request: ApiRequest, caller: Caller): string[] {
-    const host = this.#hostOf(caller);
+    const holder = this.#holderOf(caller);
     const nic = nicField(request);
-    return host === null ? nic : [...nic, HOST_HEADER, encodeURIComponent(host)];
+    if (holder === null) return nic;
+    return [...nic, HOST_HEADER, encodeURIComponent(holder.host), SINCE_HEADER, String(holder.since)];
   }
 
   /**

@@ -1,8 +1,8 @@
-import { ROOT, type Version } from '@metad/kv-store';
+import { ROOT } from '@metad/kv-store';
 import type { ReportPart } from '@metad/kv-store/internal';
 import { readClaim } from '../delivery/request-log/claims.ts';
 import type { Recorder } from '../delivery/request-log/recorder.ts';
-import type { Caller, Callers } from '../hosts/callers.ts';
+import type { Caller } from '../hosts/callers.ts';
 import { type Answer, answerOf, CONNECTION_RESET } from '../http/answer.ts';
 import type { ApiRequest, ResponseWriter } from '../http/api-request.ts';
 import type { Budget, Share } from '../http/budget.ts';
@@ -21,6 +21,7 @@ import {
   methodNotAllowed,
   NOT_FOUND,
   type Problem,
+  STATUS_OF,
   unavailable,
 } from '../http/problem.ts';
 import {
@@ -39,7 +40,7 @@ import type { Transfers } from '../http/transfers.ts';
 import { IDENTITY_PATH } from '../identity/token-claims.ts';
 import type { Question } from '../read/answers.ts';
 import { conditionalAnswer, heldVersion } from '../read/conditional.ts';
-import type { Freshness, FreshnessResult } from '../read/freshness.ts';
+import { type Freshness, type FreshnessResult, refusesStale } from '../read/freshness.ts';
 import { problemAnswer } from '../render/render.ts';
 import type { OpenPermits } from '../sessions/open-permits.ts';
 import { EC2_TOKEN_HEADER, type Sessions, TOKEN_NEEDED, TOKEN_PATH } from '../sessions/sessions.ts';
@@ -49,8 +50,9 @@ import type { CatchUp } from '../wait/catch-up.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { WaitEnd, WaitListener, WaitOptions, WaitQuery } from '../wait/waiter.ts';
 import type { Waiters } from '../wait/waiters.ts';
-import type { Enroller } from './enroller.ts';
+import type { Admission } from './admission.ts';
 import { readEnvelope } from './envelope.ts';
+import type { GuestConsistency } from './guest-consistency.ts';
 import { type GuestReports, REPORTS_OFF, reportPartAt } from './guest-reports.ts';
 import type { IdentityTokens } from './identity-tokens.ts';
 import { OpenWait } from './open-wait.ts';
@@ -70,16 +72,15 @@ interface MetadataParts {
   readonly feed: ChangeFeed;
   readonly answers: RecheckedAnswers;
   readonly freshness: Freshness;
-  readonly catchUp: CatchUp;
+  readonly consistency: GuestConsistency;
   /** Waits until the feed has published all changes up to a version. */
   readonly feedCatchUp: CatchUp;
   readonly waiters: Waiters;
   /** Limits the number of long polls and streams. */
   readonly waits: Budget;
   readonly streams: StreamOpener;
-  readonly callers: Callers;
+  readonly admission: Admission;
   readonly unregistered: UnregisteredGuests;
-  readonly enroller: Enroller;
   readonly reports: GuestReports;
   readonly tokens: IdentityTokens;
   readonly sessions: Sessions;
@@ -114,10 +115,10 @@ interface HeldRead extends Read {
 /**
  * The metadata API: answers reads, holds long polls and opens streams.
  *
- * For each request it identifies the client (`Callers`), checks that this node is fresh enough (`Freshness`), checks
+ * For each request it identifies the client in a state that is fresh enough (`Admission`), checks
  * the session token (`Sessions`), and sends the answer (`Answers`) through a `Reply`.
  *
- * A long poll first gives this node some time to reach the client's version (`CatchUp`). Then `Waiters` holds it, and
+ * A long poll first waits until this node has the client's version (`GuestConsistency`). Then `Waiters` holds it, and
  * calls `onWaitEnd` after a change or a time-out. The state is then read again, like for any request.
  */
 export class MetadataApi implements WaitListener<HeldRead> {
@@ -138,7 +139,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
       sessions: parts.sessions,
       permits: parts.permits,
       recorder: parts.recorder,
-      fieldsFor: (request) => this.#fieldsFor(request),
+      fieldsFor: (reply) => this.#fieldsFor(reply),
     };
   }
 
@@ -149,23 +150,19 @@ export class MetadataApi implements WaitListener<HeldRead> {
     reply.send(() => this.#admit(reply));
   }
 
-  /**
-   * Identifies the caller and checks freshness, before the session token is checked. A node that lags would take the
-   * caller for the previous owner of the address. So after a read barrier the caller is identified again.
-   */
   #admit(reply: Reply): Answer | Promise<Answer | null> {
-    const { request } = reply;
-    const { callers, enroller } = this.#parts;
-    const caller = callers.identify(request);
-    callers.logProxyProblems(request, caller);
-    // Proxies use the favicon for their health checks, so it needs no check of freshness.
-    const check =
-      request.target === FAVICON
-        ? null
-        : (enroller.admit(reply, caller) ?? this.#freshness.admit(request, caller.client));
-    if (check === null) return this.#answer(reply, caller);
-    reply.addressTo(caller, PLAIN_TEXT);
-    return this.#sendAfter(check, reply, () => this.#answer(reply, callers.identify(request)));
+    const target = parseTarget(reply.request.target, this.#parts.settings);
+    if (target.type === 'ok') {
+      reply.path = target.value.path;
+      reply.query = target.value.query;
+    }
+    const admitted = this.#parts.admission.admit(reply);
+    if (!(admitted instanceof Promise)) return this.#answer(reply, admitted, target);
+    return admitted.then((caller) => {
+      if (caller.type === 'problem') return this.#problem(caller.problem, PLAIN_TEXT);
+      reply.send(() => this.#answer(reply, caller.value, target));
+      return null;
+    });
   }
 
   async #sendAfter(
@@ -181,11 +178,9 @@ export class MetadataApi implements WaitListener<HeldRead> {
   /**
    * Routes a request and returns its answer. The promise gives null if a long poll or a stream sends the reply later.
    */
-  #answer(reply: Reply, caller: Caller): Answer | Promise<Answer | null> {
-    const { request } = reply;
+  #answer(reply: Reply, caller: Caller, target: Checked<Target>): Answer | Promise<Answer | null> {
+    const { request, query } = reply;
     const accept = request.header('accept');
-    const target = parseTarget(request.target, this.#parts.settings);
-    const query = target.type === 'ok' ? target.value.query : null;
     const isRead = request.method === 'GET' || request.method === 'HEAD';
     const envelope = readEnvelope(query !== null && isRead && !prefersEvents(accept) ? query : null);
     const hasEnvelope = envelope.type === 'ok' && envelope.value;
@@ -194,7 +189,6 @@ export class MetadataApi implements WaitListener<HeldRead> {
     reply.hasEnvelope = hasEnvelope;
     if (caller.refusal) reply.access = 'none';
     reply.addressTo(caller, form);
-    if (target.type === 'ok') reply.path = target.value.path;
     const mustWait = reply.path !== null && this.#parts.unregistered.mustWait(request, caller, reply.path);
     if (mustWait && !isLongPollOrStream(request, query)) return this.#answerUnregistered(reply, form);
     // `NOT_FOUND` means that Neutron's proxy has named an unknown instance. Its long poll or stream may stay open until
@@ -214,8 +208,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
     reply.permit = this.#parts.sessions.admit(request, caller);
     if (reply.permit === null) return this.#problem(this.#freshness.findProblem() ?? TOKEN_NEEDED, form);
     if (path === ROOT && query === null && this.#wantsEc2Versions(request)) return EC2_VERSIONS;
-    if (prefersEvents(accept))
-      return this.#openStream({ client, path, namedBy, form, guestAddress }, query, reply);
+    if (prefersEvents(accept)) return this.#openStream({ client, path, namedBy, form, guestAddress }, reply);
     if (query !== null || hasConditions(request)) {
       const etagVersion = heldVersion(request, format);
       const read = { client, path, namedBy, form, guestAddress, hasEnvelope, reply, etagVersion };
@@ -223,15 +216,27 @@ export class MetadataApi implements WaitListener<HeldRead> {
     }
     const problem = this.#freshness.findProblem();
     return problem === null
-      ? this.#answers.answer({ client, path, form, guestAddress, reply }, request)
+      ? this.#read({ client, path, form, guestAddress, reply }, reply)
       : this.#problem(problem, form);
+  }
+
+  /** Reads the present state. An unknown client gets its 404 only after a read barrier. */
+  #read(question: Question, reply: Reply): Answer | Promise<Answer> {
+    const { consistency } = this.#parts;
+    const answer = this.#answers.answer(question, reply.request);
+    if (answer instanceof Promise || answer.status !== STATUS_OF.notFound) return answer;
+    if (!consistency.isUnknown(reply, question.client)) return answer;
+    return consistency.passBarrier(reply).then((refusal) => {
+      const problem = this.#freshness.findProblem() ?? refusal;
+      return problem === null ? this.#read(question, reply) : this.#problem(problem, question.form);
+    });
   }
 
   #answerUnregistered(reply: Reply, form: Form): Answer {
     const problem = this.#freshness.findProblem();
     if (problem !== null) return this.#problem(problem, form);
     reply.countAsUnregistered();
-    return waitAnswer(reply.request, { version: this.#parts.feed.version, isStale: this.#freshness.isStale });
+    return waitAnswer(reply.request, { version: this.#parts.feed.version, isStale: this.#isStale(reply) });
   }
 
   #wantsEc2Versions(request: ApiRequest): boolean {
@@ -286,12 +291,8 @@ export class MetadataApi implements WaitListener<HeldRead> {
     return issued.type === 'ok' ? issued.value : this.#problem(issued.problem, form);
   }
 
-  async #openStream(
-    question: Question & WaitQuery,
-    query: URLSearchParams | null,
-    reply: Reply,
-  ): Promise<Answer | null> {
-    const opened = await this.#parts.streams.open(question, query, reply);
+  async #openStream(question: Question & WaitQuery, reply: Reply): Promise<Answer | null> {
+    const opened = await this.#parts.streams.open(question, reply);
     return opened.type === 'ok' ? opened.value : this.#problem(opened.problem, question.form);
   }
 
@@ -300,16 +301,10 @@ export class MetadataApi implements WaitListener<HeldRead> {
     const claim = readClaim(query);
     if (claim.type === 'problem') return this.#problem(claim.problem, read.form);
     read.reply.claim = claim.value;
-    const problem = await this.#freshness.ensure(read.reply.request, query, 'local');
-    if (problem !== null) return this.#problem(problem, read.form);
-    read.reply.followOwner();
     if (query !== null && isWait(query)) return this.#wait(read, query);
     const ignored = query && findIgnoredWait(query);
     if (ignored !== null) this.#parts.onIgnoredWait?.(read.client, ignored);
-    const refusal = await this.#catchUp(
-      read.etagVersion === 'any' ? null : read.etagVersion,
-      read.reply.request,
-    );
+    const refusal = await this.#parts.consistency.ensure(read.reply);
     return refusal === null ? this.#answerIfNew(read) : this.#problem(refusal, read.form);
   }
 
@@ -317,13 +312,13 @@ export class MetadataApi implements WaitListener<HeldRead> {
   #answerIfNew(read: Read): Answer | Promise<Answer> {
     const { form, etagVersion } = read;
     const { request } = read.reply;
-    if (etagVersion === null) return this.#answers.answer(read, request);
+    if (etagVersion === null) return this.#read(read, read.reply);
     const ifNew = (answer: Answer): Answer =>
       conditionalAnswer(answer, form.format, etagVersion, (since) =>
         this.#parts.waiters.mayHaveChanged(read, since),
       );
     const answer = (): Answer | Promise<Answer> => {
-      const made = this.#answers.answer(read, request);
+      const made = this.#read(read, read.reply);
       return made instanceof Promise ? made.then(ifNew) : ifNew(made);
     };
     const isEtagOlder = typeof etagVersion === 'number' && etagVersion < this.#parts.feed.version;
@@ -340,16 +335,13 @@ export class MetadataApi implements WaitListener<HeldRead> {
     const jitterMs = readJitterMs(query, settings);
     if (jitterMs.type === 'problem') return this.#problem(jitterMs.problem, form);
     const since = readPreviousVersion(query) ?? (etagVersion === 'any' ? null : etagVersion);
-    // A linearizable request has passed a read barrier, so this node already has every version that exists.
-    if (!isLinearizable(query)) {
-      const problem = await this.#catchUp(since, request, timeoutMs.value);
-      if (problem !== null) return this.#problem(problem, form);
-    }
+    const problem = await this.#parts.consistency.ensure(reply, timeoutMs.value);
+    if (problem !== null) return this.#problem(problem, form);
     // The check also advances `permit.validAt`, so the 404 of a later handover (a new owner of the address) is not
     // older than the client's version.
     reply.checkPermit();
     if (reply.hasBegun) return null;
-    // The client has seen a version that this node can't reach: it gets what this node has.
+    // The cluster has no such version, so the client has seen none of its states.
     if (since !== null && since > feed.version) return this.#answerIfNew(read);
     const share = waits.take(request.claimant);
     if (share.type === 'problem') return this.#problem(share.problem, form);
@@ -387,7 +379,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
       read.stopWatchingClient = read.reply.request.onGone(drop);
       // End the long poll when this node is stale, but only for clients that then get 304 or 503. Other clients would
       // get 200 with the old data, and take that for a change.
-      if (read.etagVersion !== null || read.reply.request.header('x-metad-stale') === 'refuse')
+      if (read.etagVersion !== null || refusesStale(read.reply.request))
         read.stopWatchingStaleness = this.#freshness.watchStaleness(() => waiters.end(waiter, 'timedOut'));
     } catch (error) {
       waits.giveBack(read.share);
@@ -436,21 +428,19 @@ export class MetadataApi implements WaitListener<HeldRead> {
     return errorAnswer({ ...unavailable(problem.message), headers: { Connection: 'close' } }, null);
   }
 
-  /** Gives this node some time to reach a version. Returns a problem only when the node stops. */
-  async #catchUp(version: Version | null, request: ApiRequest, atMostMs?: number): Promise<Problem | null> {
-    if (version === null) return null;
-    const outcome = await this.#parts.catchUp.reaches(version, request, atMostMs);
-    return outcome === 'stopped' ? unavailable('this node is stopping') : null;
-  }
-
   /** Waits a moment for the feed to catch up with the state. Only published changes prove that an answer is unchanged. */
   async #untilPublished(request: ApiRequest): Promise<void> {
     await this.#parts.feedCatchUp.reaches(this.#parts.feed.version, request);
   }
 
-  #fieldsFor(request: ApiRequest): readonly string[] {
-    const fields = this.#crossOriginFields(request);
-    const { isStale, isStopping } = this.#freshness;
+  #isStale(reply: Reply): boolean {
+    return reply.barrier === 'failed' || this.#freshness.isStale;
+  }
+
+  #fieldsFor(reply: Reply): readonly string[] {
+    const fields = this.#crossOriginFields(reply.request);
+    const isStale = this.#isStale(reply);
+    const { isStopping } = this.#freshness;
     if (!isStale && !isStopping) return fields;
     return [
       ...fields,

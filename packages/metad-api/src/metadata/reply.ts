@@ -3,7 +3,7 @@ import { assert } from '@metad/raft-core';
 import type { OpenRequest } from '../delivery/request-log/client-record.ts';
 import type { Recorder, TrackedRequest } from '../delivery/request-log/recorder.ts';
 import type { Caller } from '../hosts/callers.ts';
-import { type Answer, withFields } from '../http/answer.ts';
+import { type Answer, CONNECTION_RESET, withFields } from '../http/answer.ts';
 import type { ApiRequest, ResponseWriter } from '../http/api-request.ts';
 import { REASON_HEADER } from '../http/gateway-protocol.ts';
 import { CACHE_HEADERS, ERROR_HEADER, STALE_HEADER } from '../http/headers.ts';
@@ -12,22 +12,23 @@ import { type Exchange, isHeldRoute, STREAM_ROUTE, UNREGISTERED_ROUTE, waitRoute
 import {
   INTERNAL_ERROR,
   NOT_FOUND,
+  notReached,
   type Problem,
   REASSIGNED,
   STATUS_OF,
   unavailable,
 } from '../http/problem.ts';
-import { readPreviousVersion } from '../http/query-options.ts';
 import type { Transfers } from '../http/transfers.ts';
 import { IDENTITY_PATH } from '../identity/token-claims.ts';
 import type { EnvelopeNotes } from '../read/cache-notes.ts';
 import { problemAnswer } from '../render/render.ts';
 import type { OpenPermits } from '../sessions/open-permits.ts';
 import { PERMIT_ENDED, type Permit, type PermitEnd, type Sessions } from '../sessions/sessions.ts';
-import { SELF } from '../view/mapping.ts';
+import { FAVICON, SELF } from '../view/mapping.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import { inEnvelope } from './envelope.ts';
 import type { EventStream } from './event-stream.ts';
+import { readNamedVersions } from './named-versions.ts';
 import { PLAIN_TEXT } from './request-kinds.ts';
 import { handoverEvent, STOPPING } from './state-event.ts';
 
@@ -39,7 +40,7 @@ export interface ReplyContext {
   readonly permits: OpenPermits;
   readonly recorder: Recorder;
   /** Header fields for any answer to this request: alternating names and values. */
-  fieldsFor(request: ApiRequest): readonly string[];
+  fieldsFor(reply: Reply): readonly string[];
 }
 
 /**
@@ -54,6 +55,9 @@ export class Reply implements TrackedRequest, EnvelopeNotes {
   readonly request: ApiRequest;
   caller: Caller | null = null;
   path: string | null = null;
+  query: URLSearchParams | null = null;
+  /** The outcome of a read barrier that began after the request. After a failed one, the response is marked as stale. */
+  barrier: 'passed' | 'failed' | null = null;
   /** The guest's statement, in the query, that it has applied a version or has failed to. */
   claim: TrackedRequest['claim'] = null;
   /** Set by the request log. The answer cache sets the next two fields: see `CacheNotes`. */
@@ -184,7 +188,7 @@ export class Reply implements TrackedRequest, EnvelopeNotes {
 
   /** Sends the events of `stream` until it ends. */
   stream(stream: EventStream): void {
-    const fields = [...stream.fields, ...this.#context.fieldsFor(this.request)];
+    const fields = [...stream.fields, ...this.#context.fieldsFor(this)];
     this.noteOpen('stream', stream);
     const sink = this.#writer.open(fields, this.#exchange.requestId);
     this.#hasBegun = true;
@@ -256,7 +260,7 @@ export class Reply implements TrackedRequest, EnvelopeNotes {
     const { transfers, fieldsFor } = this.#context;
     const problem = transfers.admit(made, this.request);
     const admitted = problem === null ? made : errorAnswer(problem, made.version);
-    const versioned = admitted.status < STATUS_OF.badRequest ? admitted : forRetry(admitted, this.request);
+    const versioned = admitted.status < STATUS_OF.badRequest ? admitted : this.#keepingVersion(admitted);
     const answer = this.#isForNeutron ? forNeutron(versioned) : versioned;
     this.#exchange.end(this.#route, answer.status);
     if (this.#route === IDENTITY_PATH && isDenial(answer))
@@ -266,12 +270,34 @@ export class Reply implements TrackedRequest, EnvelopeNotes {
         path: IDENTITY_PATH,
         status: answer.status,
       });
-    const fields = fieldsFor(this.request);
+    const fields = fieldsFor(this);
     const sent = this.hasEnvelope ? inEnvelope(answer, fields.includes(STALE_HEADER), this.access) : answer;
     const reason = this.notEnrolled && [...fields, REASON_HEADER, encodeURIComponent(this.notEnrolled)];
     this.#writer.answer(withFields(sent, reason || fields), this.#exchange.requestId);
     this.#hasBegun = true;
-    this.#context.recorder.noteAnswer(this, admitted, end !== null || this.#isWithdrawn);
+    const logged = versioned.status === admitted.status ? admitted : versioned;
+    this.#context.recorder.noteAnswer(this, logged, end !== null || this.#isWithdrawn);
+  }
+
+  /**
+   * Makes sure that an error leaves the client at its version. With a newer one, its next long poll would skip changes.
+   * With an older one, it would accept old data.
+   */
+  #keepingVersion(error: Answer): Answer {
+    const { request } = this;
+    const { seen, newest } = readNamedVersions(request, this.query);
+    if (error === CONNECTION_RESET || (seen === null && newest === 0)) return error;
+    const isFromOtherCluster = this.barrier === 'passed' && newest > this.#context.feed.version;
+    const isOlder = (error.version ?? 0) < newest;
+    // These two show a state. It can be too old if the address has changed hands while this node was catching up.
+    if (error.status === STATUS_OF.notFound || error.status === STATUS_OF.tooLarge) {
+      const isValid = !isOlder || isFromOtherCluster || this.path === FAVICON;
+      return isValid ? error : errorAnswer(notReached(newest), seen ?? newest);
+    }
+    // The Node.js client sends this header. Only a lower version makes its watch look for a new cluster.
+    if (isFromOtherCluster && request.header('x-metad-version') !== undefined) return error;
+    const { wire: _, ...unprepared } = error;
+    return { ...unprepared, version: seen ?? (isOlder ? newest : error.version) };
   }
 
   #fail(error: unknown): void {
@@ -296,21 +322,6 @@ const NEUTRON_SUBSTITUTES = new Map<number, Problem>([
 
 function isDenial({ status }: Answer): boolean {
   return status === STATUS_OF.unauthorized || status === STATUS_OF.forbidden;
-}
-
-/**
- * Lowers the version of an error to the request's `prev_version`, because the error shows no state. With a newer
- * version, the client's next long poll would skip changes. 404 and 413 depend on the state, and keep their version.
- */
-function forRetry(error: Answer, { target }: ApiRequest): Answer {
-  const { status, version } = error;
-  const mark = target.indexOf('?');
-  const dependsOnState = status === STATUS_OF.notFound || status === STATUS_OF.tooLarge;
-  if (dependsOnState || version === null || mark < 0) return error;
-  const seen = readPreviousVersion(new URLSearchParams(target.slice(mark)));
-  if (seen === null || seen >= version) return error;
-  const { wire: _, ...unprepared } = error;
-  return { ...unprepared, version: seen };
 }
 
 /** Adapts an answer to the statuses and content types that Neutron's proxy can pass on. */

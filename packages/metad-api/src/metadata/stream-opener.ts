@@ -1,18 +1,17 @@
 import type { Version } from '@metad/kv-store';
 import type { Answer } from '../http/answer.ts';
-import type { ApiRequest } from '../http/api-request.ts';
 import type { Budget } from '../http/budget.ts';
 import { CACHE_HEADERS, VERSION_HEADER } from '../http/headers.ts';
-import { type Checked, notReached, ok, type Problem, refuse, unavailable } from '../http/problem.ts';
+import { type Checked, ok, refuse, unavailable } from '../http/problem.ts';
 import { readJitterMs, readLastEventId, readMaxLagMs } from '../http/query-options.ts';
 import type { Transfers } from '../http/transfers.ts';
 import type { Question } from '../read/answer-keys.ts';
 import type { Freshness } from '../read/freshness.ts';
 import type { MetadSettings } from '../settings.ts';
-import type { CatchUp } from '../wait/catch-up.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { WaitQuery } from '../wait/waiter.ts';
 import { EventStream, type EventStreams } from './event-stream.ts';
+import type { GuestConsistency } from './guest-consistency.ts';
 import type { RecheckedAnswers } from './rechecked-answers.ts';
 import type { Reply } from './reply.ts';
 
@@ -32,7 +31,7 @@ interface OpenerParts {
   readonly feed: ChangeFeed;
   readonly answers: RecheckedAnswers;
   readonly freshness: Freshness;
-  readonly catchUp: CatchUp;
+  readonly consistency: GuestConsistency;
   readonly waits: Budget;
   readonly transfers: Transfers;
   readonly streams: EventStreams;
@@ -50,21 +49,21 @@ export class StreamOpener {
   /** Starts a stream and returns null. A HEAD request gets an answer without events. */
   async open(
     { client, path, namedBy, guestAddress }: WaitQuery & Pick<Question, 'guestAddress'>,
-    query: URLSearchParams | null,
     reply: Reply,
   ): Promise<Checked<Answer | null>> {
-    const { feed, answers, freshness, waits, streams, transfers, settings } = this.#parts;
-    const { request } = reply;
-    const problem = await freshness.ensure(request, query, 'local');
-    if (problem !== null) return refuse(problem);
-    reply.followOwner();
+    const { feed, answers, freshness, consistency, waits, streams, transfers, settings } = this.#parts;
+    const { request, query } = reply;
     const jitterMs = readJitterMs(query, settings);
     if (jitterMs.type === 'problem') return jitterMs;
     const maxLagMs = readMaxLagMs(query);
     if (maxLagMs.type === 'problem') return maxLagMs;
-    const since = readLastEventId(query, request.header('last-event-id'));
-    const refused = await this.#reach(since, request);
-    if (refused !== null) return refuse(refused);
+    let problem = await consistency.ensure(reply);
+    if (consistency.isUnknown(reply, client)) problem ??= await consistency.passBarrier(reply);
+    if (problem !== null) return refuse(problem);
+    if (streams.waiters.isStopped) return refuse(unavailable('this node is stopping'));
+    const lastId = readLastEventId(query, request.header('last-event-id'));
+    // The cluster has no such version, so the client has seen none of its states.
+    const since = lastId !== null && lastId > feed.version ? null : lastId;
     reply.checkPermit();
     if (reply.hasBegun) return ok(null);
     const fields = [...FIELDS, VERSION_HEADER, String(feed.version)];
@@ -100,20 +99,6 @@ export class StreamOpener {
     );
     reply.stream(stream);
     return ok(null);
-  }
-
-  /**
-   * Waits until this node reaches the version that the client has seen, because a stream must never show an older
-   * state. Returns a problem if this node stays behind or stops. The client must then use another node.
-   */
-  async #reach(since: Version | null, request: ApiRequest): Promise<Problem | null> {
-    const { catchUp, streams } = this.#parts;
-    const stopping = unavailable('this node is stopping');
-    if (streams.waiters.isStopped) return stopping;
-    if (since === null) return null;
-    const outcome = await catchUp.reaches(since, request);
-    if (outcome === 'behind') return notReached(since);
-    return outcome === 'stopped' ? stopping : null;
   }
 }
 

@@ -20,7 +20,7 @@ interface Barrier {
 /** The result of a freshness check: a problem, or null on success. It is a promise only if a read barrier is needed. */
 export type FreshnessResult = Problem | null | Promise<Problem | null>;
 
-const STALE = unavailable('this node is stale: ask another one');
+export const STALE = unavailable('this node is stale: ask another one');
 
 /** A stream that opened on a stale node ends after this time, because another node may be current by then. */
 const STALE_STREAM_MS = 30_000;
@@ -30,6 +30,11 @@ const STALE_STREAM_MS = 30_000;
  * long poll can ask other nodes without giving up this node.
  */
 const STALE_WAIT_MS = 5000;
+
+/** Whether the client would rather get 503 than a stale answer. */
+export function refusesStale(request: ApiRequest): boolean {
+  return request.header('x-metad-stale') === 'refuse';
+}
 
 function notServing(message: string): Problem {
   return { reason: 'notServing', message };
@@ -108,7 +113,7 @@ export class Freshness {
 
   /** Enforces the `maxLag` of the client's network, and `X-Metad-Stale: refuse`. This is in the path of every read. */
   admit(request: ApiRequest, client: string | null): FreshnessResult {
-    if (this.isStale && request.header('x-metad-stale') === 'refuse') return this.findProblem() ?? STALE;
+    if (this.isStale && refusesStale(request)) return this.findProblem() ?? STALE;
     const maxLagMs = this.#lagLimitMs(client, null);
     return maxLagMs === null ? null : this.ensureLag(maxLagMs);
   }

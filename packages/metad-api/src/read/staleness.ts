@@ -13,6 +13,9 @@ const PROBES_PER_ELECTION = 3;
  */
 const MAX_OPEN_PROBES = 32;
 
+/** A guest that has not asked for a read barrier waits this long for one. A slower barrier counts as failed. */
+export const BARRIER_PATIENCE_MS = 4000;
+
 /**
  * Knows how old the state of this node may be. It passes a read barrier (Raft's ReadIndex) at regular intervals, which
  * is called a probe, and each barrier that succeeds is a proof of freshness. A plain read only compares two times.
@@ -30,6 +33,8 @@ export class Staleness {
   readonly #stopTimer: (() => void) | undefined;
   readonly #listeners = new Set<() => void>();
   #provenAt = Number.NEGATIVE_INFINITY;
+  #failedAt = Number.NEGATIVE_INFINITY;
+  #timelyProofAt = Number.NEGATIVE_INFINITY;
   #openProbes = 0;
 
   /** Without `staleAfterMs` there are no probes, and a node that has caught up once is never stale. */
@@ -66,9 +71,20 @@ export class Staleness {
     return Number.isFinite(electionMs) && this.#clock.now() - this.#provenAt < electionMs;
   }
 
+  /** Whether the latest barrier that has ended was too slow or has failed. False without probes, which alone could end that. */
+  get hasLastBarrierFailed(): boolean {
+    return this.#stopTimer !== undefined && this.#failedAt > this.#timelyProofAt;
+  }
+
+  /** Notes that a read barrier which began at this time has failed. */
+  noteFailure(begunAt: number): void {
+    this.#failedAt = Math.max(this.#failedAt, begunAt);
+  }
+
   /** Notes that a read barrier which began at this time has succeeded. */
   noteProof(begunAt: number): void {
     this.#provenAt = Math.max(this.#provenAt, begunAt);
+    if (this.#clock.now() - begunAt < BARRIER_PATIENCE_MS) this.#timelyProofAt = this.#provenAt;
   }
 
   /** Calls `listener` with each probe while this node is stale, until the returned function is called. */
@@ -93,5 +109,6 @@ export class Staleness {
     const { type } = await this.#replica.readBarrier();
     this.#openProbes -= 1;
     if (type === 'ready') this.noteProof(begunAt);
+    else this.noteFailure(begunAt);
   }
 }

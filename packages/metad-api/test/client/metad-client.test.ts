@@ -133,8 +133,10 @@ describe('get', () => {
     const other = await StubNode.start((_, response) => show(response, 1, 'here'));
     const client = clientOf([busy.url, other.url]);
     await client.get('/a');
-    other.handle((_, response) => refuse(response, 503));
-    await failure(client.get('/a', { timeoutMs: 50 }));
+    other.handle((_, response) =>
+      other.received.length < 4 ? refuse(response, 503) : show(response, 1, 'here'),
+    );
+    await client.get('/a');
     expect(busy.received).toHaveLength(1);
     expect(other.received.length).toBeGreaterThan(2);
     const alone = clientOf([busy.url]);

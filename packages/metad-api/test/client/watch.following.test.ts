@@ -62,7 +62,7 @@ class Scene {
   #start(): MetadApps {
     const { replica, clock } = this.node;
     const settings = { ...DEFAULT_METAD_SETTINGS, neutronSecrets: [NEUTRON_SECRET] };
-    return createMetadApps({ replica, clock, settings });
+    return createMetadApps({ barrierSpacingMs: 0, replica, clock, settings });
   }
 }
 

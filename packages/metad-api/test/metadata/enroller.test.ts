@@ -108,7 +108,7 @@ test('other requests enroll nothing, nor do those of other networks', async () =
   await cluster.ask(vmOf(1), USER_DATA, { headers: { 'x-metad-gateway-query': 'status' } });
   const barriers = cluster.replica.barriers;
   const answer = await cluster.ask(vmOf(1, { nics: [nicOf(1, 'blue'), nicOf(1)] }));
-  expect([answer.status, reasonIn(answer), cluster.replica.barriers]).toEqual([404, '', barriers]);
+  expect([answer.status, reasonIn(answer), cluster.replica.barriers]).toEqual([404, '', barriers + 1]);
   expect(enrollments(cluster)).toBe(0);
 });
 

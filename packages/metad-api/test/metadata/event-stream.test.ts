@@ -126,6 +126,7 @@ describe('a client that reconnects', () => {
 
   test('gets 503 from a node that is behind', async () => {
     const node = await openNode({ catchUpTimeoutMs: 0 });
+    node.replica.barrier = { type: 'unavailable', message: 'no quorum' };
     const opening = TestStream.open(node, '/nodes/1', from(50));
     const refused = expect(opening).rejects.toThrow('503');
     await settle();

@@ -163,7 +163,7 @@ describe('every answer', () => {
         const expected = isError ? 'text/plain; charset=utf-8' : type;
         expect([response.status, response.headers.get('content-type')]).toEqual([status, expected]);
         expect(response.headers.has('x-metad-error')).toBe(isError);
-        expect(versionOf(response)).toBe(version);
+        expect(versionOf(response)).toBe(status === 503 ? 1000 : version);
         const text = await response.text();
         expect(Number(response.headers.get('content-length'))).toBe(Buffer.byteLength(text));
         if (status !== 200)

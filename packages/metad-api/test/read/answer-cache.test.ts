@@ -96,7 +96,9 @@ test.for([...WORLDS, FIELDS])('$name: a cached response equals a new read of its
     async (start, steps, forms, maxAnswerCacheBytes, maxCachedClients) => {
       const replica = new InProcessReplica();
       const settings = { ...DEFAULT_METAD_SETTINGS, maxAnswerCacheBytes, maxCachedClients };
-      const apps = withNetworks(createMetadApps({ replica, settings, clock: new ManualClock() }));
+      const apps = withNetworks(
+        createMetadApps({ barrierSpacingMs: 0, replica, settings, clock: new ManualClock() }),
+      );
       try {
         replica.applyAll([{ type: 'setFeatureLevel', level: PROFILES_LEVEL }]);
         replica.applyAll(start.map((command) => writeOf([command])));

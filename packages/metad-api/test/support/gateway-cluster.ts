@@ -68,7 +68,10 @@ export class GatewayCluster {
       this.#apps.get(id)?.stop();
       const parts = { replica: this.#replicaOf(id), clock: this.clock, settings: DEFAULT_METAD_SETTINGS };
       const onError = (error: unknown) => void Promise.reject(error);
-      this.#apps.set(id, createMetadApps({ ...parts, ...this.#parts, onError, gatewayPollMs: TICK_MS }));
+      this.#apps.set(
+        id,
+        createMetadApps({ barrierSpacingMs: 0, ...parts, ...this.#parts, onError, gatewayPollMs: TICK_MS }),
+      );
     }
   }
 

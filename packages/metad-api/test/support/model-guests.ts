@@ -41,7 +41,11 @@ export class ModelGuests {
     this.#node = node;
     this.#clients = clients;
     this.#paths = paths;
-    this.#probe = createMetadApps({ replica: node.replica, settings: DEFAULT_METAD_SETTINGS });
+    this.#probe = createMetadApps({
+      barrierSpacingMs: 0,
+      replica: node.replica,
+      settings: DEFAULT_METAD_SETTINGS,
+    });
   }
 
   stop(): void {

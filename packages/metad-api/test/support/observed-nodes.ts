@@ -36,7 +36,14 @@ export class ObservedNode extends TestNode {
     const isRestart = this.#others.has(id);
     this.#others.get(id)?.stop();
     const { replica, clock } = this;
-    const apps = createMetadApps({ replica, clock, settings: DEFAULT_METAD_SETTINGS, isRestart, ...more });
+    const apps = createMetadApps({
+      barrierSpacingMs: 0,
+      replica,
+      clock,
+      settings: DEFAULT_METAD_SETTINGS,
+      isRestart,
+      ...more,
+    });
     this.#others.set(id, apps);
     this.apps.observations.followStatus();
     return { apps };

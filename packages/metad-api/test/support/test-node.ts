@@ -62,6 +62,7 @@ export class TestNode {
       replica: this.replica,
       settings: { ...DEFAULT_METAD_SETTINGS, ...settings },
       clock: this.clock,
+      barrierSpacingMs: 0,
       ...more,
     });
     onTestFinished(() => {

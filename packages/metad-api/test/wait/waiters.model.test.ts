@@ -95,11 +95,21 @@ class Run {
   readonly #replica = new InProcessReplica();
   readonly #clock = new ManualClock();
   readonly #apps = withNetworks(
-    createMetadApps({ replica: this.#replica, settings: DEFAULT_METAD_SETTINGS, clock: this.#clock }),
+    createMetadApps({
+      barrierSpacingMs: 0,
+      replica: this.#replica,
+      settings: DEFAULT_METAD_SETTINGS,
+      clock: this.#clock,
+    }),
   );
   /** The followers use another node, whose time stands still. */
   readonly #otherApps = withNetworks(
-    createMetadApps({ replica: this.#replica, settings: DEFAULT_METAD_SETTINGS, clock: new ManualClock() }),
+    createMetadApps({
+      barrierSpacingMs: 0,
+      replica: this.#replica,
+      settings: DEFAULT_METAD_SETTINGS,
+      clock: new ManualClock(),
+    }),
   );
   readonly #followers = new Followers({ apps: this.#otherApps });
   /** By client, oldest first. */

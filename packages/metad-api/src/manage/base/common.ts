@@ -15,6 +15,7 @@ import { CONTENT_TYPE, type Form } from '../../http/negotiate.ts';
 import type { Checked, Problem } from '../../http/problem.ts';
 import type { Answers } from '../../read/answers.ts';
 import type { Freshness } from '../../read/freshness.ts';
+import type { SharedBarriers } from '../../read/shared-barriers.ts';
 import type { TreeAnswers, TreeQuestion } from '../../read/tree-answers.ts';
 import type { Document } from '../../render/document.ts';
 import { formKeyOf, problemAnswer, renderDocument } from '../../render/render.ts';
@@ -42,6 +43,7 @@ export interface ManageParts {
   readonly replica: Replica;
   readonly feed: ChangeFeed;
   readonly freshness: Freshness;
+  readonly barriers: SharedBarriers;
   readonly catchUp: CatchUp;
   /** The compiled mapping and rules of each client of the metadata port. */
   readonly entitlements: Entitlements;

@@ -4,9 +4,9 @@ import type { ApiRequest } from '../../http/api-request.ts';
 import { etagOf } from '../../http/etag.ts';
 import { CACHE_HEADERS } from '../../http/headers.ts';
 import type { Format } from '../../http/negotiate.ts';
+import { notReached, type Problem } from '../../http/problem.ts';
 import { readConsistency } from '../../http/query-options.ts';
 import { heldVersion } from '../../read/conditional.ts';
-import type { CatchUp } from '../../wait/catch-up.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
 import type { NamedChange } from '../../wait/change-window.ts';
 import type { ManageParts } from '../base/common.ts';
@@ -44,18 +44,20 @@ function isUnchangedSince(since: Version, feed: ChangeFeed, { version, concerns 
 
 /**
  * Waits, for a bounded time, until this node has the version in `If-None-Match`, which the client may have got from
- * another node. A linearizable read need not wait, as it includes every acknowledged version.
+ * another node. A linearizable read need not wait, as it includes every acknowledged version. Returns a problem
+ * if this node stays behind, unless a read barrier proves that the cluster has no such version.
  */
 export async function catchUpWithTags(
   http: ApiRequest,
   options: { readonly query: URLSearchParams | null; readonly format: Format },
-  catchUp: CatchUp,
-): Promise<void> {
+  { catchUp, barriers }: ManageParts,
+): Promise<Problem | null> {
   const consistency = readConsistency(options.query, 'linearizable');
   const etagVersion = heldVersion(http, options.format);
-  if (consistency.type === 'problem' || consistency.value === 'linearizable') return;
-  if (etagVersion === null || etagVersion === 'any') return;
-  await catchUp.reaches(etagVersion, http);
+  if (consistency.type === 'problem' || consistency.value === 'linearizable') return null;
+  if (etagVersion === null || etagVersion === 'any') return null;
+  const isReached = (await catchUp.reaches(etagVersion, http)) === 'reached';
+  return isReached || (await barriers.pass()) ? null : notReached(etagVersion);
 }
 
 /**

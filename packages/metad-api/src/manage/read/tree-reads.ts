@@ -89,7 +89,7 @@ export class TreeReads {
 
   async get(request: ReadRequest): Promise<Result> {
     const { http, identity, path, query, search, form } = request;
-    const { feed, freshness, catchUp, settings, trees } = this.#parts;
+    const { feed, freshness, settings, trees } = this.#parts;
     const lack = findReadLack(identity, this.#kind.tree, path);
     if (lack !== null) return lack;
     const stored = this.#kind.locate(path);
@@ -101,7 +101,8 @@ export class TreeReads {
     const selection = stored === null ? null : select(this.#kind.tree, path, stored);
     if (at !== null && selection !== null) return this.#past(selection, at, request);
     const { format } = page === null ? form : documentForm(form);
-    await catchUpWithTags(http, { query: search, format }, catchUp);
+    const lag = await catchUpWithTags(http, { query: search, format }, this.#parts);
+    if (lag !== null) return lag;
     if (selection === null) return NOT_FOUND;
     const { concerns } = selection;
     if (search !== null && isWait(search)) await waitForChange(http, { format, concerns }, this.#parts);

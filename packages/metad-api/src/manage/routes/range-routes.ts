@@ -186,14 +186,15 @@ function* readGrant(
 }
 
 async function showRange(request: RequestVariables, parts: ManageParts): Promise<Result> {
-  const [{ http, search, path, form }, { feed, catchUp }] = [request, parts];
+  const [{ http, search, path, form }, { feed }] = [request, parts];
   const range = readRange(path.slice(1));
   if (range.type === 'problem') return range.problem;
   const problem = await ensureReadable(request, parts);
   if (problem !== null) return problem;
   const name = range.value;
   const { format } = documentForm(form);
-  await catchUpWithTags(http, { query: search, format }, catchUp);
+  const lag = await catchUpWithTags(http, { query: search, format }, parts);
+  if (lag !== null) return lag;
   return feed.read((view, version): Result => {
     const row = view.registry().row('range', name);
     if (row === undefined) return { reason: 'notFound', message: `there is no range ${name}` };

@@ -120,15 +120,17 @@ const NO_HOSTS = 'no rules were removed; name the clients: hosts=IP,IP';
 async function readRules(
   c: PortContext,
   query: z.output<typeof RULE_QUERY>,
-  { feed, freshness, catchUp, settings, trees }: ManageParts,
+  parts: ManageParts,
 ): Promise<Result> {
+  const { feed, freshness, settings, trees } = parts;
   const { http, search, form } = c.var;
   const askedNetwork = readNetwork(c, query.hosts);
   if (askedNetwork.type === 'problem') return askedNetwork.problem;
   const problem = await freshness.ensure(http, search, 'linearizable');
   if (problem !== null) return problem;
   const { format } = form;
-  await catchUpWithTags(http, { query: search, format }, catchUp);
+  const lag = await catchUpWithTags(http, { query: search, format }, parts);
+  if (lag !== null) return lag;
   const clients = namedClients(askedNetwork.value, query.hosts);
   const network = askedNetwork.value ?? DEFAULT_NETWORK;
   const takes = (client: string): boolean => clients?.has(client) ?? coveringNetworkOf(client) === network;
