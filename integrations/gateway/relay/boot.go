@@ -2,6 +2,7 @@ package relay
 
 import (
 	"context"
+	"errors"
 	"net/http"
 	"path"
 	"regexp"
@@ -12,6 +13,17 @@ import (
 
 // The paths of cloud-init's data sources, as in view/cloud-init.ts of the nodes.
 var bootPath = regexp.MustCompile(`^/(nocloud|openstack|latest|\d{4}-\d\d-\d\d|1\.0/(?:meta|user)-data)(?:/|$)`)
+
+// cloud-init's OpenStack source needs the first file. It then asks for the later ones, and goes on without any that it can't get.
+var (
+	firstFile = regexp.MustCompile(`^/openstack/[^/]+/meta_data\.json$`)
+	laterFile = regexp.MustCompile(`^/openstack/[^/]+/(?:user_data|(?:vendor_data2?|network_data)\.json)$`)
+)
+
+// This is longer than all of cloud-init's tries for the later files.
+const maxBootTime = 5 * time.Minute
+
+var errDropped = errors.New("the guest's connection must be dropped")
 
 // bootSource returns the data source whose file a request asks for, or "". Like a node, it resolves dot segments and repeated
 // slashes. Otherwise a guest could be enrolled by a request that lacks the facts of its VM.
@@ -39,10 +51,41 @@ func (p *Port) forwardWithDeadline(ctx context.Context, incoming *http.Request, 
 		needsRetry = func(resp *response, err error) bool {
 			return err != nil || resp.StatusCode == http.StatusServiceUnavailable
 		}
+	case r.method == http.MethodGet && laterFile.MatchString(incoming.URL.Path) && p.isBooting():
+		return p.forwardOrDrop(ctx, r.within(p.relay.limits.bootTimeout), incoming.Context().Done())
 	default:
 		r.deadline = time.Now().Add(p.relay.limits.bootTimeout)
 	}
-	return p.forwardWhile(ctx, r, needsRetry, incoming.Context().Done())
+	resp, err := p.forwardWhile(ctx, r, needsRetry, incoming.Context().Done())
+	if err == nil && resp.StatusCode == http.StatusOK && firstFile.MatchString(incoming.URL.Path) {
+		p.bootBeganAt.Store(new(time.Now()))
+	}
+	return resp, err
+}
+
+func (p *Port) isBooting() bool {
+	began := p.bootBeganAt.Load()
+	return began != nil && time.Since(*began) < maxBootTime
+}
+
+// forwardOrDrop forwards a request for a later file of a boot. cloud-init takes an error for "no such file", and never asks again.
+// But all its releases try six times if the connection breaks. So in an outage the request is held, and ends with errDropped.
+func (p *Port) forwardOrDrop(ctx context.Context, r *request, hungUp <-chan struct{}) (*response, error) {
+	hasFailed := func(resp *response, err error) bool {
+		return err != nil || resp.StatusCode >= http.StatusInternalServerError && !resp.isUnregistered()
+	}
+	resp, err := p.forwardWhile(ctx, r, hasFailed, hungUp)
+	if !hasFailed(resp, err) {
+		return resp, nil
+	}
+	if err == nil {
+		err = failures{{resp.node.url, printable(string(resp.bodyPrefix()))}}
+		resp.close()
+	}
+	// For the operator, this is a 503 like any other in an outage.
+	p.relay.metrics.countResponse(noNode.status, noNode.reason)
+	p.noteRefusal(noNode.because(err))
+	return nil, errDropped
 }
 
 // forwardWhile repeats the request while its result needs a retry. It stops near the deadline, at the

@@ -104,3 +104,34 @@ func TestTheTimeLimitsSuitCloudInit(t *testing.T) {
 		t.Error("the tries of NoCloud must cover five minutes")
 	}
 }
+
+func TestAnOutageAfterMetaDataHoldsAFileAndThenDropsTheConnection(t *testing.T) {
+	for _, trouble := range []http.HandlerFunc{reset, confirmed(http.StatusServiceUnavailable, unavailable)} {
+		n, g := oneNode(t)
+		const folder = "/openstack/2018-08-27/"
+		n.onGuest(trouble)
+		g.send(get(folder+"meta_data.json")).expect(503, unavailable)
+		g.send(get(folder+"user_data")).expect(503, unavailable)
+		n.onGuest(confirmed(http.StatusOK, "file"))
+		g.send(get(folder+"meta_data.json")).expect(200, "file")
+
+		n.onGuest(trouble)
+		held := g.send(get(folder + "user_data"))
+		untilAsked(t, n, 6)
+		n.onGuest(confirmed(http.StatusOK, "file"))
+		held.expect(200, "file")
+		n.onGuest(unregistered)
+		g.send(get(folder+"user_data")).expect(503, "wait")
+
+		n.onGuest(trouble)
+		g.relay.limits.probeInterval = never
+		for _, file := range []string{"user_data", "vendor_data.json", "vendor_data2.json", "network_data.json"} {
+			g.send(get(folder + file)).expectEnd()
+		}
+		for _, path := range []string{"/openstack", folder + "meta_data.json", "/latest/user-data"} {
+			g.send(get(path)).expect(503, unavailable)
+		}
+		g.bootBeganAt.Store(new(time.Now().Add(-maxBootTime)))
+		g.send(get(folder+"user_data")).expect(503, unavailable)
+	}
+}

@@ -48,5 +48,5 @@ func (r *response) reason() string {
 
 // couldNotEnroll tells whether the node was unable to enroll the VM, as it is during an election.
 func (r *response) couldNotEnroll() bool {
-	return r.quality() == refusing && r.reason() != ""
+	return r.isDeclined() && r.reason() != ""
 }

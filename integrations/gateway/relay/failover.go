@@ -6,57 +6,74 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"errors"
-	"net/http"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
 )
 
 // forward sends a guest's request to the healthiest node, and fails over to the others. It accepts only a response that echoes
-// the guest's NIC, which shows that the node has answered for this guest. It returns a stale response or a node's 503 only if no
-// untried node is healthy enough to give a better one.
+// the guest's NIC, which shows that the node has answered for this guest. It returns an old response or a node's 503 only if no
+// other node gives a better one.
 func (p *Port) forward(ctx context.Context, r *request) (*response, error) {
-	var best *response
-	var problems failures
+	var c choice
 	var tried []*node
+	start := p.floors.recent()
+	// Whether a node may have acted on a request that can't simply be repeated.
+	isSpent := false
 	for ctx.Err() == nil && (tried == nil || !r.isPastDeadline()) {
 		// Read the nodes' health again for each try, because a long poll may have taken minutes.
 		n, state := p.relay.healthiest(p.rank, tried)
-		if n == nil || best != nil && state.health <= best.quality() {
+		if n == nil || !c.mayImproveAt(state) || isSpent && !r.canResumeFrom(start, state) {
 			break
+		}
+		try := r
+		if isSpent {
+			try = r.withParameter(fmt.Sprint("prev_version=", start.latest))
+		} else if c.best != nil && c.best.grade > declined {
+			try = r.within(p.relay.limits.giveWayTimeout)
 		}
 		if tried != nil {
 			p.relay.metrics.failovers.Add(1)
 		}
 		tried = append(tried, n)
 		began := time.Now()
-		resp, err := p.tryNode(ctx, n, r)
+		resp, err := p.tryNode(ctx, n, state, try)
 		if err != nil {
 			// Time has passed, so allow another try at the nodes that failed earlier and are usable now.
-			if errors.Is(err, errEvicted) || r.isLongLived && time.Since(began) > p.relay.limits.probeTimeout {
+			if errors.Is(err, errEvicted) || r.isLongLived && try.deadline.IsZero() && time.Since(began) > p.relay.limits.probeTimeout {
 				tried = slices.DeleteFunc(tried, func(other *node) bool { return other != n && other.state.Load().health >= stale })
 			}
-			problems = append(problems, failure{n.url, err.Error()})
-			if !r.isRetryable && !wasNotProcessed(err) {
-				break
-			}
+			c.problems = append(c.problems, failure{n.url, err.Error()})
+			isSpent = isSpent || !r.isRetryable && !wasNotProcessed(err)
 			continue
 		}
-		isFinal := resp.isFinal(r)
-		if best == nil || resp.quality() > best.quality() {
-			best, resp = resp, best
-		}
-		if resp != nil {
-			resp.close()
-		}
-		if isFinal {
+		c.consider(resp)
+		if resp.grade == declined {
+			// A POST that got 503 is safe to repeat at another node. A long poll may have been held for a while.
+			isSpent = isSpent || r.isLongPoll && !r.isRetryable
+		} else if r.isLongPoll && resp.isTooOld() {
+			// The wait is over. Only its answer must come from another node.
+			r, isSpent = r.withParameter("timeout=0"), false
+			r.isRetryable = true
+		} else if r.isLongPoll || !r.isRetryable {
+			// A long poll has already waited, and a POST has already taken effect.
 			break
 		}
 	}
-	if best == nil {
-		return nil, problems
+	if c.lagging != nil {
+		p.askWithBarrier(ctx, r, &c)
 	}
-	return best, nil
+	if c.best == nil {
+		return nil, c.problems
+	}
+	return c.best, nil
+}
+
+// canResumeFrom tells whether a long poll without a version can go on at a node in this state. It then waits from the version
+// that its NIC got last before the poll began. Each change since the poll began has a higher one, so it misses none.
+func (r *request) canResumeFrom(start floor, state *nodeState) bool {
+	return r.isLongPoll && start.latest > 0 && start.cluster == state.cluster
 }
 
 type failure struct{ url, reason string }
@@ -82,8 +99,9 @@ func (f failures) Error() string {
 	return strings.Join(parts, "; ")
 }
 
-// tryNode sends the request to one node. A response that does not confirm the NIC becomes an error.
-func (p *Port) tryNode(ctx context.Context, n *node, r *request) (*response, error) {
+// tryNode sends the request to one node, and grades the response. A response that does not confirm the NIC becomes an error.
+func (p *Port) tryNode(ctx context.Context, n *node, state *nodeState, r *request) (*response, error) {
+	before := p.floors.of(state.cluster)
 	resp, err := n.exchange(ctx, r, &p.relay.limits, &p.requests)
 	if err == nil && !resp.confirms(p.nic) {
 		defer resp.close()
@@ -95,31 +113,8 @@ func (p *Port) tryNode(ctx context.Context, n *node, r *request) (*response, err
 		}
 		return nil, err
 	}
+	resp.source, resp.grade = state, p.gradeOf(resp, r, before)
 	return resp, nil
-}
-
-// isFinal tells whether the guest must get this response, even if a healthier node could be tried.
-func (r *response) isFinal(req *request) bool {
-	if r.StatusCode == http.StatusServiceUnavailable {
-		// A POST that got 503 is safe to repeat at another node. A long poll without a version is not: the node may have held
-		// it for a while, and a repetition could miss a change.
-		return req.isLongLived && !req.isRetryable
-	}
-	// A long poll has already waited, and a POST has already taken effect.
-	return req.isLongLived && !r.isStream() || !req.isRetryable
-}
-
-// quality rates the response on the scale of node health. forward tries another node only if that node's health is higher.
-func (r *response) quality() health {
-	switch {
-	// A 503 with this header tells the guest to wait until it is registered. That is a valid answer, which every current node
-	// would give.
-	case r.StatusCode == http.StatusServiceUnavailable && r.Header.Get("X-Metad-Unregistered") != "true":
-		return refusing
-	case r.Header.Get("X-Metad-Stale") == "true":
-		return stale
-	}
-	return current
 }
 
 // wasNotProcessed tells whether the node has certainly not acted on the request.
@@ -146,7 +141,7 @@ func hashOf(text string) uint64 {
 }
 
 // healthiest returns the best node that is not in `except` and not unused, or nil. With equal health, a preferred node wins,
-// and then the lower rank.
+// or the newest of the stale ones, and then the lower rank.
 func (r *Relay) healthiest(rank ranking, except []*node) (best *node, bestState *nodeState) {
 	for _, n := range r.nodes() {
 		state := n.state.Load()
@@ -154,11 +149,19 @@ func (r *Relay) healthiest(rank ranking, except []*node) (best *node, bestState 
 			continue
 		}
 		if best == nil || cmp.Or(cmp.Compare(state.health, bestState.health), compareBools(state.isPreferred, bestState.isPreferred),
-			cmp.Compare(rank(best), rank(n))) > 0 {
+			compareStale(state, bestState), cmp.Compare(rank(best), rank(n))) > 0 {
 			best, bestState = n, state
 		}
 	}
 	return best, bestState
+}
+
+// compareStale is positive if the first of two stale nodes counts as newer. Current nodes differ only by the times of their probes.
+func compareStale(a, b *nodeState) int {
+	if a.health != stale {
+		return 0
+	}
+	return cmp.Or(compareBools(a.isTrusted, b.isTrusted), cmp.Compare(a.version, b.version))
 }
 
 // hasRecoveredNode tells whether a stream should move away from the node `used`: the port would now choose another node, which

@@ -41,6 +41,8 @@ type limits struct {
 	maxLostResponses int64
 	// The deadlines for requests for boot files. boot.go explains them.
 	bootTimeout, noCloudTimeout time.Duration
+	// How long the gateway waits for a better response, while it has an old one.
+	giveWayTimeout time.Duration
 	// How long the hypervisor's files may take for an inventory. A node waits 15 seconds, including the time until the next probe.
 	inventoryTimeout time.Duration
 }
@@ -52,7 +54,7 @@ var defaultLimits = limits{
 	dialTimeout: 5 * time.Second, responseTimeout: 30 * time.Second, holdTimeout: 62 * time.Minute,
 	probeInterval: time.Second, probeTimeout: 3 * time.Second, slowProbeTimeout: 15 * time.Second, pingTimeout: 10 * time.Second,
 	downGrace: 20 * time.Second, clusterGrace: 30 * time.Second, trialInterval: 45 * time.Second, startTimeout: time.Second,
-	maxExtraPause: 4 * time.Second, maxLostResponses: 2048,
+	maxExtraPause: 4 * time.Second, maxLostResponses: 2048, giveWayTimeout: 4 * time.Second,
 	bootTimeout: 8 * time.Second, noCloudTimeout: 30 * time.Second, inventoryTimeout: 8 * time.Second,
 }
 

@@ -265,6 +265,10 @@ func (r *Relay) updateStates(hasChanged bool) {
 		before := n.state.Load()
 		state := nodeState{health: n.lastProbe.health, problem: n.lastProbe.problem, since: before.since}
 		state.isPreferred = state.health == current && (n.isPreferred || n.isSeed && listsOnlyLearners)
+		state.cluster, state.isTrusted = cmp.Or(n.identity.Cluster, r.cluster), n.isTrusted() || n.isSeed && n.identity.Cluster == ""
+		if state.isTrusted && n.lastStatus != nil {
+			state.version = n.lastStatus.Version
+		}
 		if reason := r.whyUnused(n); reason != "" {
 			state.health, state.problem = unused, reason
 		}

@@ -27,6 +27,10 @@ type Port struct {
 	cancel context.CancelFunc
 	// The rate limits for new connections and for requests.
 	accepts, requests bucket
+	floors            *floors
+	releaseFloors     func()
+	// When the guest last got OpenStack's meta_data.json, or nil.
+	bootBeganAt atomic.Pointer[time.Time]
 
 	mutex       sync.Mutex
 	connections int64
@@ -59,6 +63,7 @@ func (r *Relay) OpenWithFacts(nic NIC, facts Facts, listeners ...net.Listener) *
 func (r *Relay) open(nic NIC, facts Facts, rank ranking, listeners ...net.Listener) *Port {
 	p := &Port{relay: r, nic: nic, rank: rank, listeners: listeners}
 	p.SetFacts(facts)
+	p.floors, p.releaseFloors = r.floors.acquire(nic.String())
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	p.server = &http.Server{
 		Handler:                      http.HandlerFunc(p.serve),
@@ -77,6 +82,7 @@ func (r *Relay) open(nic NIC, facts Facts, rank ranking, listeners ...net.Listen
 // Close closes the listeners and all connections, and ends their requests at the nodes. It may be called again.
 func (p *Port) Close() {
 	p.cancel()
+	p.releaseFloors()
 	p.server.Close()
 	// The server knows only the listeners whose goroutine has started.
 	for _, listener := range p.listeners {
@@ -94,13 +100,13 @@ func (p *Port) Last() Answer {
 func (p *Port) serve(w http.ResponseWriter, incoming *http.Request) {
 	if !p.requests.take(&p.relay.limits) {
 		time.Sleep(refusalPause)
-		p.refuse(w, tooManyRequests)
+		p.refuse(w, incoming, tooManyRequests)
 		return
 	}
 	request, refused := readRequest(incoming, p.nic, p.facts.Load())
 	if refused != nil {
 		w.Header().Set("Connection", "close")
-		p.refuse(w, *refused)
+		p.refuse(w, incoming, *refused)
 		return
 	}
 	p.relay.awaitStart()
@@ -113,17 +119,21 @@ func (p *Port) serve(w http.ResponseWriter, incoming *http.Request) {
 	}
 	response, err := p.forwardWithDeadline(ctx, incoming, request)
 	if err != nil {
-		if ctx.Err() != nil {
+		if ctx.Err() != nil || err == errDropped {
 			panic(http.ErrAbortHandler)
 		}
-		p.refuse(w, noNode.because(err))
+		p.refuse(w, incoming, noNode.because(err))
 		return
 	}
 	defer response.close()
+	if err := p.prepare(response, request); err != nil {
+		p.refuse(w, incoming, noNode.because(err))
+		return
+	}
 	p.relay.metrics.countResponse(response.StatusCode, "")
 	p.noteResponse(response)
 	began := time.Now()
-	if err := response.copyTo(w, func() bool { return p.hasRecoveredNode(response.node, began) }); err != nil {
+	if err := response.copyTo(w, p.floors, func() bool { return p.hasRecoveredNode(response.node, began) }); err != nil {
 		// Abort the connection. After a normal end, the guest would take the partial body for the whole.
 		panic(http.ErrAbortHandler)
 	}
@@ -155,7 +165,8 @@ func (r refusal) because(err error) refusal {
 	return r
 }
 
-func (p *Port) refuse(w http.ResponseWriter, r refusal) {
+func (p *Port) refuse(w http.ResponseWriter, incoming *http.Request, r refusal) {
+	readNamedVersions(incoming).keepIn(w.Header())
 	p.relay.metrics.countResponse(r.status, r.reason)
 	p.noteRefusal(r)
 	switch r.status {

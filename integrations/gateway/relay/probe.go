@@ -51,6 +51,11 @@ type nodeState struct {
 	// When it got this health.
 	since       time.Time
 	isPreferred bool
+	// The cluster of its data. It is empty if only nodes of release 0.6.0 answer.
+	cluster string
+	// Whether the gateway believes the node's versions, and if so, the version at its last probe.
+	isTrusted bool
+	version   uint64
 }
 
 // NodeState is the result of a node's latest probe.

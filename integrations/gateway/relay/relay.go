@@ -2,12 +2,13 @@
 //
 // A request takes this way:
 //
-//	limits.go → port.go → request.go → boot.go → failover.go → node.go → connections.go → response.go
+//	limits.go → port.go → request.go → boot.go → failover.go → node.go → connections.go → response.go → consistency.go
 //
-// Three rules span these files:
+// Four rules span these files:
 //   - The listener decides who a guest is. No byte of a request reaches a node unparsed, because guests share the
 //     connections to the nodes.
 //   - A guest gets only responses in which a node confirms the guest's NIC.
+//   - A guest gets no older data than its NIC got before, unless no node has them. The response is then marked as stale.
 //   - Only probes decide the health of a node. A guest can make its own requests fail, but not those of others.
 package relay
 
@@ -98,6 +99,7 @@ type Relay struct {
 	// How many connections of the shared pool are in use; see limits.sharedConnections.
 	sharedConnections atomic.Int64
 	metrics           *metrics
+	floors            floorTable
 	// The SHA-256 of each certificate in Config.CA, in hex.
 	authorities []string
 	// A random id, by which the nodes tell this process from another with the same key.

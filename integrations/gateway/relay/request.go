@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
-	"strconv"
 	"strings"
 	"time"
 )
@@ -27,6 +26,7 @@ const (
 	forwardedHeader = gatewayPrefix + "Forwarded"
 	queryHeader     = gatewayPrefix + "Query"
 	hostHeader      = gatewayPrefix + "Host"
+	sinceHeader     = gatewayPrefix + "Since"
 	drainingHeader  = gatewayPrefix + "Draining"
 
 	// The Host of every request to a node. A guest that speaks HTTP/1.0 may send none, and the metadata API ignores the
@@ -41,8 +41,11 @@ type request struct {
 	method, target string
 	header         http.Header
 	body           []byte
-	// Whether the request is a long poll or a stream, which a node holds open.
-	isLongLived bool
+	// Whether the request is a long poll or a stream, which a node holds open, and whether it is the former.
+	isLongLived, isLongPoll bool
+	named                   namedVersions
+	// Whether the gateway has made it linearizable.
+	hasBarrier bool
 	// Whether the request may be sent to a second node, even if the first may have acted on it.
 	isRetryable bool
 	// When the gateway stops waiting for nodes. Zero means no deadline.
@@ -55,6 +58,19 @@ func (r *request) capTimeout(limit time.Duration) time.Duration {
 		return limit
 	}
 	return min(limit, time.Until(r.deadline))
+}
+
+// within returns a copy of the request, whose deadline is at most `limit` from now.
+func (r request) within(limit time.Duration) *request {
+	r.deadline = time.Now().Add(r.capTimeout(limit))
+	return &r
+}
+
+// withParameter returns a copy of the request with NAME=VALUE in its query. It comes first, so it overrides the guest's own.
+func (r request) withParameter(parameter string) *request {
+	path, query, _ := strings.Cut(r.target, "?")
+	r.target = strings.TrimSuffix(path+"?"+parameter+"&"+query, "&")
+	return &r
 }
 
 func (r *request) isPastDeadline() bool {
@@ -112,7 +128,7 @@ func readRequest(incoming *http.Request, nic NIC, facts *Facts) (*request, *refu
 	if hasBody {
 		r.body = body
 	}
-	r.isLongLived, r.isRetryable = classify(incoming)
+	r.classify(incoming)
 	return r, nil
 }
 
@@ -134,24 +150,18 @@ func readBody(incoming *http.Request) ([]byte, *refusal) {
 	return body, nil
 }
 
-// classify tells whether a request is a long poll or a stream, and whether it may be repeated. Two kinds must not be repeated.
+// classify notes whether a request is a long poll or a stream, and whether it may be repeated. Two kinds must not be repeated.
 // A POST may already have been stored. A long poll without a version would silently miss a change between the two attempts.
-func classify(incoming *http.Request) (isLongLived, isRetryable bool) {
-	if incoming.Method != http.MethodGet && incoming.Method != http.MethodHead {
-		return false, incoming.Method != http.MethodPost
+func (r *request) classify(incoming *http.Request) {
+	r.named = readNamedVersions(incoming)
+	switch {
+	case r.method != http.MethodGet && r.method != http.MethodHead:
+		r.isRetryable = r.method != http.MethodPost
+	case strings.Contains(strings.ToLower(strings.Join(incoming.Header["Accept"], ",")), "text/event-stream"):
+		r.isLongLived = true
+	case incoming.URL.RawQuery != "" && strings.EqualFold(incoming.URL.Query().Get("wait"), "true"):
+		r.isLongLived, r.isLongPoll, r.isRetryable = true, true, r.named.hasStart
 	}
-	if strings.Contains(strings.ToLower(strings.Join(incoming.Header["Accept"], ",")), "text/event-stream") {
-		return true, true
-	}
-	if incoming.URL.RawQuery == "" {
-		return false, true
-	}
-	query := incoming.URL.Query()
-	if !strings.EqualFold(query.Get("wait"), "true") {
-		return false, true
-	}
-	_, err := strconv.ParseUint(query.Get("prev_version"), 10, 64)
-	return true, err == nil || strings.Contains(incoming.Header.Get("If-None-Match"), `"`)
 }
 
 // isHopByHop tells whether a header is hop-by-hop. It ignores the names in `Connection`, which would let a guest remove

@@ -25,6 +25,9 @@ type response struct {
 	isBuffered bool
 	node       *node
 	limits     *limits
+	// Only for a guest's request: the state of the node when it was chosen, and the verdict on the response.
+	source *nodeState
+	grade  grade
 	// Cancels the exchange if the node is silent for too long. It runs only while the gateway waits for the node.
 	idleTimer *time.Timer
 	onClose   func()
@@ -69,6 +72,17 @@ func (r *response) isDraining() bool {
 
 func (r *response) isStream() bool {
 	return strings.HasPrefix(r.Header.Get("Content-Type"), "text/event-stream")
+}
+
+// isUnregistered tells whether the guest must wait until it is registered. That 503 is a valid answer, which every current node
+// would give.
+func (r *response) isUnregistered() bool {
+	return r.Header.Get("X-Metad-Unregistered") == "true"
+}
+
+// isDeclined tells whether the node can't answer now, although another one may.
+func (r *response) isDeclined() bool {
+	return r.StatusCode == http.StatusServiceUnavailable && !r.isUnregistered()
 }
 
 // confirms tells whether the node has echoed the NIC, and so has answered for the right guest.
@@ -122,8 +136,8 @@ func printable(text string) string {
 }
 
 // copyTo sends the response to the guest. It ends a stream between two events if `shouldMove` returns true. The guest then
-// reconnects, reaches a better node, and misses no event.
-func (r *response) copyTo(w http.ResponseWriter, shouldMove func() bool) error {
+// reconnects, reaches a better node, and misses no event. Each event raises the floor of the NIC.
+func (r *response) copyTo(w http.ResponseWriter, nic *floors, shouldMove func() bool) error {
 	header := w.Header()
 	// Otherwise http.Server would guess a type.
 	header["Content-Type"] = nil
@@ -145,6 +159,7 @@ func (r *response) copyTo(w http.ResponseWriter, shouldMove func() bool) error {
 		size, timeout = 4096, r.limits.holdTimeout
 	}
 	piece, guest := make([]byte, size), http.NewResponseController(w)
+	var ids eventIDs
 	for {
 		if err := guest.Flush(); err != nil {
 			return err
@@ -152,6 +167,11 @@ func (r *response) copyTo(w http.ResponseWriter, shouldMove func() bool) error {
 		r.idleTimer.Reset(timeout)
 		count, err := r.Body.Read(piece)
 		r.idleTimer.Stop()
+		if r.isStream() {
+			if version := ids.newestIn(piece[:count]); version > 0 {
+				nic.raiseTo(r.source.cluster, version)
+			}
+		}
 		if _, err := w.Write(piece[:count]); err != nil {
 			return err
 		}
