@@ -25,7 +25,7 @@ export const SHORT_PASS = {
     'test/e2e/upgrades/earlier-guests.test.ts',
     'test/e2e/upgrades/earlier-releases.test.ts',
     'test/e2e/security/{certificates,change-to-tls,token-change}.test.ts',
-    'test/faults/{identity,kill-loop,mixed-releases,waits}.test.ts',
+    'test/faults/{guests,identity,kill-loop,mixed-releases,waits}.test.ts',
   ],
   /** They assert that no election happens, so each gets the machine for itself. */
   alone: ['test/e2e/api/undo.test.ts', 'test/e2e/failures/read-flood.test.ts'],

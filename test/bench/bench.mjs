@@ -24,6 +24,7 @@ import { measureGateways, measureOldGateways } from './suites/gateways.ts';
 import { measureIdentity } from './suites/identity.ts';
 import { measureIdleGateways } from './suites/idle-gateways.ts';
 import { measureLargeValues } from './suites/large-values.ts';
+import { measureBootStorm } from './suites/boot-storm.ts';
 import { measureLastRelease } from './suites/last-release.ts';
 import { measureLearners } from './suites/learners.ts';
 import { measureMemory } from './suites/memory.ts';
@@ -65,6 +66,7 @@ const SUITES = {
   identity: measureIdentity,
   memory: measureMemory,
   release: measureLastRelease,
+  'boot-storm': measureBootStorm,
   learners: measureLearners,
   failover: measureFailover,
   elections: measureElections,
@@ -107,7 +109,8 @@ suites (default: ${DEFAULT_SUITES.join(', ')})
   identity    identity tokens, compared with jose alone, and the latency of reads meanwhile
   console     opening a branch, listing and finding hosts in the web console, with 100,000 hosts; needs chromium
   memory      resident memory with 1,000 to a million hosts and 10,000 long polls
-  release     cached reads, writes and backups with 100,000 hosts, and memory with 10,000 long polls, compared with release 0.6.0
+  release     cached reads, writes and backups with 100,000 hosts, and memory with 10,000 long polls, compared with release 0.7.0
+  boot-storm  the CPU of three nodes while 10,000 guests boot, on the plain port and behind gateways, compared with release 0.7.0
   learners    10, 50 and 100 invited learners that join three voters at once: join time, links, the leader's CPU,
               and the time until a write wakes a waiter on the last one; needs 16 GiB
   failover    time without writes after a crash, hang or cut of the leader and after a restart of all nodes,

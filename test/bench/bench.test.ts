@@ -30,7 +30,10 @@ const TABLES = {
   ...(missingGo === null && { gateways: ['10 waiting guests', 'crash of the leader, errors', 'comparison'] }),
   ...(missingGo === null && { 'idle-gateways': ['1 idle gateways', 'from then on'] }),
   ...(missingGo === null &&
-    whyNoReleases() === null && { 'old-gateways': ['2 waiting guests', 'restart of all'] }),
+    whyNoReleases() === null && {
+      'old-gateways': ['2 waiting guests', 'restart of all'],
+      'boot-storm': ['10 boots', 'plain port', 'gateways'],
+    }),
   ...(!isShortPass &&
     whyNoHypervisor() === null && { gateway: ['a gateway with', 'a read, median', 'TCP between two VMs'] }),
   first: ['first GET /self', 'kept connections', 'new connections', 'CPU of a first read'],

@@ -138,6 +138,18 @@ export function testGuideReboots(suite: string): void {
     expect(await inGuest('cat /etc/shop.env')).toBe('WORKERS=8');
   });
 
+  test('is set up anew while the cluster has no quorum', LIMIT, async () => {
+    await lan.operate(
+      'sed -i s/WORKERS=8/WORKERS=9/ user-data; metadctl host edit web-3 --cloud-init user-data',
+    );
+    await lan.operate('metadctl status --wait');
+    for (const node of NODES.slice(1)) await lan.onMachine(node, 'systemctl stop metad');
+    await boot(() => inGuest('systemd-run cloud-init clean --reboot'));
+    expect(await inGuest('cat /etc/shop.env')).toBe('WORKERS=9');
+    await setNodes('start');
+    await waitUntil(() => lan.operate('metadctl status --wait'), 'the cluster', BOOT_LIMIT_MS);
+  });
+
   test('has a clone that sets itself up anew, by the command that metadctl suggests', LIMIT, async () => {
     const keys = await hostKeys();
     await inGuest('sync');

@@ -8,7 +8,7 @@ const HEAD_END = '\r\n\r\n';
 const MAX_HEAD_BYTES = 64 * 1024;
 
 /**
- * Proxies between the nodes. Each direction between two nodes can be blocked. A blocked proxy holds data
+ * Proxies between the nodes. Each direction between two nodes can be blocked or delayed. A blocked proxy holds data
  * back, like a network that loses packets, but closes no connection. Connections can also be reset or refused.
  */
 export class PeerNetwork {
@@ -20,6 +20,7 @@ export class PeerNetwork {
   readonly #sockets = new Map<net.Socket, number>();
   readonly #blocked = new Set<string>();
   readonly #refused = new Set<string>();
+  readonly #lags = new Map<number, number>();
   readonly #aliases = new Map<number, number>();
 
   /** Listens on `port` as the public address of node `id`, and forwards to its real port `target`. */
@@ -54,6 +55,12 @@ export class PeerNetwork {
     this.#update();
   }
 
+  /** Delays all data to a node. */
+  lag(to: number, ms: number): void {
+    this.#lags.set(to, ms);
+    this.#update();
+  }
+
   /** Blocks everything between the groups, in both directions. */
   part(...groups: readonly (readonly number[])[]): void {
     for (const group of groups) {
@@ -75,10 +82,11 @@ export class PeerNetwork {
     this.reset(one, other);
   }
 
-  /** Ends all blocks and refusals, and delivers the data that was held back. */
+  /** Ends all blocks, lags and refusals, and delivers the data that was held back. */
   heal(): void {
     this.#refused.clear();
     this.#blocked.clear();
+    this.#lags.clear();
     this.#update();
   }
 
@@ -93,7 +101,10 @@ export class PeerNetwork {
   }
 
   #update(): void {
-    for (const pipe of this.#pipes) pipe.setOpen(!this.#blocked.has(`${pipe.from}-${pipe.to}`));
+    for (const pipe of this.#pipes) {
+      pipe.setLag(this.#lags.get(pipe.to) ?? 0);
+      pipe.setOpen(!this.#blocked.has(`${pipe.from}-${pipe.to}`));
+    }
   }
 
   /** The request's headers tell which node connects. */
@@ -152,6 +163,9 @@ class Pipe {
   readonly #source: net.Socket;
   readonly #sink: net.Socket;
   #head: Buffer;
+  #lagMs = 0;
+  readonly #delayed: { readonly chunk: Buffer; readonly sentAt: number }[] = [];
+  #timer: NodeJS.Timeout | undefined;
 
   constructor(way: Way, source: net.Socket, sink: net.Socket, head: Buffer) {
     this.from = way.from;
@@ -160,8 +174,9 @@ class Pipe {
     this.#sink = sink;
     this.#head = head;
     source.pause();
-    source.on('data', (chunk) => {
-      if (!sink.write(chunk)) source.pause();
+    source.on('data', (chunk: Buffer) => {
+      this.#delayed.push({ chunk, sentAt: performance.now() });
+      this.#deliver();
     });
     sink.on('drain', () => this.#flow());
   }
@@ -172,6 +187,24 @@ class Pipe {
     this.#open = open;
     if (open) this.#flow();
     else this.#source.pause();
+  }
+
+  setLag(ms: number): void {
+    this.#lagMs = ms;
+    this.#deliver();
+  }
+
+  #deliver(): void {
+    clearTimeout(this.#timer);
+    for (let next = this.#delayed[0]; next !== undefined; next = this.#delayed[0]) {
+      const leftMs = next.sentAt + this.#lagMs - performance.now();
+      if (leftMs > 0) {
+        this.#timer = setTimeout(() => this.#deliver(), leftMs).unref();
+        return;
+      }
+      this.#delayed.shift();
+      if (!this.#sink.write(next.chunk)) this.#source.pause();
+    }
   }
 
   reset(): void {

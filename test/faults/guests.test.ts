@@ -1,0 +1,106 @@
+import { describe, expect, test } from 'vitest';
+import { EXAMPLES, findObstacle } from '../e2e/proxies/example-proxy.ts';
+import { whyNoReleases } from '../e2e/upgrades/earlier-releases.ts';
+import { FAULT_ROUNDS, isLong, isShortPass, SEED } from '../effort.ts';
+import { missingGo } from '../harness/agent.ts';
+import { useCluster } from '../harness/cluster.ts';
+import { macOf } from '../harness/guest-fleet.ts';
+import { send } from '../harness/http.ts';
+import { LONG_RUN, skipFor } from '../skips.ts';
+import { findViolations, showsState } from './guests/checker.ts';
+import { LEARNER, type Releases, Site } from './guests/site.ts';
+import { FAULTS, type Fault, play } from './guests/story.ts';
+
+// Guests poll, read, stream and boot while nodes lag and fail. guests/checker.ts says what they may get.
+
+const obstacle = missingGo ?? findObstacle(EXAMPLES[0]) ?? findObstacle(EXAMPLES[1]);
+const OPTIONS = {
+  ...skipFor(FAULT_ROUNDS > 0 ? obstacle : LONG_RUN),
+  timeout: 600_000 + FAULT_ROUNDS * 60_000,
+};
+const WITH_RELEASES = {
+  ...OPTIONS,
+  ...skipFor(isLong && !isShortPass ? (obstacle ?? whyNoReleases()) : LONG_RUN),
+};
+
+function useStory(releases: Releases, faults: readonly Fault[], isChecked = (_route: string) => true) {
+  const cluster = useCluster();
+  return async () => {
+    await using site = new Site(cluster, releases);
+    await site.open();
+    const history = await play(site, faults, Number(process.env.FAULTS_SEED ?? SEED));
+    const served = history.addresses.flatMap(({ route, sightings }) =>
+      sightings.filter(showsState).map(({ kind }) => `${route} ${kind}`),
+    );
+    expect(new Set(served).size, 'each kind of request on each route').toBe(16);
+    const violations = findViolations({
+      ...history,
+      addresses: history.addresses.filter(({ route }) => isChecked(route)),
+    });
+    console.info(`${served.length} answers; broken rules: ${Object.keys(violations).join(', ') || 'none'}`);
+    return violations;
+  };
+}
+
+describe('guests under faults', () => {
+  const run = useStory(
+    {},
+    Array.from({ length: FAULT_ROUNDS }, (_, n) => FAULTS[n % FAULTS.length] ?? 'lag'),
+  );
+  test('never go back in time, and boot from what was just written', OPTIONS, async () => {
+    expect(await run()).toEqual({});
+  });
+});
+
+describe('a learner that lags 1 s', () => {
+  const cluster = useCluster();
+  test('gives each of 1,000 hosts its own files right after its registration', OPTIONS, async () => {
+    await using site = new Site(cluster);
+    await site.open();
+    const relay = await site.startRelay([LEARNER]);
+    site.network.lag(LEARNER, 1000);
+    const lives = async (n: number) => {
+      const from = `127.9.0.${n + 1}`;
+      const ports = [cluster.node(LEARNER).ports.metadata, await relay.listen(macOf(n), 'red')];
+      for (let life = 0; life < 10; life += 1) {
+        const name = `vm-${n}-${life}`;
+        const host = {
+          addresses: [from],
+          macs: [`${macOf(n)}@red`],
+          cloudInit: { 'user-data': `#!${name}` },
+        };
+        await site.write({ put: `/v1/hosts/${name}`, value: { ...host, takeOver: true } });
+        const boots = ports.map((port) => send({ port, from, path: '/openstack/latest/user_data' }));
+        for (const { text } of await Promise.all(boots)) expect(text).toBe(`#!${name}`);
+      }
+    };
+    await Promise.all(Array.from({ length: 100 }, (_, n) => lives(n)));
+  });
+});
+
+const TWO_FAULTS = FAULTS.slice(0, 2);
+
+describe('release 0.7.0', () => {
+  const run = useStory({ nodes: '0.7.0', gateway: '0.7.0' }, TWO_FAULTS);
+  test('fails the checker', WITH_RELEASES, async () => {
+    expect(Object.keys(await run())).toEqual(
+      expect.arrayContaining(['named', 'floor', 'boot', 'unknown', 'host']),
+    );
+  });
+});
+
+describe('a gateway with nodes of 0.7.0', () => {
+  const run = useStory({ nodes: '0.7.0' }, TWO_FAULTS, (route) => route === 'gateway');
+  test('keeps all promises but those that need a barrier', WITH_RELEASES, async () => {
+    const { boot: _boot, unknown: _unknown, ...others } = await run();
+    expect(others).toEqual({});
+  });
+});
+
+describe('nodes with a gateway of 0.7.0', () => {
+  const run = useStory({ gateway: '0.7.0' }, TWO_FAULTS);
+  test('keep their own promises', WITH_RELEASES, async () => {
+    const { content, named, boot, unknown, outage } = await run();
+    expect({ content, named, boot, unknown, outage }).toEqual({});
+  });
+});
