@@ -226,13 +226,13 @@ const ACCESS: readonly Row[] = [
     count('metad-api/credentials/gateway-keys', 'MAX_REVOKED_KEYS'),
     'the oldest is forgotten',
   ],
-  ['addresses of a gateway', count(`${GATEWAYS}/vm-reports`, 'MAX_SENDERS'), 'served, but not shown'],
+  ['addresses of a gateway', count(`${GATEWAYS}/heard-gateways`, 'MAX_SENDERS'), 'served, but not shown'],
   [
     "NICs in a gateway's report",
     count(`${GATEWAYS}/gateway-report`, 'MAX_NICS_PER_REPORT'),
     'served, but not shown',
   ],
-  ['reports of all gateways', size(`${GATEWAYS}/vm-reports`, 'MAX_TOTAL_SIZE'), 'NICs are not shown'],
+  ['reports of all gateways', size(`${GATEWAYS}/heard-gateways`, 'MAX_TOTAL_SIZE'), 'NICs are not shown'],
   ['invitations', count('cluster-api/server/api/routes/invitation-tasks', 'MAX_INVITATIONS'), '409'],
   [
     'invited learners',

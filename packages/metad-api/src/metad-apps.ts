@@ -3,12 +3,12 @@ import type { Socket } from 'node:net';
 import type { GatewayStatus } from './client/managed-gateways.ts';
 import { GatewayQueries } from './delivery/gateways/gateway-queries.ts';
 import { GatewayWatch } from './delivery/gateways/gateway-watch.ts';
+import { HeardGateways } from './delivery/gateways/heard-gateways.ts';
 import { Inventories } from './delivery/gateways/inventories.ts';
-import { VmReports } from './delivery/gateways/vm-reports.ts';
 import { type DeliveryOptions, DeliveryTracker } from './delivery/peer-queries/delivery-tracker.ts';
 import { type MalformedRequest, UNPARSED } from './delivery/request-log/recorder.ts';
 import { Scans } from './delivery/scan/scans.ts';
-import { StateReports } from './delivery/states/state-reports.ts';
+import { GuestCounter } from './delivery/states/guest-counter.ts';
 import { type CompatibleMembers, compatibleMembers, type Route } from './deprecated.ts';
 import { Callers } from './hosts/callers.ts';
 import { Gateways } from './hosts/gateways.ts';
@@ -77,7 +77,7 @@ export interface MetadApps extends CompatibleMembers {
    * The request log of this node. `answer` answers the questions about this log (peer queries) that other members send
    * with `Replica.survey`.
    */
-  readonly observations: Pick<DeliveryTracker, 'answer' | 'followStatus'> & Pick<StateReports, 'countGuests'>;
+  readonly observations: Pick<DeliveryTracker, 'answer' | 'followStatus'> & Pick<GuestCounter, 'countGuests'>;
   /**
    * The condition of the gateways, as of the last answers of the members. Null while this node does not serve.
    * @internal
@@ -179,9 +179,9 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   const callers = new Callers({ ...dependencies, settings, feed, networks, gateways });
   const claimants = createBudgetAccounts({ feed, entitlements, callers, maxRecords });
   const common = { feed, clock };
-  const vmReports = new VmReports(clock);
-  const inventories = new Inventories(vmReports, clock, feed);
-  const heard = { ...common, replica, gateways, vmReports };
+  const heardGateways = new HeardGateways(clock);
+  const inventories = new Inventories(heardGateways, clock, feed);
+  const heard = { ...common, replica, gateways, heardGateways };
   const gatewayQueries = new GatewayQueries(heard);
   const deliveryTracker = new DeliveryTracker({
     ...dependencies,
@@ -190,7 +190,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     callers,
     gatewayQueries,
   });
-  const stateReports = new StateReports({ ...common, deliveryTracker });
+  const guestCounter = new GuestCounter({ ...common, deliveryTracker });
   const catchUp = new CatchUp({
     ...common,
     budget: waitBudget(settings),
@@ -250,7 +250,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     callers,
     observer,
     recorder,
-    vmReports,
+    heardGateways,
     inventories,
     describeNode: dependencies.describeNode,
   });
@@ -268,8 +268,8 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
       sessions,
       isolationWarnings: new IsolationWarnings(feed),
       deliveryTracker,
-      stateReports,
-      vmReports,
+      guestCounter,
+      heardGateways,
       inventories,
       gatewayWatch,
       scans: new Scans(replica.state, feed),
@@ -314,7 +314,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     observations: {
       answer: (query) => deliveryTracker.answer(query),
       followStatus: () => deliveryTracker.followStatus(),
-      countGuests: () => stateReports.countGuests(),
+      countGuests: () => guestCounter.countGuests(),
     },
     gatewayStatus: () =>
       freshness.findProblem() ? null : feed.read((view) => gatewayWatch.list(view).gateways),

@@ -9,7 +9,7 @@ import { followsLog } from '../../../packages/cluster-api/src/server/node/consen
 import { Node } from '../../../packages/cluster-api/src/server/node/consensus/node.ts';
 import type { NodeOptions } from '../../../packages/cluster-api/src/server/node/consensus/node-options.ts';
 import type { DiskSpace } from '../../../packages/cluster-api/src/server/node/disk/disk-reserve.ts';
-import { DiskReports, DiskWatch } from '../../../packages/cluster-api/src/server/node/disk/disk-watch.ts';
+import { DiskWatch, MemberDisks } from '../../../packages/cluster-api/src/server/node/disk/disk-watch.ts';
 import { Admissions } from '../../../packages/cluster-api/src/server/node/learners/admissions.ts';
 import { admitPeer } from '../../../packages/cluster-api/src/server/node/membership/admit-peer.ts';
 import type { ConsensusMetrics } from '../../../packages/cluster-api/src/server/node/metrics/consensus-metrics.ts';
@@ -109,7 +109,7 @@ export class Parts {
       confirm: () => this.dataChecks.confirm(),
       membership: () => node.status().membership.membership,
       compacted: () => options.store.log.compacted.index,
-      report: (peer, result) => node.reports.snapshot(peer, result),
+      report: (peer, result) => node.peerEvents.snapshot(peer, result),
     });
     this.#receiving = new SnapshotReceiving({
       ...shared,
@@ -198,15 +198,15 @@ export class Parts {
           isSnapshotRequest(frame)
             ? this.#receiving.receive(frame, channel)
             : this.#sender.receive(frame, channel),
-        disk: (writableBytes, from) => this.#diskWatch.reports.note(from.node, writableBytes),
+        disk: (writableBytes, from) => this.#diskWatch.disks.note(from.node, writableBytes),
         digests: (marks, from) => this.dataChecks.drift.receive(marks, from.node),
         comparison: (frame, from) => this.dataChecks.receive(frame, from.node),
-        notMember: (without) => this.node.reports.notMember(without),
-        unreachable: (peer) => this.node.reports.unreachable(peer),
+        notMember: (without) => this.node.peerEvents.notMember(without),
+        unreachable: (peer) => this.node.peerEvents.unreachable(peer),
         // The daemon reports it only while the node reaches a quorum. More false alarms must do no harm either.
         down: (peer) => {
           if (this.node.state.leader === peer) runtime.met('leader reported down');
-          this.node.reports.down(peer);
+          this.node.peerEvents.down(peer);
         },
       },
     });
@@ -243,7 +243,7 @@ export class Parts {
         spendOn: (action) => action(),
         spendOnLater: (action) => action(),
       },
-      reports: new DiskReports({
+      disks: new MemberDisks({
         self,
         membership: () => this.node.status().membership.membership,
         isLinked: (peer) => this.transport.linkedPeer(peer) !== null,
@@ -293,7 +293,7 @@ export class Parts {
       quota: new StateQuota({ runtime, maxBytes: PLENTY_BYTES, usedBytes: () => store.state.bytes }),
       maxEntryBytes: 1024,
       maxUndoBytes: 0,
-      votersShortOfSpace: (bytes) => this.#diskWatch.reports.neededVotersShortOfSpace(bytes),
+      votersShortOfSpace: (bytes) => this.#diskWatch.disks.neededVotersShortOfSpace(bytes),
       identifyTimeoutMs: IDENTIFY_TICKS * TICK,
       membershipPatienceTicks: MEMBERSHIP_TICKS,
     });

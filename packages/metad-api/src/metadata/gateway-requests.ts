@@ -1,6 +1,6 @@
 import { MAX_REPORT_BYTES, readReport } from '../delivery/gateways/gateway-report.ts';
+import type { HeardGateways } from '../delivery/gateways/heard-gateways.ts';
 import type { Inventories } from '../delivery/gateways/inventories.ts';
-import type { VmReports } from '../delivery/gateways/vm-reports.ts';
 import type { Recorder } from '../delivery/request-log/recorder.ts';
 import type { Caller, Callers } from '../hosts/callers.ts';
 import type { Gateways } from '../hosts/gateways.ts';
@@ -30,7 +30,7 @@ interface RequestParts {
   readonly freshness: Freshness;
   readonly observer: Observer;
   readonly recorder: Recorder;
-  readonly vmReports: VmReports;
+  readonly heardGateways: HeardGateways;
   readonly transfers: Transfers;
   readonly inventories: Inventories;
   readonly describeNode: ((gateways: number) => object) | undefined;
@@ -50,11 +50,11 @@ export class GatewayRequests {
 
   /** Answers one request of a connection that has proved the key `fingerprint`. Never throws. */
   handle(request: ApiRequest, writer: ResponseWriter, fingerprint: string): void {
-    const { metadata, callers, vmReports } = this.#parts;
+    const { metadata, callers, heardGateways } = this.#parts;
     try {
       const caller = request.header(QUERY_HEADER) === undefined ? callers.identify(request) : null;
       if (caller?.client) {
-        vmReports.noteRequest(caller.gateway ?? '', addressOf(request), caller.client);
+        heardGateways.noteRequest(caller.gateway ?? '', addressOf(request), caller.client);
         metadata.handle(request, this.#confirming(request, writer, caller.client));
       } else
         this.#answerGateway(request, writer, fingerprint).catch((error) =>
@@ -70,7 +70,7 @@ export class GatewayRequests {
    */
   noteRefusal(fingerprint: string, peer: Pick<ApiRequest, 'peerAddress'>): void {
     const key = this.#parts.gateways.recall(fingerprint);
-    if (key !== null) this.#parts.vmReports.noteRefusal(key, addressOf(peer));
+    if (key !== null) this.#parts.heardGateways.noteRefusal(key, addressOf(peer));
   }
 
   #fail(request: ApiRequest, writer: ResponseWriter, error: unknown): void {
@@ -105,7 +105,7 @@ export class GatewayRequests {
   }
 
   #status(request: ApiRequest, fingerprint: string): Checked<Answer> {
-    const { freshness, gateways, vmReports, inventories, callers } = this.#parts;
+    const { freshness, gateways, heardGateways, inventories, callers } = this.#parts;
     const key = gateways.check(fingerprint);
     if (key.type === 'problem') return key;
     const query = request.header(QUERY_HEADER);
@@ -117,8 +117,8 @@ export class GatewayRequests {
     const current = !freshness.isStale && !freshness.isLastState && !freshness.isStopping;
     const caller = nic && callers.identify(request);
     const host = caller && { host: this.#hostOf(caller) };
-    const wantsVms = vmReports.noteProbe(key.value, addressOf(request), request.header(REPORT_HEADER));
-    const about = host ?? this.#parts.describeNode?.(vmReports.senders.size);
+    const wantsVms = heardGateways.noteProbe(key.value, addressOf(request), request.header(REPORT_HEADER));
+    const about = host ?? this.#parts.describeNode?.(heardGateways.senders.size);
     const wantsInventory = inventories.wantedFrom(name, addressOf(request));
     const answer = jsonAnswer({
       name,
@@ -132,7 +132,7 @@ export class GatewayRequests {
   }
 
   async #takeReport(request: ApiRequest, fingerprint: string): Promise<Checked<Answer>> {
-    const { gateways, transfers, vmReports, inventories } = this.#parts;
+    const { gateways, transfers, heardGateways, inventories } = this.#parts;
     const key = gateways.check(fingerprint);
     if (key.type === 'problem') return key;
     const [address, digest = ''] = [addressOf(request), request.header(REPORT_HEADER)];
@@ -144,7 +144,7 @@ export class GatewayRequests {
     }
     const report = readReport(body.value, digest, key.value);
     if (report.type === 'problem') return report;
-    vmReports.noteReport(key.value, address, report.value);
+    heardGateways.noteReport(key.value, address, report.value);
     return ok(jsonAnswer({}));
   }
 

@@ -21,7 +21,7 @@ import { DataChecks } from '../node/comparisons/data-checks.ts';
 import { followsLog } from '../node/consensus/members.ts';
 import { Node } from '../node/consensus/node.ts';
 import { DiskReserve } from '../node/disk/disk-reserve.ts';
-import { DiskReports, DiskWatch } from '../node/disk/disk-watch.ts';
+import { DiskWatch, MemberDisks } from '../node/disk/disk-watch.ts';
 import { SyncProbe } from '../node/disk/sync-probe.ts';
 import { InvitedLearners, openNodeKey } from '../node/learners/invited-learners.ts';
 import type { ReplicatedState } from '../node/learners/replicated-state.ts';
@@ -235,7 +235,7 @@ export class NodeParts {
       runtime: SYSTEM_RUNTIME,
       self: config.id,
       reserve: this.reserve,
-      reports: new DiskReports({
+      disks: new MemberDisks({
         self: config.id,
         membership: () => this.node.status().membership.membership,
         isLinked: (peer) => this.transport.linkedPeer(peer) !== null,
@@ -394,7 +394,7 @@ export class NodeParts {
       }),
       now: () => this.clocks.now(),
       maxUndoBytes: config.limits.maxUndoBytes,
-      votersShortOfSpace: (bytes) => this.diskWatch.reports.neededVotersShortOfSpace(bytes),
+      votersShortOfSpace: (bytes) => this.diskWatch.disks.neededVotersShortOfSpace(bytes),
       identifyTimeoutMs: IDENTIFY_TIMEOUT_MS,
       membershipPatienceTicks: Math.ceil(MEMBERSHIP_TIMEOUT_MS / config.heartbeatIntervalMs),
     });
@@ -436,7 +436,7 @@ export class NodeParts {
       now: () => this.clocks.now(),
       maxFeatureLevel: this.#supportedLevels.allowed,
       disk: this.reserve,
-      diskReports: this.diskWatch.reports,
+      memberDisks: this.diskWatch.disks,
       syncProbe: this.syncProbe,
       strays: this.#gate.otherClusterNodes,
       learners: this.learners,

@@ -30,7 +30,7 @@ interface PeerGateParts {
   readonly digests: Pick<DigestCheck, 'receive'>;
   readonly dataChecks: Pick<DataChecks, 'receive' | 'drift'>;
   readonly clocks: Pick<ClockCheck, 'receive'>;
-  readonly diskWatch: Pick<DiskWatch, 'reports'>;
+  readonly diskWatch: Pick<DiskWatch, 'disks'>;
   readonly quarantine: Quarantine;
   readonly metrics: Pick<ConsensusMetrics, 'peerLinks'>;
   readonly peerLog: Pick<PeerEventLog, 'write'>;
@@ -109,15 +109,15 @@ export class PeerGate {
       },
       comparison: (frame, { node }) => parts.dataChecks.receive(frame, node),
       clock: (reading, { node }) => parts.clocks.receive(reading, node),
-      disk: (writableBytes, { node }) => parts.diskWatch.reports.note(node, writableBytes),
-      notMember: (without) => parts.node.reports.notMember(without),
-      otherCluster: (peer) => parts.node.reports.otherCluster(peer),
-      unreachable: (peer) => parts.node.reports.unreachable(peer),
+      disk: (writableBytes, { node }) => parts.diskWatch.disks.note(node, writableBytes),
+      notMember: (without) => parts.node.peerEvents.notMember(without),
+      otherCluster: (peer) => parts.node.peerEvents.otherCluster(peer),
+      unreachable: (peer) => parts.node.peerEvents.unreachable(peer),
       down: (peer) => {
         const { node, transport } = parts;
         // Treat the leader as crashed only if this node still reaches a quorum. A node that has lost other links too
         // may itself be cut off, so it waits for its election timeout.
-        if (node.state.leader === peer && reachesQuorum(node.status(), transport)) node.reports.down(peer);
+        if (node.state.leader === peer && reachesQuorum(node.status(), transport)) node.peerEvents.down(peer);
       },
     };
   }

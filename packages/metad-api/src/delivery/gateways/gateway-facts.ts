@@ -4,7 +4,7 @@ import type { GatewayNic } from '../../client/managed-gateways.ts';
 import { explainNotEnrolled, isOtherVm, readHolder } from '../../hosts/enrollment.ts';
 import { MAX_FACTS } from '../../hosts/gateways.ts';
 import type { GatewayReport } from './gateway-report.ts';
-import { type Sender, SILENCE_MS } from './vm-reports.ts';
+import { type Sender, SILENCE_MS } from './heard-gateways.ts';
 
 // Builds the status of one gateway, the metadata proxy on a hypervisor, from its reports. A `Sender` is that gateway at
 // one source address. Callers must pass the most recently heard sender first.

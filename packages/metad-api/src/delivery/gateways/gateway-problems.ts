@@ -3,7 +3,7 @@ import {
   type GatewayProblem,
   type GatewayProblemKind,
 } from '../../client/managed-gateways.ts';
-import { type Sender, SILENCE_MS, type VmReports } from './vm-reports.ts';
+import { type HeardGateways, type Sender, SILENCE_MS } from './heard-gateways.ts';
 
 // Finds the problems of a gateway, the metadata proxy on a hypervisor. The metrics, health and the console all show
 // them. A `Sender` is a gateway at one source address.
@@ -15,9 +15,9 @@ const MAX_MIGRATION_MS = 3_600_000;
 const MAX_LISTED_ITEMS = 5;
 
 /** Returns, by gateway, a text for each of its NICs that is also active elsewhere. */
-export function findDuplicates(reports: VmReports): Map<string, string[]> {
+export function findDuplicates(gateways: HeardGateways): Map<string, string[]> {
   const found = new Map<string, string[]>();
-  for (const [client, senders] of reports.contested())
+  for (const [client, senders] of gateways.contested())
     for (const one of senders) {
       const other = senders.find((two) => two.name !== one.name && isDuplicate(client, one, two));
       if (other === undefined) continue;
@@ -51,11 +51,11 @@ export function silenceOf(last: Sender | undefined): GatewayProblem {
 }
 
 /** Returns the problems of a gateway that is not silent. `heard` are its senders. */
-export function problemsOf(heard: readonly Sender[], duplicates: readonly string[], reports: VmReports) {
+export function problemsOf(heard: readonly Sender[], duplicates: readonly string[], gateways: HeardGateways) {
   const bodies = heard.flatMap(
-    ({ report, confirmedAt }) => (reports.isRecent(confirmedAt) && report?.body) || [],
+    ({ report, confirmedAt }) => (gateways.isRecent(confirmedAt) && report?.body) || [],
   );
-  const refused = heard.filter(({ refusedAt }) => reports.isRecent(refusedAt));
+  const refused = heard.filter(({ refusedAt }) => gateways.isRecent(refusedAt));
   const messages: Partial<Record<GatewayProblemKind, string>> = {
     unguarded: bodies.some(({ guard }) => !guard) ? 'has no guard' : '',
     key: formatList(

@@ -9,7 +9,7 @@ import { MALFORMED_ANSWER, type PageResult, queryPages } from '../peer-queries/p
 import { parseWithSchema } from '../peer-queries/parse-json.ts';
 import { COUNT, type GatewayQuery, MAX_CONTESTED_NICS, NAME } from '../peer-queries/peer-query.ts';
 import { DIGEST, listOf, MAX_REPORT_BYTES, readReport } from './gateway-report.ts';
-import { PROBE_INTERVAL_MS, type Sender, SILENCE_MS, type VmReports } from './vm-reports.ts';
+import { type HeardGateways, PROBE_INTERVAL_MS, type Sender, SILENCE_MS } from './heard-gateways.ts';
 
 /**
  * Keeps a page within the 256 KiB that an invited learner may send. A character takes up to three bytes, and the last
@@ -52,7 +52,7 @@ export interface QueryParts {
   readonly replica: Replica;
   readonly feed: ChangeFeed;
   readonly gateways: Gateways;
-  readonly vmReports: VmReports;
+  readonly heardGateways: HeardGateways;
   readonly clock: Clock;
 }
 
@@ -67,7 +67,7 @@ interface RemoteReport {
 
 /**
  * Asks the other members of the cluster which gateways (the metadata proxies on hypervisors) they have heard, and
- * merges the answers into `VmReports`. A gateway may use only some nodes. Members also pass on what they were told, so
+ * merges the answers into `HeardGateways`. A gateway may use only some nodes. Members also pass on what they were told, so
  * one broken link hides nothing, and a restarted node gets the last report of a silent gateway back. A report is sent
  * only to a node that lacks it.
  *
@@ -93,7 +93,7 @@ export class GatewayQueries {
   }
 
   async askAll(): Promise<void> {
-    const contested = this.#parts.vmReports.contested().slice(0, MAX_CONTESTED_NICS);
+    const contested = this.#parts.heardGateways.contested().slice(0, MAX_CONTESTED_NICS);
     const nics = contested.map(([client]) => client);
     for (const node of this.#others())
       if (!this.#running.has(node))
@@ -106,21 +106,22 @@ export class GatewayQueries {
 
   /** Returns one page of this node's answer to another member's query. */
   answer(query: GatewayQuery): string {
-    const { vmReports, gateways, clock } = this.#parts;
+    const { heardGateways, gateways, clock } = this.#parts;
     if (query.kind === 'gatewayReport') {
       const { report } =
-        vmReports.senders.get(query.name)?.find((one) => one.report?.digest === query.digest) ?? {};
+        heardGateways.senders.get(query.name)?.find((one) => one.report?.digest === query.digest) ?? {};
       const [whole, end] = [report ? JSON.stringify(report.body) : '', query.from + PAGE_CHARACTERS];
       return JSON.stringify({ text: whole.slice(query.from, end), next: end < whole.length ? end : null });
     }
-    const senders = [...vmReports.senders.values()].flat();
+    const senders = [...heardGateways.senders.values()].flat();
     const rows: string[] = [];
     let at = query.from;
     for (let size = 0; size < PAGE_CHARACTERS; at += 1) {
       const sender = senders[at];
       if (sender === undefined) break;
       // An invited learner never evaluates the gateways, so nothing else would drop its old senders.
-      if (!vmReports.isRecent(sender.heardAt) && gateways.recall(sender.key) === null) vmReports.drop(sender);
+      if (!heardGateways.isRecent(sender.heardAt) && gateways.recall(sender.key) === null)
+        heardGateways.drop(sender);
       const row = JSON.stringify(rowOf(sender, query.nics, clock.now()));
       rows.push(row);
       size += row.length;
@@ -174,26 +175,27 @@ export class GatewayQueries {
     if (digest === null) return null;
     if (digest !== sender.report?.digest) return { key, sender, digest, confirmedAt, isHearsay };
     sender.confirmedAt = Math.max(sender.confirmedAt, confirmedAt);
-    if (this.#parts.vmReports.isRecent(confirmedAt)) mergeNics(sender, row.nics, this.#parts.clock.now());
+    if (this.#parts.heardGateways.isRecent(confirmedAt)) mergeNics(sender, row.nics, this.#parts.clock.now());
     return null;
   }
 
   /** Returns the sender that a row describes, or null if the row is to be ignored. */
   #admit(name: string, row: Row, heardAt: number): Sender | null {
-    const { gateways, vmReports, clock } = this.#parts;
-    const known = vmReports.senders.get(name) ?? [];
+    const { gateways, heardGateways, clock } = this.#parts;
+    const known = heardGateways.senders.get(name) ?? [];
     // An old contact matters only as the last one of a gateway that should still run.
     const isObsolete =
-      !vmReports.isRecent(heardAt) &&
-      (known.some((one) => vmReports.isRecent(one.acceptedAt)) || gateways.check(row.key).type === 'problem');
+      !heardGateways.isRecent(heardAt) &&
+      (known.some((one) => heardGateways.isRecent(one.acceptedAt)) ||
+        gateways.check(row.key).type === 'problem');
     if (isObsolete) return null;
     const outweighsHearsay = (time: number) => clock.now() - time < TRUSTED_CONTACT_MS;
     if (!row.hearsay) {
       const isOutdated = !outweighsHearsay(heardAt) && known.some((one) => one.isHearsay);
-      return isOutdated ? null : vmReports.admitTrusted(name, row.address);
+      return isOutdated ? null : heardGateways.admitTrusted(name, row.address);
     }
     if (known.some((one) => !one.isHearsay && outweighsHearsay(one.heardAt))) return null;
-    const sender = vmReports.admit(name, row.address);
+    const sender = heardGateways.admit(name, row.address);
     if (sender !== null) sender.isHearsay = true;
     return sender;
   }
@@ -203,7 +205,7 @@ export class GatewayQueries {
    * wins.
    */
   #wants({ sender, confirmedAt, isHearsay }: RemoteReport): boolean {
-    const isCurrent = this.#parts.vmReports.at(sender.name, sender.address) === sender;
+    const isCurrent = this.#parts.heardGateways.at(sender.name, sender.address) === sender;
     return (
       isCurrent && sender.isHearsay === isHearsay && confirmedAt > sender.confirmedAt + PROBE_INTERVAL_MS
     );
@@ -220,7 +222,7 @@ export class GatewayQueries {
     });
     const report = readReport(whole, digest, key);
     if (report.type === 'ok' && this.#wants(remote))
-      this.#parts.vmReports.put(sender, report.value, confirmedAt);
+      this.#parts.heardGateways.put(sender, report.value, confirmedAt);
     return whole.length;
   }
 

@@ -20,7 +20,7 @@ import { compareUtf8 } from '../../sort.ts';
 import { detailsOf, factsOf } from './gateway-facts.ts';
 import { findDuplicates, problemsOf, silenceOf } from './gateway-problems.ts';
 import type { GatewayQueries, QueryParts } from './gateway-queries.ts';
-import type { Sender } from './vm-reports.ts';
+import type { Sender } from './heard-gateways.ts';
 
 /** An admin has this long to shut a hypervisor down after marking it as off. A later contact ends the mark. */
 const SHUTDOWN_MS = 3_600_000;
@@ -72,12 +72,12 @@ export class GatewayWatch {
 
   /** Asks the members, forgets the senders that no longer matter, and on a voter brings the notes up to date. */
   async #poll(): Promise<void> {
-    const { replica, feed, freshness, vmReports, clock } = this.#parts;
+    const { replica, feed, freshness, heardGateways, clock } = this.#parts;
     this.#servingSince = freshness.findProblem() === null ? (this.#servingSince ?? clock.now()) : null;
     await this.refresh();
     if (!feed.isLive || freshness.findProblem() !== null) return;
     const gateways = feed.read((view) => this.#collect(view));
-    for (const { name, wasHeard } of gateways) vmReports.dropSilent(name, { keepsLast: wasHeard });
+    for (const { name, wasHeard } of gateways) heardGateways.dropSilent(name, { keepsLast: wasHeard });
     const notes = feed.read(supportsNotes) ? gateways.flatMap((one) => one.notes) : [];
     // A node that is out of touch would write notes for an old state, and could remove a newer mark.
     if (notes.length === 0 || !replica.status().isVoter || freshness.isStale || this.#isWriting) return;
@@ -116,21 +116,21 @@ export class GatewayWatch {
    * ends the mark even after all nodes have restarted.
    */
   async newMark(name: string): Promise<GatewayNotes['off']> {
-    const { replica, vmReports } = this.#parts;
+    const { replica, heardGateways } = this.#parts;
     await this.refresh();
-    const runs = vmReports.senders.get(name)?.flatMap(({ report }) => report?.body.run ?? []) ?? [];
+    const runs = heardGateways.senders.get(name)?.flatMap(({ report }) => report?.body.run ?? []) ?? [];
     return { at: clusterTimeOf(replica), runs };
   }
 
   /** Returns the gateway named `only`, or else all gateways, sorted by name. */
   #collect(view: StateView, only?: string): KnownGateway[] {
-    const { vmReports } = this.#parts;
+    const { heardGateways } = this.#parts;
     const keysByName = Map.groupBy(gatewayKeysIn(view), ({ name }) => name);
     const [heardOnce, marks] = [gatewayNotesIn(view, 'heard'), gatewayNotesIn(view, 'off')];
-    const maps = [keysByName, vmReports.senders, heardOnce, marks];
+    const maps = [keysByName, heardGateways.senders, heardOnce, marks];
     const names = only === undefined ? new Set(maps.flatMap((map) => [...map.keys()])) : [only];
     return [...names].sort(compareUtf8).map((name) => {
-      const [keys, all] = [keysByName.get(name) ?? [], vmReports.senders.get(name) ?? []];
+      const [keys, all] = [keysByName.get(name) ?? [], heardGateways.senders.get(name) ?? []];
       const removed = keys.length === 0;
       // A gateway that was removed and added again has other keys, so it is new.
       const wasHeard = keys.some(
@@ -138,7 +138,7 @@ export class GatewayWatch {
       );
       const senders = all
         .toSorted((a, b) => b.heardAt - a.heardAt)
-        .filter(({ heardAt }, at) => vmReports.isRecent(heardAt) || (at === 0 && wasHeard));
+        .filter(({ heardAt }, at) => heardGateways.isRecent(heardAt) || (at === 0 && wasHeard));
       const mark = marks.get(name);
       const isOff = mark !== undefined && !removed && !this.#isBack(senders, mark);
       const notes: Setting[] = [];
@@ -151,8 +151,8 @@ export class GatewayWatch {
 
   /** A removed gateway has a status only while it is heard. */
   #statusesOf(view: StateView, gateways: readonly KnownGateway[]): GatewayStatus[] {
-    const { vmReports, clock } = this.#parts;
-    const duplicates = findDuplicates(vmReports);
+    const { heardGateways, clock } = this.#parts;
+    const duplicates = findDuplicates(heardGateways);
     const canStoreNotes = supportsNotes(view);
     return gateways.flatMap((known) => {
       const { name, senders, removed, markedOff } = known;
@@ -161,27 +161,27 @@ export class GatewayWatch {
       const problems =
         state === 'silent'
           ? [silenceOf(senders[0])]
-          : problemsOf(senders, duplicates.get(name) ?? [], vmReports);
+          : problemsOf(senders, duplicates.get(name) ?? [], heardGateways);
       return { name, state, problems, removed, markedOff, ...factsOf(senders, clock.now()) };
     });
   }
 
   /** Whether the gateway has started again, or runs although the time for its shutdown is over. */
   #isBack(senders: readonly Sender[], { at, runs }: GatewayNotes['off']): boolean {
-    const { replica, vmReports, clock } = this.#parts;
+    const { replica, heardGateways, clock } = this.#parts;
     const marked = clock.now() + (at - clusterTimeOf(replica));
     return senders.some(
       ({ acceptedAt, confirmedAt, report }) =>
-        vmReports.isRecent(acceptedAt) &&
+        heardGateways.isRecent(acceptedAt) &&
         (acceptedAt > marked + SHUTDOWN_MS ||
           (report !== null && confirmedAt > marked && !runs.includes(report.body.run))),
     );
   }
 
   #stateOf({ senders, wasHeard, markedOff }: KnownGateway, canStoreNotes: boolean): GatewayState {
-    const { replica, vmReports, queries, freshness, clock } = this.#parts;
+    const { replica, heardGateways, queries, freshness, clock } = this.#parts;
     this.#servingSince ??= clock.now();
-    if (senders.some((one) => vmReports.isRecent(one.heardAt)))
+    if (senders.some((one) => heardGateways.isRecent(one.heardAt)))
       return senders.some((one) => one.acceptedAt > one.refusedAt) ? 'up' : 'refused';
     if (markedOff !== null) return 'off';
     // An invited learner can't ask the members.
@@ -189,7 +189,7 @@ export class GatewayWatch {
     // The members that don't answer may hear it: this node is cut off, or they have release 0.6.0.
     if (queries.unresponsive.length > 0 && (freshness.isStale || !canStoreNotes)) return 'unknown';
     if (!wasHeard) return canStoreNotes ? 'new' : 'unknown';
-    return vmReports.isRecent(this.#servingSince) ? 'unknown' : 'silent';
+    return heardGateways.isRecent(this.#servingSince) ? 'unknown' : 'silent';
   }
 }
 

@@ -6,7 +6,7 @@ import type { ChangeFeed } from '../../wait/change-feed.ts';
 import type { Clock } from '../../wait/deadlines.ts';
 import { parseWithSchema } from '../peer-queries/parse-json.ts';
 import { listOf } from './gateway-report.ts';
-import { PROBE_INTERVAL_MS, type VmReports } from './vm-reports.ts';
+import { type HeardGateways, PROBE_INTERVAL_MS } from './heard-gateways.ts';
 
 const MAX_VMS = 100_000;
 /** Enough for two probes, and for reading the files of a large Proxmox cluster. */
@@ -38,14 +38,14 @@ interface Round {
  * that it was made after the round began.
  */
 export class Inventories {
-  readonly #vmReports: VmReports;
+  readonly #heardGateways: HeardGateways;
   readonly #clock: Clock;
   readonly #feed: ChangeFeed;
   readonly #rounds = new Map<string, Round>();
 
-  constructor(vmReports: VmReports, clock: Clock, feed: ChangeFeed) {
+  constructor(heardGateways: HeardGateways, clock: Clock, feed: ChangeFeed) {
     this.#feed = feed;
-    this.#vmReports = vmReports;
+    this.#heardGateways = heardGateways;
     this.#clock = clock;
   }
 
@@ -56,7 +56,7 @@ export class Inventories {
   /** The id of a round that waits for this gateway. */
   wantedFrom(gateway: string, address: string): string | undefined {
     for (const [id, { gateways, answers }] of this.#rounds) {
-      const run = this.#vmReports.at(gateway, address)?.report?.body.run ?? '';
+      const run = this.#heardGateways.at(gateway, address)?.report?.body.run ?? '';
       if (gateways.has(gateway) && !answers.get(gateway)?.has(run)) return id;
     }
     return undefined;
@@ -100,9 +100,9 @@ export class Inventories {
 
   /** The processes that use a gateway's name. Several hypervisors may share its file, and each has VMs of its own. */
   #runsOf(gateway: string): string[] {
-    const senders = this.#vmReports.senders.get(gateway) ?? [];
+    const senders = this.#heardGateways.senders.get(gateway) ?? [];
     return senders
-      .filter(({ heardAt }) => this.#vmReports.isRecent(heardAt))
+      .filter(({ heardAt }) => this.#heardGateways.isRecent(heardAt))
       .map(({ report }) => report?.body.run ?? '');
   }
 }

@@ -3,7 +3,7 @@ import type { HostRecord } from '@metad/kv-store/internal';
 import { isForOtherAgent } from '../../boot/user-data/other-agents.ts';
 import type { HostVm, RebootState } from '../../client/delivery-vms.ts';
 import { fileReader } from '../../view/boot-files.ts';
-import type { Vm, VmReports } from './vm-reports.ts';
+import type { HeardGateways, Vm } from './heard-gateways.ts';
 
 // Finds the VMs that cloud-init would set up anew if they rebooted while metad is unreachable. At each boot, cloud-init
 // checks whether it still runs on the same instance. Only its OpenStack source can do so without a request: it compares
@@ -32,8 +32,13 @@ export function offerOf(view: StateView, name: string, host: HostRecord): BootOf
 }
 
 /** Null if no gateway reports a running VM of the host. */
-export function vmOfHost(view: StateView, name: string, host: HostRecord, reports: VmReports): HostVm | null {
-  const running = reports.find(host.addresses, host.enrolled);
+export function vmOfHost(
+  view: StateView,
+  name: string,
+  host: HostRecord,
+  gateways: HeardGateways,
+): HostVm | null {
+  const running = gateways.find(host.addresses, host.enrolled);
   return running.length === 0 ? null : describeVms(running, offerOf(view, name, host));
 }
 

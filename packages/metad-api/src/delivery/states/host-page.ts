@@ -6,8 +6,8 @@ import { isVmFoundBy } from '../../hosts/enrollment.ts';
 import { canonicalClient, clientInAnySpelling } from '../../http/client-name.ts';
 import { compareUtf8 } from '../../sort.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../steps.ts';
+import type { HeardGateways } from '../gateways/heard-gateways.ts';
 import { vmOfHost } from '../gateways/reboots.ts';
-import type { VmReports } from '../gateways/vm-reports.ts';
 import type { GuestStates } from './guest-states.ts';
 import { addressesIn, type NamedHost, readStep } from './host-scan.ts';
 import { orderOf, type SortKey, sortKeyOf } from './order.ts';
@@ -49,7 +49,7 @@ export function* findRows(
   view: StateView,
   query: HostListQuery,
   states: GuestStates | null,
-  vms: VmReports,
+  vms: HeardGateways,
 ): Steps<{ readonly rows: readonly Row[]; readonly total: number | null }> {
   const { after, limit, sort = 'name', descending, natural, network, tenant, state, reboot } = query;
   const order = orderOf(query);

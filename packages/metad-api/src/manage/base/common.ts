@@ -2,11 +2,11 @@ import type { StateView, Version } from '@metad/kv-store';
 import { z } from 'zod';
 import type { ProblemBody } from '../../client/problem-details.ts';
 import type { GatewayWatch } from '../../delivery/gateways/gateway-watch.ts';
+import type { HeardGateways } from '../../delivery/gateways/heard-gateways.ts';
 import type { Inventories } from '../../delivery/gateways/inventories.ts';
-import type { VmReports } from '../../delivery/gateways/vm-reports.ts';
 import type { DeliveryTracker } from '../../delivery/peer-queries/delivery-tracker.ts';
 import type { Scans } from '../../delivery/scan/scans.ts';
-import type { StateReports } from '../../delivery/states/state-reports.ts';
+import type { GuestCounter } from '../../delivery/states/guest-counter.ts';
 import type { Callers } from '../../hosts/callers.ts';
 import type { Networks } from '../../hosts/networks.ts';
 import { type Answer, answerOf } from '../../http/answer.ts';
@@ -56,8 +56,8 @@ export interface ManageParts {
   readonly isolationWarnings: IsolationWarnings;
   /** Answers questions about the requests of guests, from the request logs of the nodes. */
   readonly deliveryTracker: DeliveryTracker;
-  readonly stateReports: StateReports;
-  readonly vmReports: VmReports;
+  readonly guestCounter: GuestCounter;
+  readonly heardGateways: HeardGateways;
   readonly inventories: Inventories;
   readonly gatewayWatch: GatewayWatch;
   readonly scans: Scans;

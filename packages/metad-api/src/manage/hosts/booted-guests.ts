@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Operations, StateView, Version } from '@metad/kv-store';
 import { type HostRecord, isMacClient, type PutHost } from '@metad/kv-store/internal';
+import type { HeardGateways, Vm } from '../../delivery/gateways/heard-gateways.ts';
 import { type BootOffer, describeVms, offerOf, PROTECTION } from '../../delivery/gateways/reboots.ts';
-import type { Vm, VmReports } from '../../delivery/gateways/vm-reports.ts';
 import type { DeliveryTracker } from '../../delivery/peer-queries/delivery-tracker.ts';
 import { isBootFile } from '../../delivery/request-log/reasons.ts';
 import { UUID } from '../../http/gateway-protocol.ts';
@@ -15,7 +15,7 @@ const PEER_PATIENCE_MS = 500;
 
 interface Parts {
   readonly deliveryTracker: DeliveryTracker;
-  readonly vmReports: VmReports;
+  readonly heardGateways: HeardGateways;
 }
 
 /** A host whose boot files or instance id a write changes. */
@@ -78,7 +78,7 @@ export async function warningsOfBootedGuests(
   parts: Parts,
 ): Promise<string[]> {
   if (changes.length === 0) return [];
-  const vmsOf = ({ addresses, enrolled }: BootChange) => parts.vmReports.find(addresses, enrolled);
+  const vmsOf = ({ addresses, enrolled }: BootChange) => parts.heardGateways.find(addresses, enrolled);
   const unreported = changes.filter((one) => one.before !== null && vmsOf(one).length === 0);
   const unbooted = await findUnbooted(unreported, parts);
   const found = changes.flatMap((change) => {

@@ -1,6 +1,6 @@
 import type { Operations } from '@metad/kv-store';
 import { isMacClient } from '@metad/kv-store/internal';
-import type { VmReports } from '../../delivery/gateways/vm-reports.ts';
+import type { HeardGateways } from '../../delivery/gateways/heard-gateways.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
 import { storedMacs } from './file-warnings.ts';
 
@@ -10,14 +10,14 @@ const SHARED =
 /** Warns if a write gives a host the NICs of several running VMs, as when a clone is taken for its original. */
 export function warningsOfSharedHosts(
   operations: Operations,
-  { feed, vmReports }: { readonly feed: ChangeFeed; readonly vmReports: VmReports },
+  { feed, heardGateways }: { readonly feed: ChangeFeed; readonly heardGateways: HeardGateways },
 ): string[] {
   const shared = new Set<string>();
   for (const one of operations) {
     if (one.type !== 'putHost' && !(one.type === 'bindAddress' && isMacClient(one.address))) continue;
     const macs = one.type === 'putHost' ? (one.macs ?? []) : [...storedMacs(one.name, feed), one.address];
     // One report of each NIC is enough, whichever gateway has sent it: a VM has two gateways while it migrates.
-    const vms = macs.flatMap((mac) => vmReports.find([mac]).slice(0, 1));
+    const vms = macs.flatMap((mac) => heardGateways.find([mac]).slice(0, 1));
     if (vms.some(({ name, uuid }) => name !== vms[0]?.name || uuid !== vms[0].uuid)) shared.add(one.name);
   }
   const [first, ...others] = shared;

@@ -58,7 +58,7 @@ export function orphanRoute(app: PortApp, parts: ManageParts): void {
 
 /** The version of the answer is from before the first question. A removal must be conditional on it. */
 async function findOrphans(network: string | undefined, parts: ManageParts): Promise<Checked<VersionedBody>> {
-  const { feed, freshness, inventories, vmReports } = parts;
+  const { feed, freshness, inventories, heardGateways } = parts;
   const problem = await freshness.passBarrier();
   if (problem !== null) return refuse(problem);
   if (feed.read((view) => view.featureLevel()) < ENROLLMENT_LEVEL)
@@ -79,8 +79,8 @@ async function findOrphans(network: string | undefined, parts: ManageParts): Pro
   }
   // A VM may run behind a gateway of another network. And one without a UUID may be the VM of the host that has its NIC.
   const withoutUuid: string[] = [];
-  for (const sender of [...vmReports.senders.values()].flat())
-    if (vmReports.isRecent(sender.confirmedAt))
+  for (const sender of [...heardGateways.senders.values()].flat())
+    if (heardGateways.isRecent(sender.confirmedAt))
       for (const [nic, { uuid }] of sender.report?.served ?? [])
         if (uuid === '') withoutUuid.push(nic);
         else missing.delete(uuid);

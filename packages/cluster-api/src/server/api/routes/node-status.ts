@@ -9,7 +9,7 @@ import type { DataChecks } from '../../node/comparisons/data-checks.ts';
 import { faultTolerance, linksOf, trustedNodes, wallClockNanos } from '../../node/consensus/members.ts';
 import type { Node } from '../../node/consensus/node.ts';
 import type { DiskReserve } from '../../node/disk/disk-reserve.ts';
-import type { DiskReports } from '../../node/disk/disk-watch.ts';
+import type { MemberDisks } from '../../node/disk/disk-watch.ts';
 import type { SyncProbe } from '../../node/disk/sync-probe.ts';
 import type { InvitedLearners } from '../../node/learners/invited-learners.ts';
 import type { Snapshots } from '../../node/snapshots/snapshots.ts';
@@ -36,7 +36,7 @@ export interface StatusParts {
   /** The highest feature level that this node allows. */
   readonly maxFeatureLevel: number;
   readonly disk: Pick<DiskReserve, 'space'>;
-  readonly diskReports: Pick<DiskReports, 'writableBytes'>;
+  readonly memberDisks: Pick<MemberDisks, 'writableBytes'>;
   readonly syncProbe: Pick<SyncProbe, 'fault'>;
   /** Nodes of other clusters that have lately taken this node for one of their members. */
   readonly strays: Pick<OtherClusterNodes, 'list'>;
@@ -77,7 +77,7 @@ export function statusOf(parts: StatusParts): NodeStatus {
     max_feature_level: parts.maxFeatureLevel,
     disk_free_bytes: disk.space.freeBytes,
     disk_short: disk.space.isShort,
-    writable_bytes: Object.fromEntries(parts.diskReports.writableBytes),
+    writable_bytes: Object.fromEntries(parts.memberDisks.writableBytes),
     version: node.version,
     erased_version: state.erasedVersion,
     cleared_version: log.clearedVersion,

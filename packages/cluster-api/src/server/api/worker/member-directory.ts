@@ -15,6 +15,20 @@ interface DirectoryParts {
   readonly isInvited: boolean;
 }
 
+/** A node's own part of its answer to a probe: see docs/gateway-protocol.md#probes. Empty before it has a cluster. */
+interface NodeDescription {
+  readonly node?: {
+    readonly cluster: string;
+    readonly id: number | undefined;
+    readonly role: 'voter' | 'learner' | 'invited';
+    readonly index: number;
+  };
+  readonly reloads?: number;
+  readonly restMs?: number | undefined;
+  readonly version?: number;
+  readonly members?: readonly { readonly id: number; readonly address: string }[];
+}
+
 interface Entry {
   /** Empty while the member does not answer, or has no address for gateways. */
   address: string;
@@ -51,7 +65,7 @@ export class MemberDirectory {
    * Returns the JSON fields for the answer to a probe, and starts the address queries that are due. `gateways` is the
    * number of gateways that this node knows.
    */
-  describe(gateways = 0): object {
+  describe(gateways = 0): NodeDescription {
     const { replica, ownAddress, isInvited } = this.#parts;
     const { trusted, id, isVoter } = replica.status();
     if (trusted === undefined) return {};
@@ -62,7 +76,11 @@ export class MemberDirectory {
     this.#followed = trusted;
     const { cluster, index } = trusted;
     const role = isInvited ? 'invited' : isVoter ? 'voter' : 'learner';
-    const own = { node: { cluster, id, role, index }, reloads: this.reloads, restMs: restFor(gateways) };
+    const own: NodeDescription = {
+      node: { cluster, id, role, index },
+      reloads: this.reloads,
+      restMs: restFor(gateways),
+    };
     if (isInvited) return own;
     const now = performance.now();
     const members = [];

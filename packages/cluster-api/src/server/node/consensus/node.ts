@@ -20,7 +20,7 @@ import type { ForwardedWrite } from './forwarded-writes.ts';
 import { PeerList, QuorumContact } from './members.ts';
 import type { NodeOptions } from './node-options.ts';
 import { DAMAGED, type NodeState, REMOVED, type StateListener, StateTracker } from './node-state.ts';
-import { PeerReports } from './peer-reports.ts';
+import { PeerEvents } from './peer-events.ts';
 import { Proposals } from './proposals.ts';
 import { Proposer } from './proposer.ts';
 import { ReadBarriers } from './read-barriers.ts';
@@ -41,7 +41,7 @@ const MAX_TURN_MS = 20;
  */
 export class Node {
   readonly contact: QuorumContact;
-  readonly reports: PeerReports;
+  readonly peerEvents: PeerEvents;
   readonly #options: NodeOptions;
   readonly #raft: Raft;
   readonly #proposals: Proposals;
@@ -106,7 +106,7 @@ export class Node {
       hasState: () => this.version > 0,
       logger: options.logger,
     });
-    this.reports = new PeerReports(this.#loop, this.#raft, this.#state);
+    this.peerEvents = new PeerEvents(this.#loop, this.#raft, this.#state);
     this.#state.listen(({ leader }, last) => {
       if (leader !== last.leader) this.#leaderChanged(leader);
     });

@@ -7,7 +7,7 @@ export interface DiskWatchOptions {
   readonly runtime: Runtime;
   readonly self: NodeId;
   readonly reserve: Pick<DiskReserve, 'space' | 'expect' | 'maintain' | 'spendOn' | 'spendOnLater'>;
-  readonly reports: DiskReports;
+  readonly disks: MemberDisks;
   /** Tells every peer how many bytes of writes fit on this node's disk. May be lost. */
   readonly send: (writableBytes: number) => void;
   /** Transfers the leadership to `to`, if this node is the leader. Resolves when that has ended. */
@@ -33,7 +33,7 @@ const REPORT_CHECKS = 4;
  * the leader refuses writes, but not deletions.
  */
 export class DiskWatch implements DiskAccess {
-  readonly reports: DiskReports;
+  readonly disks: MemberDisks;
   readonly #options: DiskWatchOptions;
   #ticker: Timer | null = null;
   #checks = 0;
@@ -42,7 +42,7 @@ export class DiskWatch implements DiskAccess {
 
   constructor(options: DiskWatchOptions) {
     this.#options = options;
-    this.reports = options.reports;
+    this.disks = options.disks;
   }
 
   start(): void {
@@ -60,9 +60,9 @@ export class DiskWatch implements DiskAccess {
    * without a voter that is short of space. The leader accepts only deletions then, and those must get through.
    */
   admits(bytes: number): boolean {
-    const { reserve, reports } = this.#options;
+    const { reserve, disks } = this.#options;
     if (reserve.expect(bytes) && reserve.space.isTight) this.#reportSpace();
-    return !reserve.space.isUsedUp || reports.neededVotersShortOfSpace().length > 0;
+    return !reserve.space.isUsedUp || disks.neededVotersShortOfSpace().length > 0;
   }
 
   spendReserveOn<T>(action: () => T): T {
@@ -87,8 +87,8 @@ export class DiskWatch implements DiskAccess {
   }
 
   #reportSpace(): void {
-    const { self, reserve, reports, send } = this.#options;
-    reports.note(self, reserve.space.writableBytes);
+    const { self, reserve, disks, send } = this.#options;
+    disks.note(self, reserve.space.writableBytes);
     send(reserve.space.writableBytes);
   }
 
@@ -97,12 +97,10 @@ export class DiskWatch implements DiskAccess {
    * circles. A transfer refuses writes while it lasts, so it must not be tried again and again in vain.
    */
   async #giveUpLead({ writableBytes, reserveBytes }: DiskSpace): Promise<void> {
-    const { reports, handOver, followsLog } = this.#options;
+    const { disks, handOver, followsLog } = this.#options;
     const leastBytes = reserveBytes / 8 + 2 * writableBytes;
     const successor =
-      reports.neededVotersShortOfSpace().length === 0
-        ? reports.voterWithMostSpace(leastBytes, followsLog)
-        : null;
+      disks.neededVotersShortOfSpace().length === 0 ? disks.voterWithMostSpace(leastBytes, followsLog) : null;
     if (successor === null) return;
     this.#isHandingOver = true;
     await handOver(successor);
@@ -125,7 +123,7 @@ export class DiskWatch implements DiskAccess {
   }
 }
 
-export interface DiskReportsOptions {
+export interface MemberDisksOptions {
   readonly self: NodeId;
   readonly membership: () => Membership;
   /** Whether this node is connected with `node`. */
@@ -136,13 +134,13 @@ export interface DiskReportsOptions {
  * How many bytes of writes fit on each node's disk, as last reported. A node that has reported nothing counts as
  * having free space.
  */
-export class DiskReports {
-  readonly #options: DiskReportsOptions;
+export class MemberDisks {
+  readonly #options: MemberDisksOptions;
   readonly #writable = new Map<NodeId, number>();
   /** The smallest of all reports. */
   #leastWritableBytes = Number.POSITIVE_INFINITY;
 
-  constructor(options: DiskReportsOptions) {
+  constructor(options: MemberDisksOptions) {
     this.#options = options;
   }
 

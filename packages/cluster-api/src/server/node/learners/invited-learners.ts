@@ -80,8 +80,8 @@ export class InvitedLearners {
       onEvent: (event) => {
         // Each new link resets the leader's view of the learner's log, so a learner whose disk was set back in time
         // just gets the entries again, and needs no quarantine.
-        if (event.type === 'linkOpened') node.reports.reconnected(event.node);
-        if (event.type === 'linkClosed') node.reports.unreachable(event.node);
+        if (event.type === 'linkOpened') node.peerEvents.reconnected(event.node);
+        if (event.type === 'linkClosed') node.peerEvents.unreachable(event.node);
         options.onEvent(event);
       },
     });

@@ -75,7 +75,7 @@ export class LearnerMembership {
     logger.warn(
       `the cluster has refused this node before this start, so it serves nothing until it is admitted: ${reason}`,
     );
-    node.reports.refusal(reason);
+    node.peerEvents.refusal(reason);
   }
 
   /**
@@ -167,7 +167,7 @@ export class LearnerMembership {
     if (this.#loggedRefusal !== reason)
       logger.error(`the cluster refuses this node, so it serves nothing: ${reason}`);
     this.#loggedRefusal = reason;
-    node.reports.refusal(reason);
+    node.peerEvents.refusal(reason);
   }
 
   #setRefusal(reason: string | null): void {

@@ -62,7 +62,7 @@ export class Snapshots {
       transport,
       membership: () => status().membership.membership,
       compacted: () => store.log.compacted.index,
-      report: (peer, result) => node.reports.snapshot(peer, result),
+      report: (peer, result) => node.peerEvents.snapshot(peer, result),
       limits,
       logger,
       metrics,

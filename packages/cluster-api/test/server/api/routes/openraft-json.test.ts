@@ -165,7 +165,7 @@ describe('metrics', () => {
           transport: { linkedPeer: () => null },
           maxFeatureLevel: 2,
           disk: { space: { freeBytes: 5000, isShort: true } as never },
-          diskReports: { writableBytes: new Map([[nodeId(1), 4000]]) },
+          memberDisks: { writableBytes: new Map([[nodeId(1), 4000]]) },
           currentConfig: () => loaded.config,
           snapshots: { rewrites: { progress: null } } as never,
           dataChecks: { status: () => NO_COMPARISON } as never,

@@ -24,7 +24,7 @@ function open(members: number[], isInvited = false) {
   const addresses = async () => {
     directory.describe();
     await vi.advanceTimersByTimeAsync(0);
-    return (directory.describe() as { members: { address: string }[] }).members.map(({ address }) => address);
+    return (directory.describe().members ?? []).map(({ address }) => address);
   };
   return { world, directory, addresses };
 }

@@ -177,7 +177,7 @@ describe('a forwarded write gets its real result and is applied once', () => {
       for (let path = 0; path < paths; path += 1)
         for (const router of routers) outcomes.push(later(() => router.execute(create(`/${round}/${path}`))));
       await later(() => cluster.cut(leader.id));
-      for (const { node } of cluster.members) node.reports.down(leader.id);
+      for (const { node } of cluster.members) node.peerEvents.down(leader.id);
       await (await cluster.leader()).node.readBarrier();
       cluster.heal();
       await Promise.all(outcomes);

@@ -6,14 +6,14 @@ import {
   evaluateSpace,
   type MeasuredSpace,
 } from '../../../../src/server/node/disk/disk-reserve.ts';
-import { DiskReports, DiskWatch } from '../../../../src/server/node/disk/disk-watch.ts';
+import { DiskWatch, MemberDisks } from '../../../../src/server/node/disk/disk-watch.ts';
 import { SYSTEM_RUNTIME } from '../../../../src/server/process/runtime.ts';
 
 const MIB = 1024 ** 2;
 const [one, two, three] = [nodeId(1), nodeId(2), nodeId(3)];
 
 let space: DiskSpace;
-let reports: DiskReports;
+let disks: MemberDisks;
 let sent: number[];
 let successors: number[];
 let needsSnapshot: number | null;
@@ -37,7 +37,7 @@ beforeEach(() => {
   successors = [];
   needsSnapshot = null;
   lines = [];
-  reports = new DiskReports({
+  disks = new MemberDisks({
     self: one,
     membership: () => ({ configs: [[one, two, three]], nodes: new Map() }),
     isLinked: () => true,
@@ -54,7 +54,7 @@ beforeEach(() => {
       spendOn: (action) => action(),
       spendOnLater: (action) => action(),
     },
-    reports,
+    disks,
     send: (writableBytes) => sent.push(writableBytes),
     followsLog: (peer) => peer !== needsSnapshot,
     handOver: async (to) => successors.push(to),
@@ -86,19 +86,19 @@ test('the free space is reported at the start, regularly, and with each write th
 test('a node whose reserve is used up takes no entries while the cluster can do without it', () => {
   space = free(10);
   expect(watch.admits(100)).toBe(false);
-  reports.note(two, 0);
+  disks.note(two, 0);
   expect(watch.admits(100), 'the leader sends only deletions now').toBe(true);
 });
 
 test('a leader with a full disk transfers the leadership to the voter with the most free space', async () => {
-  reports.note(two, 40 * MIB);
-  reports.note(three, 50 * MIB);
+  disks.note(two, 40 * MIB);
+  disks.note(three, 50 * MIB);
   await vi.advanceTimersByTimeAsync(1000);
   expect(successors).toEqual([]);
   space = free(70);
   await vi.advanceTimersByTimeAsync(250);
   expect(successors).toEqual([3]);
-  reports.note(two, 0);
+  disks.note(two, 0);
   await vi.advanceTimersByTimeAsync(1000);
   expect(successors, 'with two full disks of three there is no better leader').toEqual([3]);
 });
@@ -106,7 +106,7 @@ test('a leader with a full disk transfers the leadership to the voter with the m
 test('with equal disks the leadership stays', async () => {
   space = free(104);
   expect(space.isShort).toBe(true);
-  for (const node of [two, three]) reports.note(node, space.writableBytes + 1);
+  for (const node of [two, three]) disks.note(node, space.writableBytes + 1);
   await vi.advanceTimersByTimeAsync(1000);
   expect(successors).toEqual([]);
 });
@@ -137,8 +137,8 @@ test('space that deletions have freed inside the files counts, and so does data 
 });
 
 test('a nearly full leader passes over the emptiest voter if that needs a snapshot', async () => {
-  reports.note(two, 900 * MIB);
-  reports.note(three, 500 * MIB);
+  disks.note(two, 900 * MIB);
+  disks.note(three, 500 * MIB);
   needsSnapshot = two;
   space = free(64);
   await vi.advanceTimersToNextTimerAsync();

@@ -44,7 +44,7 @@ const GUESTS = z
  * Adds `/v1/guests`, which counts the guests by their state. It needs no quorum, and shows no more than
  * `/metrics` does.
  */
-export function guestRoute(app: PortApp, { feed, stateReports }: ManageParts): void {
+export function guestRoute(app: PortApp, { feed, guestCounter }: ManageParts): void {
   const route = createRoute({
     method: 'get',
     path: '/v1/guests',
@@ -56,7 +56,7 @@ export function guestRoute(app: PortApp, { feed, stateReports }: ManageParts): v
     responses: { 200: response('The networks with the most refused guests first', documentContent(GUESTS)) },
   });
   addRoute(app, route, async (c) => {
-    const body = await stateReports.countGuests();
+    const body = await guestCounter.countGuests();
     return respondWith(c, ok({ body, version: feed.version }));
   });
 }

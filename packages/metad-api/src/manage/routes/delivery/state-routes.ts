@@ -15,8 +15,8 @@ import {
 } from '../../../client/delivery-states.ts';
 import { type HostVm, REBOOT_STATES } from '../../../client/delivery-vms.ts';
 import type { ManagedHost } from '../../../client/managed-hosts.ts';
+import type { HeardGateways } from '../../../delivery/gateways/heard-gateways.ts';
 import { vmOfHost } from '../../../delivery/gateways/reboots.ts';
-import type { VmReports } from '../../../delivery/gateways/vm-reports.ts';
 import { parseWithSchema } from '../../../delivery/peer-queries/parse-json.ts';
 import type { GuestStates } from '../../../delivery/states/guest-states.ts';
 import { findRows, type HostListQuery, needsStates } from '../../../delivery/states/host-page.ts';
@@ -186,11 +186,11 @@ const HOST_LIST = createRoute({
  * with what all members have recently said about their guests. All requests share that result.
  */
 export function stateRoutes(app: PortApp, parts: ManageParts): void {
-  const { feed, stateReports, scans, vmReports } = parts;
+  const { feed, guestCounter, scans, heardGateways } = parts;
   addRoute(app, STATES, async (c) => {
     const problem = await ensureReadable(c.var, parts);
     if (problem !== null) return respond(c, problem);
-    return respondWith(c, ok({ body: await stateReports.countHosts(), version: feed.version }));
+    return respondWith(c, ok({ body: await guestCounter.countHosts(), version: feed.version }));
   });
   addRoute(app, HOST_LIST, async (c) => {
     const problem = await ensureReadable(c.var, parts);
@@ -211,9 +211,9 @@ export function stateRoutes(app: PortApp, parts: ManageParts): void {
       after,
       limit: pageSize(limit),
     };
-    const states = await (needsStates(query) ? stateReports.states.any() : stateReports.states.atOnce());
+    const states = await (needsStates(query) ? guestCounter.states.any() : guestCounter.states.atOnce());
     const page = await scans.run(c.var.http, function* ({ view, version }) {
-      const document = yield* readHostListPage(view, query, states, vmReports);
+      const document = yield* readHostListPage(view, query, states, heardGateways);
       if (document.type === 'problem') return document;
       const headers = { 'Cache-Control': 'no-store' };
       return ok(documentAnswer(document.value, c.var.form, { version, headers }));
@@ -227,7 +227,7 @@ function* readHostListPage(
   view: StateView,
   query: HostListQuery,
   states: GuestStates | null,
-  vms: VmReports,
+  vms: HeardGateways,
 ): Steps<Checked<Document>> {
   const { rows, total } = yield* findRows(view, query, states, vms);
   const reader = new HostReader(view);

@@ -2,8 +2,8 @@ import type { LogId, NodeId, Raft } from '@metad/raft-core';
 import type { StateTracker } from './node-state.ts';
 import type { TurnLoop } from './turn-loop.ts';
 
-/** Takes what the links have found out about the peers. Each report is an input of the consensus loop. */
-export class PeerReports {
+/** Takes what the links have found out about the peers. Each event is an input of the consensus loop. */
+export class PeerEvents {
   readonly #loop: TurnLoop;
   readonly #raft: Raft;
   readonly #state: StateTracker;

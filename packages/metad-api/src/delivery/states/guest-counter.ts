@@ -23,7 +23,7 @@ const NO_GUESTS = new Tally();
  * Counts the guests by state. It asks all members for their guests (`GuestStates`), counts these (`Census`), and turns
  * the count into an answer of the API (`FleetStates` or `GuestCounts`). Concurrent callers share the first two steps.
  */
-export class StateReports {
+export class GuestCounter {
   readonly states: SharedResult<GuestStates>;
   readonly #census: SharedResult<Census>;
 

@@ -58,7 +58,7 @@ export class Sender {
 }
 
 /** The last contact and the last report of each gateway. They are kept only in this node's memory. */
-export class VmReports {
+export class HeardGateways {
   readonly #clock: Clock;
   readonly #byName = new Map<string, Sender[]>();
   readonly #byNic = new Groups<string, Sender>();
