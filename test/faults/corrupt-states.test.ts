@@ -133,6 +133,7 @@ describe('a single node with a damaged index', () => {
     rmSync(file + suffix);
     const reason = `${basename(file)}${suffix} was deleted or replaced while the node ran`;
     await waitUntil(async () => (await statusOf(cluster, 1)).last_repair?.reason === reason, 'the repair');
+    expect((await statusOf(cluster, 1)).last_repair?.cause).toBe('deletedFile');
     const { output } = await run('check', 'health');
     expect(output).toContain(reason);
     expect(output).toContain('find out what deletes or replaces files in the data directory of node 1');

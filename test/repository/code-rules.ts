@@ -37,6 +37,8 @@ const MATCHING = [
   new RegExp(String.raw`${MESSAGE}\s*\??\.(?:${SEARCHES})\(`, 'g'),
   new RegExp(String.raw`\.(?:test|exec)\(\s*[\w.?]*${MESSAGE}`, 'g'),
   new RegExp(String.raw`(?<!typeof [\w.?]*)${MESSAGE} [!=]== (?:'…'|\x60)`, 'g'),
+  // The `reason` of a `Problem` is a code, so a comparison is allowed. Other reasons are sentences.
+  new RegExp(String.raw`\breason\s*\??\.(?:${SEARCHES})\(|\.(?:test|exec)\(\s*[\w.?]*\breason\b`, 'g'),
   // The label of a difference.
   /\.(?:test|exec)\(\s*[\w.?]*\bplace\)|\bplace\.(?:match|replace)\(/g,
   new RegExp(String.raw`\bswitch \([\w.?]*${MESSAGE}\)`, 'g'),
@@ -114,6 +116,7 @@ export const SOURCE_RULES: readonly Rule[] = [
       'packages/cluster-api/src/server/tls/connect.ts',
       'packages/cluster-api/src/common/backup-streams/temporary-copy.ts',
       'packages/cluster-api/src/tools/metadctl/desired-state/read-table.ts',
+      'packages/cluster-api/src/tools/metadctl/framework/context-file.ts',
       // The fallback for nodes that send no details.
       'packages/metad-api/src/client/older-nodes.ts',
     ],
@@ -129,6 +132,8 @@ export const SOURCE_RULES: readonly Rule[] = [
       'if (String(error).match(LOCKED)) return;',
       "if (error.message === 'Not found') return;",
       'switch (error.message) {}',
+      "if (reason?.includes('host bind')) return;",
+      'const parts = NOT_ENROLLED.exec(request.reason);',
       "if (warning.startsWith('the mapping target')) return;",
       'const isSecret = SECRET.test(difference.place);',
     ),

@@ -26,6 +26,8 @@ export interface Repair {
   readonly time: number;
   /** Why the state was set aside. */
   readonly reason: string;
+  /** Set if the state was whole, and only its file was gone. */
+  readonly cause?: 'deletedFile';
 }
 
 /** The row of the table `repair` in log.db: all that must survive the loss of the state. */

@@ -39,6 +39,8 @@ export interface ComparedNode {
 export interface LastRepair {
   readonly time: string;
   readonly reason: string;
+  /** `deletedFile`: the database was whole, and only its file was gone. Later releases may add codes. */
+  readonly cause?: string | undefined;
   /** The file in which the node keeps the damaged database. Null if a request to erase data has deleted it. */
   readonly kept_file: string | null;
 }

@@ -5,6 +5,7 @@ import { type Query, targetOf } from './exchange.ts';
 import { expectDocument, type ManageCalls, type ManageReadOptions } from './manage-call.ts';
 import type { Page, PageOptions } from './managed-records.ts';
 import { MetadError } from './metad-error.ts';
+import type { NotEnrolled } from './not-enrolled.ts';
 
 // Delivery is about what guests can read and what they have got. Each node keeps a log of the latest requests to its
 // metadata ports, and the node that is asked collects the logs of all members. This file has the client's side of
@@ -102,6 +103,8 @@ export interface GuestRequest {
   readonly count: number;
   /** Why the request was refused. The guest was not told. */
   readonly reason: string | null;
+  /** The `reason` as a code with facts, if a VM was not enrolled. Nodes of release 0.7.0 send none. */
+  readonly notEnrolled?: NotEnrolled;
   /** The guest's last statement that it has applied an answer for this path, or has failed to. */
   readonly claim?: Claim;
 }

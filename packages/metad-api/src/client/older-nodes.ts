@@ -1,6 +1,6 @@
-// Nodes of release 0.4.0 and older send errors and warnings without `ProblemDetails`. This file recovers the details from the
-// message texts of those releases. No other code may parse a message. Don't adapt the patterns when a message is reworded:
-// every node with the new wording sends details.
+// Older nodes send only a message where newer ones also send a code: 0.4.0 has no `ProblemDetails`, and 0.7.0 no causes of
+// refusals and repairs. This file recovers those from the texts of such releases. No other code may parse a message. Don't
+// adapt the patterns when a message is reworded: every node with the new wording sends the code.
 
 import type { MetadError } from './metad-error.ts';
 import type { ProblemDetails, Remedy } from './problem-details.ts';
@@ -51,4 +51,17 @@ export function detailsInText(message: string): ProblemDetails | null {
  */
 export function isMissingRoute({ status, message }: MetadError): boolean {
   return status === 404 && message === 'Not found';
+}
+
+/** The parts of the reason for which a node of release 0.7.0 has not enrolled a VM. Null for any other reason. */
+export function adviceInText(reason: string) {
+  const [, problem, remedy] = /^(not enrolled: .*?)(?:; (.*))?$/.exec(reason) ?? [];
+  return problem === undefined
+    ? null
+    : { problem, remedy, mayHaveHost: reason.includes('metadctl host bind') };
+}
+
+/** The `cause` of a repair that release 0.7.0 or older has recorded. */
+export function repairCauseInText(reason: string): 'deletedFile' | undefined {
+  return reason.endsWith('was deleted or replaced while the node ran') ? 'deletedFile' : undefined;
 }

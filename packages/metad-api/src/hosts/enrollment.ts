@@ -8,12 +8,10 @@ import {
   type VmFacts,
 } from '@metad/kv-store/internal';
 import { unreachable } from '@metad/raft-core';
+import type { EnrollmentRefusal } from '../client/not-enrolled.ts';
 
 // Enrollment gives a VM a host when it first asks for boot files. This file says which VM an enrolled host serves, and
-// why a VM is not enrolled. The reasons are for operators, never for guests: they name other hosts.
-
-/** Begins each reason. */
-export const NOT_ENROLLED = 'not enrolled: ';
+// why a VM is not enrolled.
 
 /** The host that has a NIC. */
 export interface Holder {
@@ -37,50 +35,40 @@ export function isOtherVm(
 }
 
 /**
- * Returns why the NIC `nic` of a VM gets no host, with the remedy. Returns null if it has its host, if it can be enrolled,
- * or if its network enrolls nothing. The request log keeps 160 characters of a reason.
+ * Returns why the NIC `nic` of a VM gets no host. Returns null if it has its host, if it can be enrolled, or if its network
+ * enrolls nothing.
  */
 export function explainNotEnrolled(
   view: StateView,
   nic: string,
   vm: Omit<VmFacts, 'network'>,
   counts?: EnrolledCounts,
-): string | null {
-  const reason = findReason(view, nic, { ...vm, network: networkNameOf(nic) }, counts);
-  return reason === null ? null : NOT_ENROLLED + reason;
-}
-
-function findReason(view: StateView, nic: string, vm: VmFacts, counts?: EnrolledCounts): string | null {
-  const reused = (mac: string, host: string) =>
-    `${mac} is enrolled for another VM, as ${host}; change it, or if unused, run metadctl host prune or release`;
+): EnrollmentRefusal | null {
   const holder = readHolder(view, nic);
   if (holder !== null) {
     if (!isOtherVm(holder, vm.uuid)) return null;
-    return vm.uuid === ''
-      ? `${holder.host} serves only the VM with its UUID, and the gateway names none; restore the UUID, or upgrade a gateway of 0.6.0`
-      : reused('its MAC address', holder.host);
+    return { cause: vm.uuid === '' ? 'uuidLost' : 'macReused', host: holder.host };
   }
-  const obstacle = findEnrollmentObstacle(view.registry(), vm, counts);
+  const network = networkNameOf(nic);
+  const obstacle = findEnrollmentObstacle(view.registry(), { ...vm, network }, counts);
   switch (obstacle?.cause) {
     case undefined:
     case 'off':
       return null;
     case 'nicTaken':
       if (obstacle.host === '')
-        return obstacle.nic === nic
-          ? null
-          : `its NIC ${obstacle.nic} has a mapping or rules; remove them, or use metadctl host add`;
+        return obstacle.nic === nic ? null : { cause: 'nicHasGrant', nic: obstacle.nic };
       return isOtherVm(readHolder(view, obstacle.nic), vm.uuid)
-        ? reused(obstacle.nic, obstacle.host)
-        : `the VM has a host; run metadctl host bind ${obstacle.host} ${nic}`;
+        ? { cause: 'macReused', host: obstacle.host, nic: obstacle.nic }
+        : { cause: 'vmHasHost', host: obstacle.host, nic };
     case 'uuidTaken':
-      return `a host has its UUID; change a clone's, or for a new MAC: metadctl host bind ${obstacle.host} ${nic}`;
+      return { cause: 'uuidTaken', host: obstacle.host, nic };
     case 'noUuid':
-      return 'the gateway names no UUID for the VM; give it one, upgrade a gateway of 0.6.0, or use metadctl host add';
+      return { cause: 'noUuid' };
     case 'tooManyProfiles':
-      return `its tags choose more than ${MAX_HOST_PROFILES} profiles; remove some`;
+      return { cause: 'tooManyProfiles', limit: MAX_HOST_PROFILES };
     case 'full':
-      return `the network has its limit of ${obstacle.limit} enrolled hosts; run metadctl host prune, or metadctl network set ${vm.network} --enroll-limit N`;
+      return { cause: 'networkFull', network, limit: obstacle.limit };
     default:
       return unreachable(obstacle);
   }

@@ -1,7 +1,8 @@
 import { writeOf } from '@metad/kv-store';
 import { type EnrollHost, networkNameOf } from '@metad/kv-store/internal';
+import type { EnrollmentRefusal } from '../client/not-enrolled.ts';
 import type { Caller, Callers } from '../hosts/callers.ts';
-import { explainNotEnrolled, NOT_ENROLLED } from '../hosts/enrollment.ts';
+import { explainNotEnrolled } from '../hosts/enrollment.ts';
 import type { Gateways } from '../hosts/gateways.ts';
 import type { Networks } from '../hosts/networks.ts';
 import type { Owners } from '../hosts/owners.ts';
@@ -25,11 +26,9 @@ const MAX_WRITES = 3;
 const TRY_AGAIN = unavailable('this machine has no host yet; try again');
 /** With this header, the gateway tries no other node. */
 const WAIT: Problem = { ...TRY_AGAIN, headers: { [UNREGISTERED_HEADER]: 'true' } };
-const TOO_FAST = `its gateway enrolls more than ${ENROLLMENT_RATE.burst} VMs at once; reboot the VM, unless it goes on by itself`;
-const NO_QUORUM =
-  'this node reaches no quorum; see metadctl status, and reboot the VM unless it goes on by itself';
-const NEEDS_VOTER =
-  'an invited learner enrolls nothing; unless a voter does, add one to the nodes of the gateway';
+const TOO_FAST: EnrollmentRefusal = { cause: 'tooFast', limit: ENROLLMENT_RATE.burst };
+const NO_QUORUM: EnrollmentRefusal = { cause: 'noQuorum' };
+const NEEDS_VOTER: EnrollmentRefusal = { cause: 'needsVoter' };
 
 interface EnrollerParts {
   readonly replica: Replica;
@@ -79,8 +78,8 @@ export class Enroller {
   async #enroll(reply: Reply, nic: string): Promise<Problem | null> {
     const { replica, freshness, callers, settings } = this.#parts;
     const { request } = reply;
-    const refuse = (reason: string, problem = TRY_AGAIN): Problem => {
-      reply.notEnrolled = NOT_ENROLLED + reason;
+    const refuse = (reason: EnrollmentRefusal, problem = TRY_AGAIN): Problem => {
+      reply.notEnrolled = reason;
       return freshness.findProblem() ?? problem;
     };
     const target = parseTarget(request.target, settings);
@@ -100,7 +99,7 @@ export class Enroller {
       if (writes === 0 && !this.#writes.has(command.uuid) && !this.#rate.allows(gateway))
         return refuse(TOO_FAST, WAIT);
       const outcome = await this.#write(command, gateway);
-      if ('message' in outcome) failure = `the write has failed: ${outcome.message}`;
+      if ('message' in outcome) failure = { cause: 'writeFailed', message: outcome.message };
       else if (!this.#needsHost(callers.identify(request))) return null;
     }
   }

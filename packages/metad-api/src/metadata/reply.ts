@@ -1,5 +1,6 @@
 import { isAtOrBelow, type Version } from '@metad/kv-store';
 import { assert } from '@metad/raft-core';
+import { describeRefusal, type EnrollmentRefusal } from '../client/not-enrolled.ts';
 import type { OpenRequest } from '../delivery/request-log/client-record.ts';
 import type { Recorder, TrackedRequest } from '../delivery/request-log/recorder.ts';
 import type { Caller } from '../hosts/callers.ts';
@@ -71,7 +72,7 @@ export class Reply implements TrackedRequest, EnvelopeNotes {
   isLinearizable = false;
   hasEnvelope = false;
   /** Set by the `Enroller`, for the request log and the gateway. */
-  notEnrolled: string | null = null;
+  notEnrolled: EnrollmentRefusal | null = null;
   /** The field `access` of the envelope. The code that makes the answer sets it, so that both are from one version. */
   access: EnvelopeNotes['access'] = null;
   #form: Form = PLAIN_TEXT;
@@ -268,7 +269,11 @@ export class Reply implements TrackedRequest, EnvelopeNotes {
       });
     const fields = fieldsFor(this.request);
     const sent = this.hasEnvelope ? inEnvelope(answer, fields.includes(STALE_HEADER), this.access) : answer;
-    const reason = this.notEnrolled && [...fields, REASON_HEADER, encodeURIComponent(this.notEnrolled)];
+    const reason = this.notEnrolled && [
+      ...fields,
+      REASON_HEADER,
+      encodeURIComponent(describeRefusal(this.notEnrolled)),
+    ];
     this.#writer.answer(withFields(sent, reason || fields), this.#exchange.requestId);
     this.#hasBegun = true;
     this.#context.recorder.noteAnswer(this, admitted, end !== null || this.#isWithdrawn);

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { MAX_TEXT_CHARACTERS } from '../../src/delivery/request-log/recorder.ts';
+import type { GuestRequests } from '../../src/client/index.ts';
+import { enrollmentAdvice } from '../../src/client/not-enrolled.ts';
 import { hostnameOf } from '../../src/hosts/enrollment.ts';
 import { WARNING_HEADER } from '../../src/http/headers.ts';
 import {
@@ -29,8 +30,8 @@ test.for([
   expect(hostnameOf(vm)).toBe(label);
 });
 
-// A reason with names of this length must still have its whole remedy.
-const NETWORK = 'customer-vlan-1042';
+// With the longest name of a network, a reason is longer than the texts that nodes exchange. It must keep its remedy.
+const NETWORK = 'customer-vlan-1042'.padStart(63, 'x');
 const HOST = 'db-replica-03.example.com';
 
 const nic = (n: number) => nicOf(n, NETWORK);
@@ -75,10 +76,13 @@ test.for<[string, TestVm, RegExp, object?]>([
   const reason = reasonIn(answer);
   expect(reason.replace(enrolled, 'ENROLLED')).toMatch(expected);
   expect(reason).toMatch(/^not enrolled: /);
-  // The highest limit has four more digits.
-  expect(reason.length + (settings ? 4 : 0)).toBeLessThanOrEqual(MAX_TEXT_CHARACTERS);
   const seen = { address: refused.nics[0], identified: true, host: null, vm: refused.name, reason };
   expect(await cluster.unknown()).toMatchObject([seen]);
+  // Tools get the same from the code alone as those of release 0.7.0 get from the words.
+  const { requests } = await cluster.get<GuestRequests>('/v1/requests?unknown=true');
+  const advice = requests.map((request) => enrollmentAdvice({ ...request, reason: 'other words' }));
+  expect(advice).toEqual([enrollmentAdvice({ reason })]);
+  expect(`${advice[0]?.problem}; ${advice[0]?.remedy}`).toBe(reason);
   cluster.hypervisor.report = reportOf(refused);
   await cluster.probe(cluster.hypervisor, 1);
   expect((await cluster.show('hv1')).nics[0]).toMatchObject({ state: 'served', host: null, reason });
@@ -99,7 +103,9 @@ test('tags that choose too many profiles are a reason too', async () => {
   await cluster.write('PATCH', '/v1/networks/red', { enrollChoices: tags });
   expect((await cluster.ask(vmOf(1, { tags }))).status).toBe(404);
   const reason = 'not enrolled: its tags choose more than 16 profiles; remove some';
-  expect(await cluster.unknown()).toMatchObject([{ reason }]);
+  expect(await cluster.unknown()).toMatchObject([
+    { reason, notEnrolled: { cause: 'tooManyProfiles', limit: 16 } },
+  ]);
   await cluster.boot(vmOf(1, { tags: tags.slice(1) }));
   expect(await cluster.unknown()).toEqual([]);
 });

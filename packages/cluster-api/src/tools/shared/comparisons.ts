@@ -1,5 +1,5 @@
 import type { ClusterStatus, ComparedNode, Comparison } from '@metad/metad-api/client';
-import { DELETED } from '../../common/files/deleted-file.ts';
+import { repairCauseInText } from '@metad/metad-api/internal/older-nodes';
 import { type ClusterView, listNodes, type Member, spareVoters } from './cluster-view.ts';
 import { checkMembers, DAMAGED, type Fault, isServing, type MemberCheck } from './member-checks.ts';
 import { formatSpan, plural, printable } from './text.ts';
@@ -172,9 +172,9 @@ export function wasRepairedLately({ status }: Member): boolean {
 export function findRepairFaults({ members }: ClusterView): Fault[] {
   return members.filter(wasRepairedLately).flatMap(({ id, status }) => {
     if (!status?.last_repair) return [];
-    const { time, reason, kept_file: file } = status.last_repair;
+    const { time, reason, cause = repairCauseInText(reason), kept_file: file } = status.last_repair;
     const age = formatSpan(Math.max(0, Date.now() - Date.parse(time)));
-    if (reason.endsWith(DELETED))
+    if (cause === 'deletedFile')
       return {
         fault: `node ${id} saved its state in a new file ${age} ago: ${printable(reason)}`,
         remedy: `find out what deletes or replaces files in the data directory of node ${id}, such as a cleanup job`,

@@ -471,6 +471,18 @@ test.for<[string, Situation, Said]>([
     { 'warning repair': /node 3/ },
   ],
   [
+    'a state file was deleted',
+    reporting(3, { last_repair: { ...repairAt(1), cause: 'deletedFile' } }),
+    { 'warning repair': /^node 3 saved its state in a new file .* => .*cleanup job/ },
+  ],
+  [
+    'the state file of release 0.7.0 was deleted',
+    reporting(3, {
+      last_repair: { ...repairAt(1), reason: 'state.db was deleted or replaced while the node ran' },
+    }),
+    { 'warning repair': /^node 3 saved its state in a new file .* => .*cleanup job/ },
+  ],
+  [
     'a repaired node is outvoted again',
     { all: OUTVOTED, ...reporting(3, { last_repair: repairAt(30) }) },
     { data: /node 3 differed/ },

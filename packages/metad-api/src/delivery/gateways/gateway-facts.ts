@@ -1,6 +1,7 @@
 import type { StateView } from '@metad/kv-store';
 import type { EnrolledCounts } from '@metad/kv-store/internal';
 import type { GatewayNic } from '../../client/managed-gateways.ts';
+import { describeRefusal } from '../../client/not-enrolled.ts';
 import { explainNotEnrolled, isOtherVm, readHolder } from '../../hosts/enrollment.ts';
 import { MAX_FACTS } from '../../hosts/gateways.ts';
 import type { GatewayReport } from './gateway-report.ts';
@@ -58,8 +59,9 @@ function servedNics(served: GatewayReport['served'], view: StateView, counts: En
     const host = isOtherVm(holder, uuid) ? null : (holder?.host ?? null);
     const others = vms.get(`${uuid} ${vm}`)?.slice(0, MAX_FACTS) ?? [];
     const facts = { uuid, nics: [client, ...others.map(([one]) => one)], tags: [] };
-    const reason = host === null ? explainNotEnrolled(view, client, facts, counts) : null;
-    return { state: 'served', mac, network, vm, uuid, tap: '', reason: reason ?? '', host };
+    const refusal = host === null ? explainNotEnrolled(view, client, facts, counts) : null;
+    const reason = refusal === null ? '' : describeRefusal(refusal);
+    return { state: 'served', mac, network, vm, uuid, tap: '', reason, host };
   });
 }
 

@@ -89,7 +89,9 @@ function assess({ uuid, smbios }: Vm, offer: BootOffer, isShared: boolean): Verd
   if (found[0] === undefined) return SAFE;
   if (isForOtherAgent(offer.userData() ?? Buffer.alloc(0)))
     return unknown('the user-data is not for cloud-init');
-  const how = needsId ? 'a new instance id sets the guest up anew, unless you follow' : 'see';
-  const remedy = `${found.map(([, step]) => step).join(', and ')}; ${how} ${PROTECTION}`;
+  const steps = found.map(([, step]) => step).join(', and ');
+  const remedy = needsId
+    ? `${steps}. A new instance id makes cloud-init set the guest up again; to prevent that, first follow ${PROTECTION}`
+    : `${steps}; see ${PROTECTION}`;
   return { reboot: 'at-risk', cause: found[0][0], remedy };
 }

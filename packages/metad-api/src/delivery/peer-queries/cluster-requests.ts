@@ -1,4 +1,5 @@
 import type { SilentNode } from '../../client/delivery.ts';
+import { describeRefusal, isKnownRefusal, type NotEnrolled } from '../../client/not-enrolled.ts';
 import type { Claims, NicPlace, RequestKind, TokenAndProxy } from '../request-log/client-record.ts';
 import type { Untracked } from '../request-log/former-records.ts';
 import { ANY_GROUP } from '../request-log/request-log.ts';
@@ -20,6 +21,7 @@ export interface SeenRequest {
   /** The client has been sent every change at this path up to this version. 0: unknown. */
   readonly sentVersion: number;
   readonly reason: string | null;
+  readonly notEnrolled?: NotEnrolled | undefined;
   /** In ms since 1970, by the clock of the node that sent the peer query. */
   readonly time: number;
   /** The true time may be earlier by this much, which is how long the peer query took. */
@@ -223,6 +225,7 @@ function addPage(
       const details = request[11];
       const first = record.firstFailures?.find(([at]) => at === index);
       const claims = details?.[4] ? claimsOf(details[4], first, timeOf) : null;
+      const notEnrolled = record.notEnrolled?.find(([at]) => at === index)?.[1];
       known.requests.push({
         node,
         client,
@@ -232,7 +235,9 @@ function addPage(
         status,
         version,
         sentVersion,
-        reason,
+        // The page may have cut the reason before its remedy.
+        reason: isKnownRefusal(notEnrolled) ? describeRefusal(notEnrolled) : reason,
+        notEnrolled,
         time: timeOf(ageMs),
         uncertaintyMs: now - askedAt,
         queriedAt: now,

@@ -1,7 +1,9 @@
 import { z } from 'zod';
 import { CLAIM_STEPS, claimedVersion } from '../../client/claim.ts';
+import type { NotEnrolled } from '../../client/not-enrolled.ts';
 import { itemsOf } from '../../compact-set.ts';
 import { MAX_VM_NAME_BYTES, UUID } from '../../http/gateway-protocol.ts';
+import type { ShapeOf } from '../../routing/schemas.ts';
 import { StepMeter, type Steps } from '../../steps.ts';
 import {
   type Claims,
@@ -12,7 +14,7 @@ import {
 } from '../request-log/client-record.ts';
 import { REQUEST_LIMITS } from '../request-log/quota.ts';
 import { HELD_GUEST } from '../request-log/reasons.ts';
-import { MAX_TEXT_CHARACTERS } from '../request-log/recorder.ts';
+import { MAX_TEXT_CHARACTERS, shortened } from '../request-log/recorder.ts';
 import type { RequestLog } from '../request-log/request-log.ts';
 import { parseWithSchema } from './parse-json.ts';
 import { COUNT, MACHINE, MAX_LATEST, NAME, type RequestQuery } from './peer-query.ts';
@@ -81,6 +83,15 @@ const REQUEST = z.tuple([
   DETAILS.optional(),
 ]);
 
+export const NOT_ENROLLED = z.object({
+  cause: NAME.describe('A code that never changes. Later releases may add codes'),
+  host: z.string().max(253).optional(),
+  nic: NAME.optional(),
+  network: NAME.optional(),
+  limit: COUNT.optional(),
+  message: TEXT.optional(),
+} satisfies ShapeOf<NotEnrolled>);
+
 const RECORD = z.object({
   client: NAME,
   /** Set if the record has the reads that a machine made from an address that it has since lost: see `machineOf`. */
@@ -93,8 +104,8 @@ const RECORD = z.object({
    * the newest dropped read. `isOnlyBoot`: all of them were for the paths of cloud-init's data sources.
    */
   forgotten: z.object({ version: COUNT, ageMs: COUNT, isOnlyBoot: z.boolean() }).optional(),
-  // The next two fields belong to single requests, and name them by their index. They stand here because release 0.5.0
-  // ignores unknown fields, but refuses a longer tuple. Both are absent for a healthy agent.
+  // The next three fields belong to single requests, and name them by their index. They stand here because release 0.5.0
+  // ignores unknown fields, but refuses a longer tuple. All are absent for a healthy agent.
   /** For each request whose last claim is a failure: its index, and its `FirstFailure` with ages for times. */
   firstFailures: z
     .array(z.tuple([COUNT, COUNT, COUNT, COUNT]))
@@ -102,6 +113,11 @@ const RECORD = z.object({
     .optional(),
   /** The requests that have claims and are open, although no open one has made a claim. */
   openWithoutClaim: z.array(COUNT).max(REQUEST_LIMITS.maxPaths).optional(),
+  /** For each request of a VM that was not enrolled: its index, and why. Absent from release 0.7.0. */
+  notEnrolled: z
+    .array(z.tuple([COUNT, NOT_ENROLLED]))
+    .max(REQUEST_LIMITS.maxPaths)
+    .optional(),
   /** Only for a NIC: see `NicPlace`. A NIC has a record for each place. Release 0.6.0 reads those correctly too. */
   place: z
     .object({
@@ -285,6 +301,7 @@ class Page {
     if (entries[0]?.place) record.place = entries[0].place;
     if (source.since > 0) record.since = source.since;
     if (this.#isDetailed) addClaimNotes(record, entries, now);
+    addRefusals(record, entries);
     if (source.forgotten !== null) {
       const { time, ...forgotten } = source.forgotten;
       record.forgotten = { ...forgotten, ageMs: now - time };
@@ -326,7 +343,7 @@ function requestOf(
     status,
     newest,
     sent,
-    reason,
+    reason && shortened(reason),
     now - time,
     count,
     open.length,
@@ -339,6 +356,14 @@ function requestOf(
     details.push(claimsOf(entry.claims, now));
   request.push(details);
   return request;
+}
+
+function addRefusals(record: WireRecord, entries: readonly PathEntry[]): void {
+  for (const [index, { notEnrolled }] of entries.entries()) {
+    if (notEnrolled === null) continue;
+    const message = notEnrolled.message && shortened(notEnrolled.message);
+    record.notEnrolled = [...(record.notEnrolled ?? []), [index, { ...notEnrolled, message }]];
+  }
 }
 
 function addClaimNotes(record: WireRecord, entries: readonly PathEntry[], now: number): void {

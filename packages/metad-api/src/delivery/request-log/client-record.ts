@@ -1,4 +1,5 @@
 import type { Claim } from '../../client/claim.ts';
+import type { EnrollmentRefusal } from '../../client/not-enrolled.ts';
 import { type CompactSet, itemsOf } from '../../compact-set.ts';
 import { isSourcePath } from '../../view/cloud-init.ts';
 import { type GuestStatus, NEVER, type Refusal } from './refusal.ts';
@@ -115,6 +116,8 @@ export class PathEntry implements TokenAndProxy {
   status = 0;
   /** The reason for an error status. */
   reason: string | null = null;
+  /** The code and the facts of that reason, if a VM was not enrolled. */
+  notEnrolled: EnrollmentRefusal | null = null;
   /**
    * The `ClientRecord.revision` at which the reason for a 404 was found; 0 for any other reason. The reason depends
    * only on the client's entitlement (its mapping, rules and boot files), so it is computed once for each revision.

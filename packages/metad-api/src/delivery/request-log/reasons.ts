@@ -17,7 +17,10 @@ import type { Denial } from './client-record.ts';
 /** The reason for the 404 that ends an open request whose address has passed to another machine. */
 export const HANDOVER = 'the address or the name of the sender changed during the request';
 
-/** The reason for the 503 of `holdUnregistered`. The guest is told this one. */
+/**
+ * The reason for the 503 of `holdUnregistered`. The guest is told this one. Between nodes of all releases, this text is
+ * also the code of that refusal, so it must never change.
+ */
 export const HELD_GUEST =
   'no host had this address at the time, and its network holds unregistered guests back';
 

@@ -1,4 +1,5 @@
 import type { Claim } from '../../client/claim.ts';
+import { describeRefusal, type EnrollmentRefusal } from '../../client/not-enrolled.ts';
 import { withItem, withoutItem } from '../../compact-set.ts';
 import type { Caller, Callers } from '../../hosts/callers.ts';
 import { type Answer, CONNECTION_RESET } from '../../http/answer.ts';
@@ -25,7 +26,7 @@ import { type GuestStatusTracker, HELD } from './guest-status.ts';
 import { explainError, explainMissing, explainUnknownClient, HANDOVER } from './reasons.ts';
 import type { RequestLog } from './request-log.ts';
 
-/** A longer path or reason is cut, and ends with `CUT`. */
+/** A longer path or reason is cut, and ends with `CUT`. The reason of an `EnrollmentRefusal` is cut only for older peers. */
 export const MAX_TEXT_CHARACTERS = 160;
 export const CUT = '…';
 
@@ -42,7 +43,7 @@ export interface TrackedRequest extends OpenRequest, Readonly<CacheNotes> {
   readonly claim: Claim | null;
   readonly hasEnvelope: boolean;
   /** Why its VM has no host, in a network that enrolls. It is the reason for any error. */
-  readonly notEnrolled?: string | null;
+  readonly notEnrolled?: EnrollmentRefusal | null;
   /** The entry of a request that stays open, set by `Recorder.hold`. Null if the log had no quota for it. */
   entry: PathEntry | null | undefined;
 }
@@ -149,6 +150,7 @@ export class Recorder {
       entry.status = status;
       entry.version = version;
       entry.reason = reason;
+      entry.notEnrolled = reason === null ? null : (tracked.notEnrolled ?? null);
       if (status !== STATUS_OF.notFound) entry.reasonRevision = 0;
       if (!isWithdrawn && showsState(tracked, answer)) {
         // A long poll has made its claim when it began, and the guest may have made a newer one since.
@@ -201,6 +203,7 @@ export class Recorder {
     entry.version = version;
     entry.status = kind === 'stream' ? 200 : 0;
     entry.reason = null;
+    entry.notEnrolled = null;
     entry.reasonRevision = 0;
   }
 
@@ -268,16 +271,16 @@ export class Recorder {
       record.category.type !== 'nobody';
     const isReasonCached = dependsOnlyOnEntitlement && entry?.reasonRevision === record.revision;
     if (entry !== null) entry.reasonRevision = dependsOnlyOnEntitlement ? record.revision : 0;
+    if (tracked.notEnrolled) return this.#log.intern(describeRefusal(tracked.notEnrolled));
     return (
       (isReasonCached ? entry.reason : null) ?? this.#log.intern(shortened(this.#findReason(tracked, error)))
     );
   }
 
   #findReason(
-    { caller, request, path, notEnrolled }: TrackedRequest,
+    { caller, request, path }: TrackedRequest,
     { answer, isWithdrawn, record }: ErrorResponse,
   ): string {
-    if (notEnrolled) return notEnrolled;
     if (caller?.fault !== undefined && answer.status < STATUS_OF.clientGone) return caller.fault;
     if (answer.status !== STATUS_OF.notFound || caller === null) return explainError(request, answer);
     if (isWithdrawn) return HANDOVER;
@@ -357,7 +360,7 @@ function pathOf({ path, request }: TrackedRequest): string {
   return shortened(target.type === 'ok' ? target.value.path : written.replace(/^[^/]*\/\/[^/]*/, ''));
 }
 
-function shortened(text: string): string {
+export function shortened(text: string): string {
   return text.length > MAX_TEXT_CHARACTERS
     ? text.slice(0, MAX_TEXT_CHARACTERS - 1).toWellFormed() + CUT
     : text;

@@ -33,6 +33,11 @@ export const COMPARISON = z.object({
 export const LAST_REPAIR = z.object({
   time: z.iso.datetime(),
   reason: z.string(),
+  cause: z
+    .string()
+    .max(64)
+    .optional()
+    .describe('`deletedFile`: the state was whole, and only its file was gone'),
   kept_file: z
     .string()
     .nullable()

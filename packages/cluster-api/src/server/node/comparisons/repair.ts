@@ -88,6 +88,7 @@ export class Repair {
     return {
       time: new Date(lastRepair.time).toISOString(),
       reason: lastRepair.reason,
+      ...(lastRepair.cause && { cause: lastRepair.cause }),
       kept_file: damagedFile,
     };
   }

@@ -1,9 +1,11 @@
 import { basename } from 'node:path';
 import { type Store, StoreError } from '@metad/kv-store';
 import type { Logger } from 'pino';
-import { DELETED } from '../../../common/files/deleted-file.ts';
 import type { Runtime, Timer } from '../../process/runtime.ts';
 import type { Node } from '../consensus/node.ts';
+
+/** The tools of release 0.7.0 and older recognize a repair by these words. */
+const DELETED = 'was deleted or replaced while the node ran';
 
 const INTERVAL_MS = 1000;
 
@@ -69,7 +71,7 @@ export class DeletedFiles {
       );
     this.#lastLogged = file;
     if (spareBytes() < store.state.usedBytes) return;
-    const repair = { time: time(), reason: `${basename(file)} ${DELETED}` };
+    const repair = { time: time(), reason: `${basename(file)} ${DELETED}`, cause: 'deletedFile' } as const;
     if ((await node.replaceState(() => store.rescueState(repair))) === 'done')
       logger.warn('saved the state in a new file');
   }

@@ -1,6 +1,8 @@
 import type { GuestRequest } from '@metad/metad-api/client';
+import { enrollmentAdvice } from '@metad/metad-api/internal/not-enrolled';
 import { useState } from 'preact/hooks';
 import { hostNameFor } from '../../shared/hosts/vm-names.ts';
+import { printable } from '../../shared/text.ts';
 import { Card, Table } from '../parts/layout.tsx';
 import { UnreachableNodes } from '../parts/notice.tsx';
 import { Ago, shortened, Text } from '../parts/text.tsx';
@@ -12,8 +14,6 @@ import { Place, REQUESTS_REFRESH_MS } from './requests.tsx';
 
 const MAX_CLIENTS = 50;
 const FIRST_CLIENTS = 3;
-/** A node's reason for not enrolling a VM, and the remedy. */
-const NOT_ENROLLED = /^(not enrolled: .*?)(?:; (.*))?$/;
 
 /**
  * The card with the clients that have asked for metadata, but have no host, mapping, rules or range. Like
@@ -51,12 +51,12 @@ export function UnknownClients() {
 /**
  * If the request is not `identified`, `address` is that of a proxy, so the row does not offer to make it a host. If it
  * came through a gateway, the VM's name and UUID prefill the form of the new host. A VM that is not enrolled gets the
- * node's remedy instead, because a host may have its MAC address or its UUID.
+ * remedy of its refusal instead, because a host may have its MAC address or its UUID.
  */
 function UnknownClientRow({ request }: { readonly request: GuestRequest }) {
   const { address, identified, time, path, reason, vm, uuid } = request;
   const mayAdd = hasScope(useSession().scopes, 'rules');
-  const [, notEnrolled, remedy = '–'] = NOT_ENROLLED.exec(reason ?? '') ?? [];
+  const advice = enrollmentAdvice(request);
   return (
     <tr>
       <th scope="row">
@@ -73,11 +73,11 @@ function UnknownClientRow({ request }: { readonly request: GuestRequest }) {
         <Text of={path} />
       </td>
       <td class="muted">
-        <bdi>{shortened(notEnrolled ?? reason ?? '–')}</bdi>
+        <bdi>{shortened(advice?.problem ?? reason ?? '–')}</bdi>
       </td>
-      {notEnrolled ? (
+      {advice ? (
         <td>
-          <bdi>{shortened(remedy)}</bdi>
+          <bdi>{printable(advice.remedy ?? '–')}</bdi>
         </td>
       ) : (
         <td class="when">

@@ -1,6 +1,7 @@
 import { isMacClient } from '@metad/kv-store/internal/host-model';
 import type { GuestRequest } from '@metad/metad-api/client';
 import { addressOf, canonicalClient, isBootFile } from '@metad/metad-api/internal';
+import { enrollmentAdvice } from '@metad/metad-api/internal/not-enrolled';
 import { hostNameFor } from '../../shared/hosts/vm-names.ts';
 import { printable, shellWord } from '../../shared/text.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
@@ -19,7 +20,7 @@ export async function suggestHosts(
   const nics = requests.filter(({ address }) => canonicalClient(address) === address && isMacClient(address));
   // Such a VM may have a host already, and a second one would set it up anew. A NIC has a row for each reason.
   const toBind = new Set(
-    nics.filter(({ reason }) => reason?.includes('metadctl host bind')).map(({ address }) => address),
+    nics.filter((request) => enrollmentAdvice(request)?.mayHaveHost).map(({ address }) => address),
   );
   const suggested = new Set<string>();
   const lines: string[] = [];

@@ -8,6 +8,7 @@ import type {
   SeenRequest,
 } from '../../../delivery/peer-queries/cluster-requests.ts';
 import { MAX_LATEST } from '../../../delivery/peer-queries/peer-query.ts';
+import { NOT_ENROLLED } from '../../../delivery/peer-queries/request-page.ts';
 import { REQUEST_KINDS, UNIDENTIFIED } from '../../../delivery/request-log/client-record.ts';
 import { HELD_GUEST } from '../../../delivery/request-log/reasons.ts';
 import { isRegistered } from '../../../delivery/request-log/request-log.ts';
@@ -67,6 +68,9 @@ const REQUEST = z
     waiting: z.boolean(),
     count: z.int(),
     reason: z.string().nullable().describe('Why it was refused'),
+    notEnrolled: NOT_ENROLLED.optional().describe(
+      'The reason as a code with facts, if a VM was not enrolled',
+    ),
     claim: CLAIM.optional().describe('The last one that the guest has made for this path'),
   } satisfies ShapeOf<GuestRequest>)
   .meta({ id: 'GuestRequest' });
@@ -205,6 +209,7 @@ function requestOf(view: StateView, request: SeenRequest): GuestRequest {
     waiting: open > 0,
     count,
     reason,
+    ...(request.notEnrolled && { notEnrolled: request.notEnrolled }),
     ...(request.claims && { claim: request.claims.latest }),
   };
 }

@@ -1,0 +1,96 @@
+import { adviceInText } from './older-nodes.ts';
+
+// Nodes pass on why a VM is not enrolled as a code with facts. This file words it, for nodes and tools alike. The words
+// are for operators, never for guests: they name other hosts.
+
+/** Why a VM has got no host in a network that enrolls. docs/operations/enrollment.md#refusals lists the facts of each cause. */
+export interface NotEnrolled<Cause extends string = string> {
+  /** A code that never changes. Later releases may add codes. */
+  readonly cause: Cause;
+  /** The host that is in the way. */
+  readonly host?: string | undefined;
+  /** As `MAC@NETWORK`. */
+  readonly nic?: string | undefined;
+  readonly network?: string | undefined;
+  readonly limit?: number | undefined;
+  /** The error of a failed write. */
+  readonly message?: string | undefined;
+}
+
+const FREE_THE_MAC = 'change the MAC address, or free it with metadctl host prune or release';
+const REBOOT = 'reboot the VM unless it goes on by itself';
+
+/**
+ * The problem and the remedy of each cause. The tools of release 0.7.0 split a reason at its first semicolon, and look
+ * for the words `metadctl host bind` in it.
+ */
+const WORDS = {
+  macReused: ({ nic = 'its MAC address', host }) => [
+    `${nic} is enrolled for another VM, as ${host}`,
+    FREE_THE_MAC,
+  ],
+  uuidLost: ({ host }) => [
+    `${host} serves only the VM with its UUID, and the gateway names none`,
+    'restore the UUID, or upgrade a gateway of 0.6.0',
+  ],
+  nicHasGrant: ({ nic }) => [
+    `its NIC ${nic} has a mapping or rules`,
+    'remove them, or use metadctl host add',
+  ],
+  vmHasHost: ({ host, nic }) => ['the VM has a host', `run metadctl host bind ${host} ${nic}`],
+  uuidTaken: ({ host, nic }) => [
+    'a host has its UUID',
+    `if the VM is a clone, give it a new UUID. If only its NIC is new, run metadctl host bind ${host} ${nic}`,
+  ],
+  noUuid: () => [
+    'the gateway names no UUID for the VM',
+    'give it one, upgrade a gateway of 0.6.0, or use metadctl host add',
+  ],
+  tooManyProfiles: ({ limit }) => [`its tags choose more than ${limit} profiles`, 'remove some'],
+  networkFull: ({ limit, network }) => [
+    `the network has its limit of ${limit} enrolled hosts`,
+    `run metadctl host prune, or metadctl network set ${network} --enroll-limit N`,
+  ],
+  tooFast: ({ limit }) => [`its gateway enrolls more than ${limit} VMs at once`, REBOOT],
+  noQuorum: () => ['this node reaches no quorum', `see metadctl status, and ${REBOOT}`],
+  needsVoter: () => [
+    'an invited learner cannot enroll a VM',
+    'make sure that the gateway also reaches a voter',
+  ],
+  writeFailed: ({ message }) => [`the write has failed: ${message}`],
+} satisfies Record<string, (facts: NotEnrolled) => [problem: string, remedy?: string]>;
+
+/** A refusal whose cause this release knows. */
+export type EnrollmentRefusal = NotEnrolled<keyof typeof WORDS>;
+
+export function isKnownRefusal(refusal: NotEnrolled | undefined): refusal is EnrollmentRefusal {
+  return refusal !== undefined && Object.hasOwn(WORDS, refusal.cause);
+}
+
+/** The problem and its remedy in one line. */
+export function describeRefusal(refusal: EnrollmentRefusal): string {
+  return `not enrolled: ${WORDS[refusal.cause](refusal).join('; ')}`;
+}
+
+interface Advice {
+  readonly problem: string;
+  readonly remedy: string | undefined;
+  /** Whether an existing host may be this VM's. A second host would set the VM up anew. */
+  readonly mayHaveHost: boolean;
+}
+
+/** Returns null unless a logged request is that of a VM that was not enrolled. */
+export function enrollmentAdvice(request: {
+  readonly notEnrolled?: NotEnrolled;
+  readonly reason: string | null;
+}): Advice | null {
+  const { notEnrolled, reason } = request;
+  if (!isKnownRefusal(notEnrolled)) return adviceInText(reason ?? '');
+  const { cause } = notEnrolled;
+  const [problem, remedy] = WORDS[cause](notEnrolled);
+  return {
+    problem: `not enrolled: ${problem}`,
+    remedy,
+    mayHaveHost: cause === 'vmHasHost' || cause === 'uuidTaken',
+  };
+}
