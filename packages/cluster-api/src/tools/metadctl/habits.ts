@@ -27,17 +27,48 @@ const ALIASES: Readonly<Record<string, string>> = {
 const NEW_CLUSTER = 'to make a cluster, run metadctl init ADDRESS...';
 const CREDENTIALS = 'to give a person or a program access, run metadctl token create NAME --scope SCOPE';
 const SHRINK = 'to give free space back to the disk, run metadctl member shrink';
+const SET_NETWORK =
+  'a network exists as soon as you use its name; to give it settings, run metadctl network set NAME';
+const SET_PROFILE = 'to create a profile or to change one, run metadctl profile set NAME';
+const SET_RANGE = 'to create a range or to replace one, run metadctl range set RANGE';
+const LIST_BACKUPS = 'to list the backups in a folder or a bucket, run metadctl backups PLACE';
+const TAKE_BACKUP = 'to save a backup, run metadctl backup FILE';
+const CHECK_BACKUP = 'to check a backup, run metadctl verify FILE';
+const RESTORE_BACKUP = 'to restore a backup, run metadctl cluster restore FILE';
+const ADD_MACHINE = 'to add a machine to a cluster, run metadctl init --add ADDRESS';
+const REMOVE_NODE = 'to take a node out of its cluster, run metadctl member remove ID';
+
+/** Words that look like subcommands of `backup`. It has none, and takes such a word for the name of a file. */
+const BACKUP_HINTS: ReadonlyMap<string, string> = new Map([
+  ...['list', 'ls'].map((verb) => [verb, LIST_BACKUPS] as const),
+  ...['create', 'save', 'now'].map((verb) => [verb, TAKE_BACKUP] as const),
+  ...['verify', 'check', 'show'].map((verb) => [verb, CHECK_BACKUP] as const),
+  ['restore', RESTORE_BACKUP],
+  ['status', 'to see the last backup in each place, run metadctl backup-place list'],
+  ['schedule', 'to take backups by a timer, run metadctl cluster schedule-backups PLACE'],
+  ['prune', 'to keep only the newest backups, run metadctl backup PLACE --keep COUNT'],
+  ['help', 'to see the help, run metadctl backup --help'],
+]);
 
 const HINTS: Readonly<Record<string, string>> = {
   bootstrap: `${NEW_CLUSTER}; if its nodes already run and wait, run metadctl found`,
   'cluster init': NEW_CLUSTER,
   'cluster create': NEW_CLUSTER,
   install: 'to make this machine a node, run metadctl setup',
-  join: 'to add a machine to a cluster, run metadctl init --add ADDRESS',
-  'snapshot save': 'to save a backup, run metadctl backup FILE',
-  'snapshot restore': 'to restore a backup, run metadctl cluster restore FILE',
-  'snapshot status': 'to check a backup, run metadctl verify FILE',
-  'snapshot inspect': 'to check a backup, run metadctl verify FILE',
+  join: ADD_MACHINE,
+  'cluster add': ADD_MACHINE,
+  'member add-learner': 'to add a running node as a learner, run metadctl member add ID ADDRESS --learner',
+  'network add': SET_NETWORK,
+  'network create': SET_NETWORK,
+  'profile add': SET_PROFILE,
+  'profile create': SET_PROFILE,
+  'range add': SET_RANGE,
+  'range create': SET_RANGE,
+  'cluster backup': TAKE_BACKUP,
+  'snapshot save': TAKE_BACKUP,
+  'snapshot restore': RESTORE_BACKUP,
+  'snapshot status': CHECK_BACKUP,
+  'snapshot inspect': CHECK_BACKUP,
   'move-leader': 'to choose another leader, run metadctl transfer-leader ID',
   'member update': 'to give a node another address, run metadctl member move ID=HOST:PORT',
   defrag: SHRINK,
@@ -52,7 +83,8 @@ const HINTS: Readonly<Record<string, string>> = {
   txn: 'to make several changes at once, run metadctl apply FILE',
   describe: 'to see a host, run metadctl host show NAME',
   logs: "to see what guests have asked, run metadctl requests; for a node's log, run journalctl --unit metad there",
-  reset: 'to take a node out of its cluster, run metadctl member remove ID',
+  reset: REMOVE_NODE,
+  'cluster remove': REMOVE_NODE,
   'config use-context': 'to choose a saved connection, run metadctl context use NAME',
   config: 'to see the saved connections, run metadctl context list',
 };
@@ -127,16 +159,19 @@ export function withOptionHint(error: string): string {
 /** Replaces an alias at the start of a command line. Throws a CommandError with the hint for a command that has one. */
 export function withOwnNames(args: readonly string[]): readonly string[] {
   if (args[0] === 'help') return [...withOwnNames(helpTopic(args.slice(1))), '--help'];
-  const [verb = '', noun, name = '-'] = args;
+  const [verb = '', noun = '', name = '-'] = args;
   // These commands take one path. So with a name behind it, `host` is not that path.
   if (noun === 'host' && !name.startsWith('-') && ['get', 'edit', 'delete'].includes(verb))
     throw new CommandError(`the noun comes first: metadctl host ${VERBS.get(verb) ?? verb} NAME`, EXIT.usage);
+  // These take one target, so a second word has always been an error.
+  if (['backup', 'backups'].includes(verb) && BACKUP_HINTS.has(noun) && !name.startsWith('-'))
+    throw new CommandError(`unknown command '${verb} ${noun}'; ${BACKUP_HINTS.get(noun)}`, EXIT.usage);
   for (const length of [2, 1]) {
     const typed = args.slice(0, length).join(' ');
     if (Object.hasOwn(HINTS, typed))
       throw new CommandError(`unknown command '${typed}'; ${HINTS[typed]}`, EXIT.usage);
     const alias = Object.hasOwn(ALIASES, typed) ? ALIASES[typed] : undefined;
-    if (alias !== undefined) return [...alias.split(' '), ...args.slice(length)];
+    if (alias !== undefined) return withOwnNames([...alias.split(' '), ...args.slice(length)]);
   }
   return args;
 }
@@ -155,4 +190,17 @@ export function withOwnVerb(program: Command, args: readonly string[]): readonly
 function helpTopic(words: readonly string[]): readonly string[] {
   const end = words.findIndex((word) => word.startsWith('-'));
   return end === -1 ? words : words.slice(0, end);
+}
+
+/** Lets `backup list` and its like say what they do. They still do it, because a script may use such a name. */
+export function warnOfBackupVerbs(program: Command): void {
+  program.hook('preAction', (_, command) => {
+    const [name, [word = '']] = [command.name(), command.args];
+    const hint = BACKUP_HINTS.get(word);
+    if (hint === undefined || (name !== 'backup' && name !== 'backups')) return;
+    const effect = name === 'backup' ? 'writes all data, with their secrets, to' : 'reads the folder';
+    process.stderr.write(
+      `metadctl: warning: ${name} has no subcommand "${word}", so this ${effect} ./${word}; ${hint}\n`,
+    );
+  });
 }

@@ -20,7 +20,7 @@ import { addDeprecatedCommands } from './deprecated-commands.ts';
 import { COMMON_OPTIONS, type ProgramOptions } from './framework/manage-command.ts';
 import { withoutControls } from './framework/output.ts';
 import { gatewayCommand } from './gateways/gateway.ts';
-import { withOptionHint } from './habits.ts';
+import { warnOfBackupVerbs, withOptionHint } from './habits.ts';
 import { explainCommand } from './hosts/explain.ts';
 import { hostCommand } from './hosts/host-command.ts';
 import { identityCommand } from './identity/identity.ts';
@@ -86,6 +86,7 @@ export function buildProgram(options: ProgramOptions, wanted = ''): Command {
       if (!isKnown || name === wanted) program.addCommand(make(options).helpGroup(heading));
   program.addCommand(completeCommand(options), { hidden: true });
   addDeprecatedCommands(program, options);
+  warnOfBackupVerbs(program);
   inheritSettings(program);
   return program;
 }

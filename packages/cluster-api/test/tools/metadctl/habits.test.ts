@@ -52,6 +52,8 @@ test.each([
 
 test.each([
   'get rm',
+  'backup list',
+  'backup list --force',
   'get host',
   'get host --as web-1',
   'put host web-1',
@@ -82,6 +84,12 @@ test.each([
   ['version', 0, /^metadctl \d+\.\d+\.\d+\n$/],
   ['snapshot save now.db', 2, /^metadctl: unknown command 'snapshot save'; .* metadctl backup FILE\n$/],
   ['bootstrap', 2, /metadctl init ADDRESS.*metadctl found/],
+  ['network add lan', 2, /metadctl network set NAME\n$/],
+  ['profiles create web', 2, /metadctl profile set NAME\n$/],
+  ['profile add web', 2, /metadctl profile set NAME\n$/],
+  ['range add 10.0.0.0/8', 2, /metadctl range set RANGE\n$/],
+  ['backup list /srv/backups', 2, /^metadctl: unknown command 'backup list'; .* metadctl backups PLACE\n$/],
+  ['backup verify now.backup', 2, /metadctl verify FILE\n$/],
   ['lease grant 5', 2, /values do not expire/],
   ['delete host web-1', 2, /metadctl host remove NAME\n$/],
   ['get /a --prefix', 2, /^metadctl: unknown option '--prefix'; .* all that is below it\n$/],
@@ -98,4 +106,20 @@ test("the help has a command's own options before those of the connection", asyn
   expect((await run('help member add')).output).toMatch(
     /\nOptions:\n {2}--learner.*--help.*\nCommon options:\n {2}--endpoints/s,
   );
+});
+
+test.each([
+  ['member', 'cluster'],
+  ['member add', 'init --add'],
+  ['member add', 'member invite'],
+  ['member invite', 'cluster add-learner'],
+  ['member replace', 'cluster replace'],
+  ['member move', 'cluster move'],
+  ['restore', 'cluster restore'],
+  ['backup', 'backups'],
+  ['backups', 'backup-place list'],
+  ['backup-place', 'backups'],
+  ['range set', 'range edit'],
+])('the help of %s names its twin %s', async (command, twin) => {
+  expect((await run(`help ${command}`)).output).toContain(`metadctl ${twin}`);
 });

@@ -189,7 +189,7 @@ function listCommand(options: ProgramOptions): Command {
     .addOption(clusterOption())
     .addOption(outputOption())
     .action((target: string, flags: ListFlags) => list(target, flags, options))
-    .addHelpText('after', `${BUCKET_NOTES}\n${EXIT_CODES}`);
+    .addHelpText('after', `${LIST_NOTES}${BUCKET_NOTES}\n${EXIT_CODES}`);
 }
 
 function restoreCommand(options: ProgramOptions): Command {
@@ -240,6 +240,15 @@ In a folder or a bucket, the backup is compressed and gets its own name. If the
 listing there shows it, the cluster records it for status and check health.
 Without a majority, a backup is a local one, with a warning. A local or an
 unconfirmed backup is not recorded, and removes no older backups.
+
+This command takes one backup. To take them by a timer, use
+metadctl cluster schedule-backups. metadctl backups lists them, metadctl verify
+checks one, and metadctl restore or metadctl cluster restore brings one back.
+`;
+
+const LIST_NOTES = `
+This reads the place itself, and needs no cluster. To see which places a cluster
+has used, run metadctl backup-place list. To take a backup, run metadctl backup.
 `;
 
 const BUCKET_NOTES = `
@@ -260,6 +269,9 @@ damaged-state.db can stand for a backup there.
 `;
 
 const RESTORE_NOTES = `
+This writes one data directory on this machine. If metadctl init made the
+cluster, use metadctl cluster restore, which restores all voters over SSH.
+
 Restore on one node only: each restore makes a separate cluster. Start the other
 nodes with empty data directories and --standby, then run metadctl member add.
 

@@ -16,6 +16,7 @@ import { formatTable } from '../framework/output.ts';
 export function backupPlaceCommand(options: ProgramOptions): Command {
   return new Command('backup-place')
     .description('List or retire the folders and buckets in which backups are recorded.')
+    .addHelpText('after', '\nTo list all backups in one place, run metadctl backups PLACE.')
     .addCommand(
       manageCommand('list', 'List the places, each with its last backup.').action((_, command: Command) =>
         withClient(command, options, list),

@@ -86,7 +86,10 @@ const INVITE_EXAMPLE = `
 For example, for a group of machines that come and go:
 
   (umask 077 && metadctl member invite --uses unlimited --expires 90d --remove_after 10m -o value > invitation)
-  metad --invitation_file invitation`;
+  metad --invitation_file invitation
+
+To set up a learner's machine over SSH too, use metadctl cluster add-learner. An
+invited learner never votes; for a node that may, use metadctl member add.`;
 
 function isUnlimited(text: string): boolean {
   return text === 'unlimited' || text === 'never';

@@ -38,7 +38,10 @@ export async function moveMembers(addresses: Addresses, session: ManageSession):
 
 const NOTES = `
 This works without a leader. If all nodes have moved, name the manage ports of all
-of them in --endpoints: each one is told, and the next leader records the addresses.`;
+of them in --endpoints: each one is told, and the next leader records the addresses.
+
+Use this after you have changed the nodes' settings yourself. If metadctl init made
+the cluster, use metadctl cluster move, which also changes the machines over SSH.`;
 
 /** Tells every node in `--endpoints`. Each remembers the addresses until they are recorded, so the others may be enough if one fails. */
 async function tellEachNode(

@@ -33,7 +33,7 @@ export function memberCommand(options: ProgramOptions): Command {
     .argument('<id>', 'The --id of the new node', parseId)
     .argument('<address>', 'Its cluster port: HOST:PORT')
     .option('--learner', 'Let the node receive all data, but not vote')
-    .addHelpText('after', START_IT_FIRST)
+    .addHelpText('after', ADD_NOTES)
     .action((id: number, address: string, { learner }: NewMemberFlags, command: Command) =>
       run(command, (changes) => changes.add({ id, address, votes: !learner })),
     );
@@ -55,7 +55,7 @@ export function memberCommand(options: ProgramOptions): Command {
     .argument('<new>', 'The --id of the new node. If the old node has lost its data, the same id', parseId)
     .argument('<address>', 'The cluster port of the new node: HOST:PORT')
     .option('--learner', 'Let the new node receive all data, but not vote')
-    .addHelpText('after', START_IT_FIRST)
+    .addHelpText('after', REPLACE_NOTES)
     .action((old: number, id: number, address: string, { learner }: NewMemberFlags, command: Command) =>
       run(command, (changes) => changes.replace(old, { id, address, votes: !learner })),
     );
@@ -104,6 +104,20 @@ const parseId = flagParser(SETTINGS.shape.id);
 const START_IT_FIRST = `
 Start the new node first, with an empty data directory and --standby.`;
 
+const ADD_NOTES = `${START_IT_FIRST}
+
+Use this for a node that you start yourself. To set up its machine over SSH too,
+use metadctl init --add for a voter, or metadctl cluster add-learner. For
+learners that join by themselves, use metadctl member invite.`;
+
+const REPLACE_NOTES = `${START_IT_FIRST}
+
+Use this for a node that you start yourself. If metadctl init made the cluster,
+use metadctl cluster replace, which also sets up the machine over SSH.`;
+
 const NOTES = `
+These commands use only the API, and leave starting and stopping nodes to you.
+Those of metadctl cluster also change the machines, over SSH.
+
 Each command waits until it is done, and refuses a change that would stop the
 cluster. After an interruption, run it again.`;

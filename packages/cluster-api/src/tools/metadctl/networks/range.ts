@@ -39,6 +39,11 @@ export function rangeCommand(options: ProgramOptions): Command {
     );
   const set = addGrantOptions(writeCommand('set', 'Create a range, or replace its mapping and its rules.'));
   const edit = addGrantOptions(writeCommand('edit', 'Change some keys or rules of a range.'));
+  set.addHelpText(
+    'after',
+    '\nUnlike network set, this drops what you leave out. To keep it, use metadctl range edit.',
+  );
+  edit.addHelpText('after', '\nTo create a range, or to replace it whole, use metadctl range set.');
   return new Command('range')
     .description('Manage the ranges that serve addresses without a host.')
     .addCommand(writing(set, (_, flags) => newGrant(flags)))
