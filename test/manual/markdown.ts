@@ -45,3 +45,9 @@ export function stepsIn(path: string, heading: string, text = read(path)): Step[
     return [...commands].map(([, command = '', output = '']) => ({ command, output }));
   });
 }
+
+/** Matches the output that a page shows. `…` stands for any text. */
+export function patternOf(output: string): RegExp {
+  const parts = output.trimEnd().split('…');
+  return new RegExp(`^${parts.map((part) => part.replace(/[$()*+.?[\\\]^{|}]/g, '\\$&')).join('.*')}$`, 's');
+}

@@ -10,6 +10,7 @@ import { send } from '../../harness/http.ts';
 import { releasePorts, reserveRow } from '../../harness/ports.ts';
 import { ScriptProcess, testEnvironment } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
+import { patternOf } from '../../manual/markdown.ts';
 import { skipFor } from '../../skips.ts';
 
 // Runs the commands of the README and then those of the guide's first page against the script of `npm start`, and compares their output.
@@ -38,12 +39,6 @@ function stepsIn(page: string): Step[] {
     const commands = block.matchAll(/^\$ (.*)\n((?:(?!\$ ).*\n)*)/gm);
     return [...commands].map(([, command = '', output = '']) => ({ command, output }));
   });
-}
-
-/** `…` stands for any lines. */
-function patternOf(output: string): RegExp {
-  const parts = output.trimEnd().split('…');
-  return new RegExp(`^${parts.map((part) => part.replace(/[$()*+.?[\\\]^{|}]/g, '\\$&')).join('.*')}$`, 's');
 }
 
 /** A reader who follows some documents, on other ports. Each method takes the next steps. */
@@ -122,7 +117,7 @@ class Reader {
   async run(command: string): Promise<string> {
     const script = this.#scriptOf(command);
     const { stdout } = await promisify(execFile)('bash', ['-c', script], { env: testEnvironment({}) });
-    return stdout.trimEnd();
+    return stdout.replaceAll('\r\n', '\n').trimEnd();
   }
 
   async untilMetric(shownPort: number, line: string): Promise<void> {
