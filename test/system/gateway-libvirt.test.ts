@@ -22,7 +22,8 @@ import { ROOT, sh } from './shell.ts';
 // LAN without a way out. One VM boots. The other guests are network namespaces, or VMs that stay paused. The tests continue from
 // each other.
 
-const GUIDE = 'docs/guide/boot-a-vm.md';
+const BOOT = 'docs/guide/boot-a-vm.md';
+const GUIDE = 'docs/guide/register-a-host.md';
 const REFERENCE = 'docs/operations/libvirt.md';
 const MAC = '52:54:00:00:00:13';
 
@@ -49,8 +50,8 @@ const PLUG_WEB_4 = `
   ${commandsIn(REFERENCE, '## Boot a VM').join('')}`;
 
 /** Fails unless the output has each line that the guide shows in a section, but for numbers, hashes, ages and the widths of columns. */
-function expectAsShown(output: string, heading: string): void {
-  const [, section = ''] = readFileSync(join(ROOT, GUIDE), 'utf8').split(`\n${heading}\n`);
+function expectAsShown(output: string, heading: string, page: string): void {
+  const [, section = ''] = readFileSync(join(ROOT, page), 'utf8').split(`\n${heading}\n`);
   const blocks = (section.split('\n## ')[0] ?? '').matchAll(/^```text\n(.*?)^```$/gms);
   const linesOf = (text: string): string[] =>
     text.split('\n').map((line) =>
@@ -64,8 +65,8 @@ function expectAsShown(output: string, heading: string): void {
   expect.soft(linesOf(output)).toEqual(expect.arrayContaining(shown));
 }
 
-async function followGuide(heading: string): Promise<void> {
-  expectAsShown(await operate(`exec 2>&1\n${commandsIn(GUIDE, heading).join('')}`), heading);
+async function followGuide(heading: string, page = GUIDE): Promise<void> {
+  expectAsShown(await operate(`exec 2>&1\n${commandsIn(page, heading).join('')}`), heading, page);
 }
 
 /** Changes a value while each node in turn is killed, and after a restart and a crash of the gateway. */
@@ -113,7 +114,7 @@ describe('the gateway under libvirt', skipFor(missingGo), () => {
   );
 
   test('is installed as the guide says', async () => {
-    await followGuide('## Install the gateway');
+    await followGuide('## Install the gateway', BOOT);
     await followGuide('## Register the host');
   });
 
@@ -184,7 +185,7 @@ describe('the gateway under libvirt', skipFor(missingGo), () => {
       });
       expect(await inGuest('hostname; cat /etc/shop.env')).toBe('web-3\nWORKERS=4');
       await followGuide('## See that it booted');
-      await followGuide('## If the VM does not boot');
+      await followGuide('## If the VM does not boot', BOOT);
     });
 
     test('has an agent that stays current through crashes', async () => {

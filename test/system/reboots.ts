@@ -8,7 +8,7 @@ import { Machines } from './machines.ts';
 // VMs with a static address boot again and again behind a gateway, on the LAN of gateway-libvirt.test.ts. What metadctl says of
 // their reboots is compared with what becomes of them. The tests of a file continue from each other.
 
-const GUIDE = 'docs/guide/boot-a-vm.md';
+const GUIDE = 'docs/guide/register-a-host.md';
 const PAGE = 'docs/operations/reboots.md';
 const CONSOLE = '/var/log/libvirt/qemu/console.log';
 const LIMIT = { timeout: 3 * BOOT_LIMIT_MS };
@@ -92,7 +92,8 @@ function bootByGuide(
     await lan.addCloudImage(suite);
     await lan.serveDhcp(dhcp);
     await lan.start();
-    for (const heading of ['## Install the gateway', '## Register the host', '## Give it a static address'])
+    await lan.follow('docs/guide/boot-a-vm.md', '## Install the gateway', adapt);
+    for (const heading of ['## Register the host', '## Give it a static address'])
       await lan.follow(GUIDE, heading, adapt);
   });
 

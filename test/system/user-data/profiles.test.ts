@@ -23,7 +23,7 @@ test('two virtual machines boot from the profiles of the guide, each with its ow
   const terminals = await Terminals.open();
   onTestFinished(() => terminals.close());
   await serveGuest(terminals);
-  const commands = commandsIn('docs/guide/boot-a-vm.md', '## Boot many similar VMs')
+  const commands = commandsIn('docs/guide/register-a-host.md', '## Boot many similar VMs')
     .join('')
     .replace('52:54:00:00:00:14@lan', '10.0.0.13')
     .replace('52:54:00:00:00:15@lan', SECOND.address);
