@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 
-// What a gateway and a node say to each other. The other side is integrations/gateway/relay.
+// What a gateway and a node say to each other: see docs/gateway-protocol.md. The other side is integrations/gateway/relay.
 
 /** The ALPN protocol with which a connection to the manage port asks for the metadata API, over HTTP/1.1. */
 export const GATEWAY_PROTOCOL = 'metad-gateway/1';
