@@ -554,6 +554,10 @@ components:
               format: date-time
             reason:
               type: string
+            cause:
+              type: string
+              maxLength: 64
+              description: "`deletedFile`: the state was whole, and only its file was gone"
             kept_file:
               type:
                 - string

@@ -1801,6 +1801,31 @@ components:
             - string
             - "null"
           description: Why it was refused
+        notEnrolled:
+          type: object
+          properties:
+            cause:
+              type: string
+              maxLength: 128
+              description: A code that never changes. Later releases may add codes
+            host:
+              type: string
+              maxLength: 253
+            nic:
+              type: string
+              maxLength: 128
+            network:
+              type: string
+              maxLength: 128
+            limit:
+              type: integer
+              minimum: 0
+            message:
+              type: string
+              maxLength: 160
+          required:
+            - cause
+          description: The reason as a code with facts, if a VM was not enrolled
         claim:
           anyOf:
             - type: object
@@ -3115,6 +3140,10 @@ components:
               format: date-time
             reason:
               type: string
+            cause:
+              type: string
+              maxLength: 64
+              description: "`deletedFile`: the state was whole, and only its file was gone"
             kept_file:
               type:
                 - string
@@ -3865,6 +3894,10 @@ components:
               format: date-time
             reason:
               type: string
+            cause:
+              type: string
+              maxLength: 64
+              description: "`deletedFile`: the state was whole, and only its file was gone"
             kept_file:
               type:
                 - string

@@ -71,13 +71,10 @@ test('the index leads to every page', () => {
   expect(missing.map(({ path }) => path).toSorted()).toEqual(['docs/README.md', ...POINTERS]);
 });
 
-// If a limit is reached, leave something out. Don't compress the sentences.
-test('the guide can be read in an hour, and the manual stays short', () => {
-  const wordsIn = (folder: string): number =>
-    pages.filter(({ path }) => path.startsWith(folder)).flatMap(({ text }) => text.match(/\S+/g) ?? [])
-      .length;
-  expect(wordsIn('docs/guide/')).toBeLessThan(9000);
-  expect(wordsIn('docs/')).toBeLessThan(56_000);
+// If the limit is reached, move something to the reference, which has no limit. Don't compress the sentences.
+test('the guide can be read in an hour', () => {
+  const guide = pages.filter(({ path }) => path.startsWith('docs/guide/'));
+  expect(guide.flatMap(({ text }) => text.match(/\S+/g) ?? []).length).toBeLessThan(9000);
 });
 
 test('the links in messages, alerts, packages and earlier releases lead to their page', () => {

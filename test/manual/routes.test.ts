@@ -1,9 +1,10 @@
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
-import { stringify } from 'yaml';
+import { parse, stringify } from 'yaml';
 import { useCluster } from '../harness/cluster.ts';
 import { json, send } from '../harness/http.ts';
 import { ROOT } from '../parts.ts';
+import { read } from './markdown.ts';
 
 // Makes docs/routes.md and two files of docs/openapi from the OpenAPI documents of one node, because only a node has all
 // routes of both ports. `e2e/security/credentials.test.ts` checks that each route enforces its declared scopes. To update
@@ -13,8 +14,8 @@ import { ROOT } from '../parts.ts';
 
 const INTRODUCTION = `# Routes
 
-This page is generated. The OpenAPI descriptions of the [manage](openapi/manage.yaml) and [cluster](openapi/cluster.yaml) ports say what each
-request does. [API](api.md) explains the conventions, and the metadata port.
+This page is generated. The OpenAPI descriptions of the [metadata](openapi/metadata.yaml), [manage](openapi/manage.yaml) and [cluster](openapi/cluster.yaml) ports have all
+parameters, bodies and responses. [API](api.md) explains the conventions, and [the tutorial](tutorial.md) has examples.
 
 A [credential](operations/credentials.md) needs one of the listed scopes, or \`admin\`. A credential that is limited to paths or networks
 can send only the requests marked with \\*. In a batch, an undo or the history, \`rules\` covers everything but data. The history shows a
@@ -68,26 +69,41 @@ function hasTwin(routes: readonly Route[], route: Route, path: string): boolean 
 /** `/v1/data` and `/v1/data/{path}` share a row. */
 function tableOf(routes: readonly Route[]): string {
   const rows = routes.flatMap((route) => {
-    const { method, path, scopes } = route;
+    const { method, path, scopes, summary } = route;
     if (hasTwin(routes, route, `${path}/{path}`)) return [];
     const base = path.replace(/\/\{path\}$/, '');
     const shown = base !== path && hasTwin(routes, route, base) ? `${base}[/{path}]` : path;
-    return `| \`${method} ${shown}\` | ${scopes} |`;
+    return `| \`${method} ${shown}\` | ${scopes} | ${summary} |`;
   });
-  return ['| request | scope |', '| --- | --- |', ...rows].join('\n');
+  return ['| request | scope | effect |', '| --- | --- | --- |', ...rows].join('\n');
 }
 
-test('docs/routes.md lists every route with its scopes', async () => {
+function metadataTable(): string {
+  const paths: Record<string, Record<string, Declared>> = parse(read('docs/openapi/metadata.yaml'), {
+    merge: true,
+    maxAliasCount: -1,
+  }).paths;
+  const rows = Object.entries(paths).flatMap(([path, { parameters: _, ...methods }]) =>
+    Object.entries(methods).map(
+      ([method, { summary }]) => `| \`${method.toUpperCase()} ${path}\` | ${summary} |`,
+    ),
+  );
+  return ['| request | effect |', '| --- | --- |', ...rows].join('\n');
+}
+
+test('docs/routes.md lists every route with its scopes and its effect', async () => {
   const manage = await routesOf('manage');
   const all = await routesOf('cluster');
-  const shared = all.filter((route) => hasTwin(manage, route, `/v1/cluster${route.path}`));
+  expect([...manage, ...all].filter(({ summary }) => !summary)).toEqual([]);
   const page = [
     INTRODUCTION,
+    '## The metadata port',
+    'These requests need no credential: the node knows a client by its address.',
+    metadataTable(),
     '## The manage port',
     tableOf(manage),
     '## The cluster port',
-    tableOf(all.filter((route) => !shared.includes(route))),
-    `These are the same as below \`/v1/cluster\` on the manage port: ${shared.map(({ path }) => `\`${path}\``).join(', ')}.`,
+    tableOf(all),
   ].join('\n\n');
   await expect(`${page}\n`).toMatchFileSnapshot(join(ROOT, 'docs/routes.md'));
 });

@@ -41,7 +41,7 @@ Usage:
       --dry-run   Only check the nodes
       --force     Go on although none of these nodes accepts the gateway
 
-  metad-gateway status [-o json]
+  metad-gateway status [-o|--output json]
       List the nodes, and each port with its VM, its host and its last answer.
 
   metad-gateway attach TAP --mac MAC [--vm NAME] [--network NETWORK]

@@ -10,7 +10,9 @@ import { MetadError } from './metad-error.ts';
 
 const LAST_BACKUP = '/v1/cluster/last-backup';
 
-type BackupOptions = CallOptions & { readonly local?: boolean };
+interface BackupOptions extends CallOptions {
+  readonly local?: boolean;
+}
 
 /** The backups of the cluster, and its records of them. These methods are a part of `manage.cluster`. */
 export class ManagedBackups {
