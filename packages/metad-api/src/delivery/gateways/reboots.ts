@@ -3,7 +3,7 @@ import type { HostRecord } from '@metad/kv-store/internal';
 import { isForOtherAgent } from '../../boot/user-data/other-agents.ts';
 import type { HostVm, RebootState } from '../../client/delivery-vms.ts';
 import { fileReader } from '../../view/boot-files.ts';
-import type { Vm, VmReports } from './vm-reports.ts';
+import type { HeardGateways, Vm } from './heard-gateways.ts';
 
 // Finds the VMs that cloud-init would set up anew if they rebooted while metad is unreachable. At each boot, cloud-init
 // checks whether it still runs on the same instance. Only its OpenStack source can do so without a request: it compares
@@ -32,8 +32,13 @@ export function offerOf(view: StateView, name: string, host: HostRecord): BootOf
 }
 
 /** Null if no gateway reports a running VM of the host. */
-export function vmOfHost(view: StateView, name: string, host: HostRecord, reports: VmReports): HostVm | null {
-  const running = reports.find(host.addresses, host.enrolled);
+export function vmOfHost(
+  view: StateView,
+  name: string,
+  host: HostRecord,
+  gateways: HeardGateways,
+): HostVm | null {
+  const running = gateways.find(host.addresses, host.enrolled);
   return running.length === 0 ? null : describeVms(running, offerOf(view, name, host));
 }
 
@@ -84,7 +89,9 @@ function assess({ uuid, smbios }: Vm, offer: BootOffer, isShared: boolean): Verd
   if (found[0] === undefined) return SAFE;
   if (isForOtherAgent(offer.userData() ?? Buffer.alloc(0)))
     return unknown('the user-data is not for cloud-init');
-  const how = needsId ? 'a new instance id sets the guest up anew, unless you follow' : 'see';
-  const remedy = `${found.map(([, step]) => step).join(', and ')}; ${how} ${PROTECTION}`;
+  const steps = found.map(([, step]) => step).join(', and ');
+  const remedy = needsId
+    ? `${steps}. A new instance id makes cloud-init set the guest up again; to prevent that, first follow ${PROTECTION}`
+    : `${steps}; see ${PROTECTION}`;
   return { reboot: 'at-risk', cause: found[0][0], remedy };
 }
