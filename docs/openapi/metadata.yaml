@@ -58,7 +58,7 @@ components:
       - { name: path, in: path, required: true, schema: { type: string } }
     headers: &headers
       X-Metad-RequestID: { description: Names the request in the node's log, schema: { type: string } }
-      X-Metad-Version: { description: The version that the response shows, schema: { type: string } }
+      X-Metad-Version: { description: The version that the response shows. An error repeats the one that the request names, schema: { type: string } }
       X-Metad-Stale:
         { description: '"true" if the node is out of touch with the leader', schema: { type: string } }
       X-Metad-Last-State:
@@ -104,8 +104,8 @@ components:
         schema: { type: boolean }
       - name: consistency
         in: query
-        description: "`linearizable` shows every acknowledged write, and needs a quorum"
-        schema: { type: string, enum: [local, linearizable], default: local }
+        description: "`linearizable` shows every acknowledged write, and needs a quorum. An explicit `local` also spares boot files and unknown clients their read barrier"
+        schema: { type: string, enum: [local, linearizable] }
       - name: max_lag
         in: query
         description: Respond with 503 if the node may be more than this many seconds behind
@@ -132,7 +132,7 @@ components:
         schema: { type: boolean }
       - name: prev_version
         in: query
-        description: End the long poll at once if something has changed since this version
+        description: End the long poll at once if something has changed since this version. A node that does not reach it in time answers 503
         schema: { type: integer, format: int64, minimum: 0 }
       - name: timeout
         in: query
