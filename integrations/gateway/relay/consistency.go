@@ -42,7 +42,7 @@ func (p *Port) gradeOf(resp *response, r *request, before floor) grade {
 		// A node before 0.8.0 answers a long poll although it lacks its version.
 		case r.isLongPoll && version < r.named.newest && !r.hasBarrier,
 			(isBelow || resp.isMarkedStale()) && now.hasEarlierHost(resp),
-			isBelow && r.header.Get(staleHeader) == "refuse":
+			isBelow && (version < r.named.newest || r.header.Get(staleHeader) == "refuse"):
 			return forbidden
 		case isBelow:
 			return belowFloor

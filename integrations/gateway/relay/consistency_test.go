@@ -83,6 +83,7 @@ func TestTheFloorGivesWayToTheNewestState(t *testing.T) {
 	b.onGuest(withBarrier(at(5), failedBarrier))
 	g.send(get("/")).expectMark("v5.", "true")
 	g.send(get("/", "X-Metad-Stale: refuse")).expect(503, "no quorum")
+	g.send(get("/", `If-None-Match: "6"`)).expect(503, "no quorum")
 	for _, value := range []string{"1", strings.Repeat("1", 2*maxBufferedBytes)} {
 		envelope := `{"version":5,"stale":%s,"value":"` + value + `"}`
 		b.onGuest(withBarrier(confirmed(200, fmt.Sprintf(envelope, "false"), versionHeader, "5", "X-Metad-Envelope", "true"), failedBarrier))
