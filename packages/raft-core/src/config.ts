@@ -41,7 +41,8 @@ export interface RaftConfig {
   readonly maxPendingReads: number;
   /**
    * How often a follower asks its leader for one read index, once per election timeout, before it drops the read. A late
-   * response to an earlier attempt counts, so more attempts let a follower read over a slow link. Default: 1.
+   * response to an earlier attempt counts, so more attempts let a follower read over a slow link. It then also keeps
+   * asking a leader that it no longer hears, until the term ends. Default: 1.
    */
   readonly readAttempts?: number;
 }

@@ -139,7 +139,7 @@ export function handleInstallSnapshot(state: RaftState, message: InstallSnapshot
 /** Advances the election timer of a node that is not the leader. */
 export function tickElection(state: RaftState): void {
   const { role, config } = state;
-  if (role.type === 'follower') ageForwardedReads(state, role);
+  ageForwardedReads(state);
   state.electionElapsedTicks += 1;
   const leader = role.type === 'follower' ? role.leader : null;
   if (leader !== null && config.ranksSuccessors === true && !hearsLeader(state) && mayCampaign(state)) {

@@ -51,6 +51,7 @@ export class Raft {
       term: hardState.term,
       votedFor: hardState.votedFor,
       role: followerState(null),
+      forwarding: { to: null, unsentReads: [], forwardedReads: new Map() },
       electionElapsedTicks: 0,
       electionTimeoutTicks: config.electionTimeoutTicks,
       persisted: hardState,
@@ -167,8 +168,7 @@ export class Raft {
 
   /** Reports that the connection to a peer broke. Messages in flight were probably lost. */
   reportUnreachable(peer: NodeId): void {
-    const { role } = this.#state;
-    if (role.type === 'follower' && role.leader === peer) dropForwardedReads(this.#state, role);
+    if (this.#state.forwarding.to?.leader === peer) dropForwardedReads(this.#state);
     const progress = this.#progress(peer);
     if (progress?.flow.type === 'replicate') progress.becomeProbe(nextIndex(progress.matched), true);
   }
@@ -207,7 +207,7 @@ export class Raft {
     if (outbox.early.length > 0 || outbox.messages.length > 0) return true;
     if (outbox.reads.length > 0 || outbox.droppedReads.length > 0) return true;
     if (role.type === 'leader') return canBeginReads(this.#state, role) || hasAppendsDue(this.#state, role);
-    return role.type === 'follower' && role.unsentReads.length > 0;
+    return this.#state.forwarding.unsentReads.length > 0;
   }
 
   /** Returns the next work for the driver. Call `advance` with it before the next `ready`. */
@@ -278,7 +278,7 @@ export class Raft {
       if (canBeginReads(this.#state, role)) beginReads(this.#state, role);
       sendAppends(this.#state, role);
     }
-    if (role.type === 'follower') forwardReads(this.#state, role, () => this.#takeWireReadId());
+    forwardReads(this.#state, () => this.#takeWireReadId());
   }
 
   #takeWireReadId(): ReadId {

@@ -5,7 +5,6 @@ import { beginRound } from './replication.ts';
 import {
   effectiveMembership,
   envelope,
-  type FollowerState,
   type LeaderState,
   type PendingRead,
   type RaftState,
@@ -21,24 +20,12 @@ import {
 
 /** Accepts a read in any role. A later Ready returns its result. */
 export function readIndex(state: RaftState, id: ReadId): void {
-  const { role, config, outbox } = state;
-  switch (role.type) {
-    case 'leader':
-      if (!maybeQueue(state, role, { from: config.id, id })) outbox.droppedReads.push(id);
-      return;
-    case 'follower':
-      if (role.leader === null || pendingCount(role) >= config.maxPendingReads) outbox.droppedReads.push(id);
-      else role.unsentReads.push(id);
-      return;
-    case 'preCandidate':
-    case 'candidate':
-      outbox.droppedReads.push(id);
-      return;
-  }
-}
-
-function pendingCount(follower: FollowerState): number {
-  return follower.unsentReads.length + follower.forwardedReads.size;
+  const { role, config, outbox, forwarding } = state;
+  const pending = forwarding.unsentReads.length + forwarding.forwardedReads.size;
+  if (role.type === 'leader') {
+    if (!maybeQueue(state, role, { from: config.id, id })) outbox.droppedReads.push(id);
+  } else if (forwarding.to === null || pending >= config.maxPendingReads) outbox.droppedReads.push(id);
+  else forwarding.unsentReads.push(id);
 }
 
 function maybeQueue(state: RaftState, leader: LeaderState, read: PendingRead): boolean {
@@ -53,44 +40,48 @@ function maybeQueue(state: RaftState, leader: LeaderState, read: PendingRead): b
  * Sends all reads of a follower since the last Ready in one message. They get new ids, which this node has
  * not used before a restart. A late response from before the restart therefore matches none of them.
  */
-export function forwardReads(state: RaftState, follower: FollowerState, wireId: () => ReadId): void {
-  if (follower.unsentReads.length === 0 || follower.leader === null) return;
+export function forwardReads(state: RaftState, wireId: () => ReadId): void {
+  const { forwarding } = state;
+  if (forwarding.unsentReads.length === 0) return;
   const reads: ReadId[] = [];
-  for (const id of follower.unsentReads) {
+  for (const id of forwarding.unsentReads) {
     const travelling = wireId();
-    follower.forwardedReads.set(travelling, { id, ageTicks: 0 });
+    forwarding.forwardedReads.set(travelling, { id, ageTicks: 0 });
     reads.push(travelling);
   }
-  follower.unsentReads = [];
-  sendReads(state, follower, reads);
+  forwarding.unsentReads = [];
+  sendReads(state, reads);
 }
 
-function sendReads(state: RaftState, { leader }: FollowerState, reads: readonly ReadId[]): void {
-  if (leader !== null && reads.length > 0)
-    sendEarly(state, { ...envelope(state, leader), type: 'readIndexRequest', reads });
+function sendReads(state: RaftState, reads: readonly ReadId[]): void {
+  const { to } = state.forwarding;
+  if (to !== null && reads.length > 0)
+    sendEarly(state, { ...envelope(state, to.leader), type: 'readIndexRequest', reads });
 }
 
 /**
  * Repeats the reads that the leader has not answered within an election timeout, or drops them after their last attempt.
  * A read keeps its id: each attempt was sent after the read began, so the response to any of them is valid.
  */
-export function ageForwardedReads(state: RaftState, follower: FollowerState): void {
+export function ageForwardedReads(state: RaftState): void {
+  const { forwarding } = state;
   const { electionTimeoutTicks, readAttempts = 1 } = state.config;
   const repeated: ReadId[] = [];
-  for (const [travelling, read] of follower.forwardedReads) {
+  for (const [travelling, read] of forwarding.forwardedReads) {
     read.ageTicks += 1;
     if (read.ageTicks >= readAttempts * electionTimeoutTicks) {
-      follower.forwardedReads.delete(travelling);
+      forwarding.forwardedReads.delete(travelling);
       state.outbox.droppedReads.push(read.id);
     } else if (read.ageTicks % electionTimeoutTicks === 0) repeated.push(travelling);
   }
-  sendReads(state, follower, repeated);
+  sendReads(state, repeated);
 }
 
 /** Drops all reads that the leader has not answered. Their requests or responses may be lost. */
-export function dropForwardedReads(state: RaftState, follower: FollowerState): void {
-  for (const { id } of follower.forwardedReads.values()) state.outbox.droppedReads.push(id);
-  follower.forwardedReads.clear();
+export function dropForwardedReads(state: RaftState): void {
+  const { forwarding } = state;
+  for (const { id } of forwarding.forwardedReads.values()) state.outbox.droppedReads.push(id);
+  forwarding.forwardedReads.clear();
 }
 
 export function handleReadIndexRequest(state: RaftState, request: ReadIndexRequest): void {
@@ -110,12 +101,11 @@ export function refuseReads(
 }
 
 export function handleReadIndexResponse(state: RaftState, response: ReadIndexResponse): void {
-  const { role, outbox } = state;
-  if (role.type !== 'follower') return;
+  const { forwarding, outbox } = state;
   for (const travelling of response.reads) {
-    const read = role.forwardedReads.get(travelling);
+    const read = forwarding.forwardedReads.get(travelling);
     if (read === undefined) continue;
-    role.forwardedReads.delete(travelling);
+    forwarding.forwardedReads.delete(travelling);
     if (response.index === null) outbox.droppedReads.push(read.id);
     else outbox.reads.push({ id: read.id, index: response.index });
   }

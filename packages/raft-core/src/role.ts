@@ -1,9 +1,15 @@
 import { assert } from './assert.ts';
 import type { NodeId, Term } from './ids.ts';
-import { type FollowerState, type RaftState, type RoleState, resetElectionTimer } from './state.ts';
+import {
+  type FollowerState,
+  type Forwarding,
+  type RaftState,
+  type RoleState,
+  resetElectionTimer,
+} from './state.ts';
 
 export function followerState(leader: NodeId | null): FollowerState {
-  return { type: 'follower', leader, unsentReads: [], forwardedReads: new Map() };
+  return { type: 'follower', leader };
 }
 
 /**
@@ -36,23 +42,32 @@ export function adoptTerm(state: RaftState, term: Term): void {
 /**
  * Replaces this node's role, with all state that belongs to the old role. The node's own pending reads are part of that
  * state. They are reported as dropped, because only the next leader can confirm them.
+ *
+ * With several `readAttempts`, a node that only stops hearing its leader goes on asking it. A link that suddenly lags looks
+ * the same, and the leader's response is valid whenever it arrives.
  */
 export function changeRole(state: RaftState, next: RoleState): void {
+  const { forwarding, term, config } = state;
+  const keepsAsking = (config.readAttempts ?? 1) > 1 && forwarding.to?.term === term;
+  const dropped = keepsAsking ? [] : [...endForwarding(forwarding), ...ownReadsOfLeader(state)];
   // No spread: the reads may exceed the maximum number of arguments.
-  for (const id of pendingReads(state)) state.outbox.droppedReads.push(id);
+  for (const id of dropped) state.outbox.droppedReads.push(id);
+  if (next.type === 'follower' && next.leader !== null) forwarding.to = { leader: next.leader, term };
   state.role = next;
 }
 
-function pendingReads({ role, config }: RaftState): number[] {
-  switch (role.type) {
-    case 'follower':
-      return [...role.unsentReads, ...[...role.forwardedReads.values()].map((read) => read.id)];
-    case 'leader':
-      return [...role.reads.confirming.flatMap((batch) => batch.reads), ...role.reads.waiting]
-        .filter((read) => read.from === config.id)
-        .map((read) => read.id);
-    case 'preCandidate':
-    case 'candidate':
-      return [];
-  }
+/** Returns the reads that were open. */
+function endForwarding(forwarding: Forwarding): number[] {
+  const ids = [...forwarding.unsentReads, ...[...forwarding.forwardedReads.values()].map((read) => read.id)];
+  forwarding.to = null;
+  forwarding.unsentReads = [];
+  forwarding.forwardedReads.clear();
+  return ids;
+}
+
+function ownReadsOfLeader({ role, config }: RaftState): number[] {
+  if (role.type !== 'leader') return [];
+  return [...role.reads.confirming.flatMap((batch) => batch.reads), ...role.reads.waiting]
+    .filter((read) => read.from === config.id)
+    .map((read) => read.id);
 }

@@ -18,6 +18,7 @@ export interface RaftState {
   /** Changes only together with `term`, or once from null. */
   votedFor: NodeId | null;
   role: RoleState;
+  readonly forwarding: Forwarding;
   /** Ticks since the last message of a valid leader, the last granted vote or the start of an election. */
   electionElapsedTicks: number;
   /** The ticks until the next election. Drawn at random after each reset. */
@@ -48,7 +49,13 @@ export type RoleState = FollowerState | PreCandidateState | CandidateState | Lea
  */
 export interface FollowerState {
   readonly type: 'follower';
-  leader: NodeId | null;
+  readonly leader: NodeId | null;
+}
+
+/** The reads for which this node asks a leader. They may outlive a role, but never a term: see `changeRole`. */
+export interface Forwarding {
+  /** The leader of `term`. Without one, there are no such reads. */
+  to: { readonly leader: NodeId; readonly term: Term } | null;
   /** Reads that the next Ready forwards to the leader. */
   unsentReads: ReadId[];
   /** Reads that the leader has not answered, by their id on the network. */

@@ -265,6 +265,25 @@ describe('a follower or learner', () => {
     expect([electionTimeout(), solo.droppedReads]).toEqual([[], [11]]);
   });
 
+  test.each([1, 4])(
+    'with several attempts keeps asking a silent leader until the term ends (node %d)',
+    (id) => {
+      const solo = new Solo({ id, learners: [4], config: { readAttempts: 5 } });
+      solo.receive(append(solo, { from: 2, term: 2, previous: [1, 1] }));
+      read(solo, 10);
+      const { reads } = one(solo.run(), 'readIndexRequest');
+      solo.tick(25);
+      expect(solo.raft.status().leader).toBeNull();
+      read(solo, 11);
+      expect(one(solo.run(), 'readIndexRequest')).toMatchObject({ to: 2, term: 2 });
+      solo.receive({ type: 'heartbeat', ...solo.envelope(2), committed: logIndex(1), round: 1 });
+      solo.receive({ type: 'readIndexResponse', ...solo.envelope(2), reads, index: logIndex(1) });
+      expect([solo.reads, solo.droppedReads]).toEqual([[{ id: 10, index: 1 }], []]);
+      solo.receive(append(solo, { from: 3, term: 3, previous: [1, 1] }));
+      expect(solo.droppedReads).toEqual([11]);
+    },
+  );
+
   test('drops its reads after an election timeout without an answer', () => {
     const solo = following();
     read(solo, 10);

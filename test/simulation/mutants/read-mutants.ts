@@ -82,7 +82,7 @@ export const READ_MUTANTS: readonly Mutant[] = [
     scenario: 'read-forwarded-by-learner',
     edits: [
       {
-        from: `role.unsentReads.push(id);`,
+        from: `forwarding.unsentReads.push(id);`,
         to: `outbox.reads.push({ id, index: state.log.committed });`,
       },
     ],
