@@ -27,8 +27,12 @@ export const SHORT_PASS = {
     'test/e2e/security/{certificates,change-to-tls,token-change}.test.ts',
     'test/faults/{guests,identity,kill-loop,mixed-releases,waits}.test.ts',
   ],
-  /** They assert that no election happens, so each gets the machine for itself. */
-  alone: ['test/e2e/api/undo.test.ts', 'test/e2e/failures/read-flood.test.ts'],
+  /** They assert that no election happens, or that no node becomes stale, so each gets the machine for itself. */
+  alone: [
+    'test/e2e/api/undo.test.ts',
+    'test/e2e/failures/read-flood.test.ts',
+    'test/faults/lagging-learner.test.ts',
+  ],
   /** Not run, because `earlier-releases` is of the same kind. */
   represented: ['test/e2e/upgrades/earlier-hosts.test.ts', 'test/e2e/upgrades/table-layout.test.ts'],
 };

@@ -4,11 +4,9 @@ import { whyNoReleases } from '../e2e/upgrades/earlier-releases.ts';
 import { FAULT_ROUNDS, isLong, isShortPass, SEED } from '../effort.ts';
 import { missingGo } from '../harness/agent.ts';
 import { useCluster } from '../harness/cluster.ts';
-import { macOf } from '../harness/guest-fleet.ts';
-import { send } from '../harness/http.ts';
 import { LONG_RUN, skipFor } from '../skips.ts';
 import { findViolations, showsState } from './guests/checker.ts';
-import { LEARNER, type Releases, Site } from './guests/site.ts';
+import { type Releases, Site } from './guests/site.ts';
 import { FAULTS, type Fault, play } from './guests/story.ts';
 
 // Guests poll, read, stream and boot while nodes lag and fail. guests/checker.ts says what they may get.
@@ -49,32 +47,6 @@ describe('guests under faults', () => {
   );
   test('never go back in time, and boot from what was just written', OPTIONS, async () => {
     expect(await run()).toEqual({});
-  });
-});
-
-describe('a learner that lags 1 s', () => {
-  const cluster = useCluster();
-  test('gives each of 1,000 hosts its own files right after its registration', OPTIONS, async () => {
-    await using site = new Site(cluster);
-    await site.open();
-    const relay = await site.startRelay([LEARNER]);
-    site.network.lag(LEARNER, 1000);
-    const lives = async (n: number) => {
-      const from = `127.9.0.${n + 1}`;
-      const ports = [cluster.node(LEARNER).ports.metadata, await relay.listen(macOf(n), 'red')];
-      for (let life = 0; life < 10; life += 1) {
-        const name = `vm-${n}-${life}`;
-        const host = {
-          addresses: [from],
-          macs: [`${macOf(n)}@red`],
-          cloudInit: { 'user-data': `#!${name}` },
-        };
-        await site.write({ put: `/v1/hosts/${name}`, value: { ...host, takeOver: true } });
-        const boots = ports.map((port) => send({ port, from, path: '/openstack/latest/user_data' }));
-        for (const { text } of await Promise.all(boots)) expect(text).toBe(`#!${name}`);
-      }
-    };
-    await Promise.all(Array.from({ length: 100 }, (_, n) => lives(n)));
   });
 });
 

@@ -34,7 +34,9 @@ func (p *Port) gradeOf(resp *response, r *request, before floor) grade {
 	if resp.showsState(r) {
 		now, version := p.floors.of(before.cluster), resp.version()
 		// The NIC may have got newer data during a long poll. The 404 of a handover is older on purpose: see handover.ts.
-		if r.isLongPoll && resp.StatusCode != http.StatusNotFound {
+		isHandover := resp.StatusCode == http.StatusNotFound &&
+			(resp.Header.Get(hostHeader) != before.host || parseVersion(resp.Header.Get(sinceHeader)) > version)
+		if r.isLongPoll && !isHandover {
 			before = now
 		}
 		isBelow := version < before.version
@@ -74,12 +76,20 @@ func (c *choice) consider(resp *response) {
 	}
 	if resp.grade == forbidden {
 		c.problems = append(c.problems, failure{resp.node.url, fmt.Sprintf("has only version %d, which is too old for this guest", resp.version())})
-	} else if c.best == nil || cmp.Or(cmp.Compare(resp.grade, c.best.grade), compareAge(resp, c.best)) > 0 {
+	} else if c.best == nil || resp.isBetterThan(c.best) {
 		c.best, resp = resp, c.best
 	}
 	if resp != nil {
 		resp.close()
 	}
+}
+
+func (r *response) isBetterThan(other *response) bool {
+	// Between two old states, the floor must not decide. It may be no more than an invited learner's claim.
+	if min(r.grade, other.grade) >= belowFloor && max(r.grade, other.grade) < good {
+		return compareAge(r, other) > 0
+	}
+	return cmp.Or(cmp.Compare(r.grade, other.grade), compareAge(r, other)) > 0
 }
 
 // compareAge is positive if the first response counts as newer. An invited learner can claim any version.

@@ -140,6 +140,16 @@ func TestOnlyTheBarrierOfATrustedNodeLowersAFloor(t *testing.T) {
 	equal(t, len(a.requests()), before+1)
 }
 
+func TestAStaleInvitedLearnerGainsNothingByItsOwnFloor(t *testing.T) {
+	a, b, g := guestAt8(t)
+	g.sees(nodeState{health: stale, isTrusted: true}, nodeState{health: current})
+	b.onGuest(at(999))
+	g.send(get("/")).expect(200, "v999.")
+	a.onGuest(staleAt(8))
+	b.onGuest(staleAt(999))
+	g.send(get("/")).expectMark("v8.", "true")
+}
+
 func TestARestoreThatIsTakenBackLocksNoGuestOut(t *testing.T) {
 	a, b, g := guestAt8(t, hostHeader, "blue")
 	g.sees(nodeState{health: unused}, nodeState{health: current, cluster: "restored"})
@@ -195,4 +205,8 @@ func TestAnEventRaisesTheFloor(t *testing.T) {
 	b.onGuest(at(12))
 	g.send(get("/")).expect(200, "v12.")
 	equal(t, len(b.requests()), 1)
+	// The event may have shown the NIC's first host.
+	b.crash()
+	a.onGuest(staleAt(11))
+	g.send(get("/")).expect(503, unavailable)
 }

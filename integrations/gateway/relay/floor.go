@@ -86,9 +86,14 @@ func (f *floors) raise(resp *response) {
 	})
 }
 
-// raiseTo notes an event of a stream.
-func (f *floors) raiseTo(cluster string, version uint64) {
-	f.update(cluster, func(one *floor) { one.version, one.latest = max(one.version, version), version })
+// raiseTo notes an event of a stream. If the NIC had no host when the stream opened, any event may show its first one.
+func (f *floors) raiseTo(stream *response, version uint64) {
+	f.update(stream.source.cluster, func(one *floor) {
+		one.version, one.latest = max(one.version, version), version
+		if one.host == "" && version > stream.version() {
+			one.hostSince = max(one.hostSince, version)
+		}
+	})
 }
 
 // refute forgets a floor that is above the cluster's newest version, unless another request has already replaced it.

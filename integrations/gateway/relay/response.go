@@ -169,7 +169,7 @@ func (r *response) copyTo(w http.ResponseWriter, nic *floors, shouldMove func() 
 		r.idleTimer.Stop()
 		if r.isStream() {
 			if version := ids.newestIn(piece[:count]); version > 0 {
-				nic.raiseTo(r.source.cluster, version)
+				nic.raiseTo(r, version)
 			}
 		}
 		if _, err := w.Write(piece[:count]); err != nil {

@@ -97,7 +97,7 @@ func main() {
 	}
 }
 
-// recent.go replaces it.
+// openPort opens a guest's port as release 0.6.0 can. In later builds, recent.go sets a function that adds the facts of the VM.
 var openPort = func(r *relay.Relay, vm guestSettings, listener net.Listener) {
 	r.Open(relay.NIC{MAC: vm.MAC, Network: "lan"}, listener)
 }

@@ -243,7 +243,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     ...parts,
     reports,
     unregistered: new UnregisteredGuests({ networks, owners }),
-    admission: new Admission({ ...parts, callers, enroller, boots: new BootsInProgress(clock) }),
+    admission: new Admission({ ...parts, callers, enroller, clock, boots: new BootsInProgress(clock) }),
     tokens: new IdentityTokens({ ...parts, callers, clock, signer: dependencies.signer }),
     feedCatchUp,
     waiters,

@@ -67,7 +67,7 @@ test('an enrollment, and the later reads of its VM', async () => {
     expect(await response.text()).toBe('base');
   };
   await expectCosts(read, { barriers: 1, proposals: 1, reads: 27, applies: 34 });
-  await expectCosts(read, { ...LOCAL, reads: 0 });
+  await expectCosts(read, { ...LOCAL, barriers: 1, reads: 0 });
 });
 
 test.for([

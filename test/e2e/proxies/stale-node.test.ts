@@ -57,7 +57,7 @@ async function startGuest(example: (typeof ALL)[number]) {
   /** Opens a stream on each node. nginx leaves it to the node to end them, which takes a heartbeat. */
   const openStreams = () =>
     Array.from({ length: example.program === 'haproxy' ? 3 : 0 }, () => get({ Accept: 'text/event-stream' }));
-  return { readsOnly, openStreams };
+  return { get, readsOnly, openStreams };
 }
 
 test(
@@ -100,5 +100,7 @@ test(
 
     await cluster.kill9(1);
     for (const guest of guests) await guest.readsOnly('old, stale');
+    for (const guest of guests)
+      expect((await guest.get({ 'X-Metad-Stale': 'refuse' })).statusCode).toBeGreaterThan(501);
   },
 );

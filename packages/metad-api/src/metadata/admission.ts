@@ -2,6 +2,7 @@ import type { Caller, Callers } from '../hosts/callers.ts';
 import { type Checked, ok, refuse } from '../http/problem.ts';
 import type { Freshness, FreshnessResult } from '../read/freshness.ts';
 import { FAVICON } from '../view/mapping.ts';
+import type { Clock } from '../wait/deadlines.ts';
 import type { BootsInProgress } from './boots-in-progress.ts';
 import type { Enroller } from './enroller.ts';
 import type { GuestConsistency } from './guest-consistency.ts';
@@ -14,6 +15,7 @@ interface AdmissionParts {
   readonly enroller: Enroller;
   readonly freshness: Freshness;
   readonly boots: BootsInProgress;
+  readonly clock: Clock;
 }
 
 /**
@@ -31,18 +33,19 @@ export class Admission {
   /** Returns the caller at once, unless the request must wait or is refused. This is in the path of every read. */
   admit(reply: Reply): Caller | Promise<Checked<Caller>> {
     const { callers, consistency } = this.#parts;
-    if (consistency.isBoot(reply)) return this.#admitAfterBarrier(reply);
+    if (consistency.isBootAtAdmission(reply)) return this.#admitAfterBarrier(reply);
     const caller = callers.identify(reply.request);
-    if (consistency.isUnknownAtAdmission(reply, caller)) return this.#admitAfterBarrier(reply);
+    if (consistency.needsBarrierAtAdmission(reply, caller)) return this.#admitAfterBarrier(reply);
     const check = this.#check(reply, caller);
     return check === null ? caller : this.#admitAfter(check, reply, caller);
   }
 
   async #admitAfterBarrier(reply: Reply): Promise<Checked<Caller>> {
-    const { callers, consistency, boots } = this.#parts;
+    const { callers, consistency, boots, clock } = this.#parts;
+    const arrivedAt = clock.now();
     const problem = await consistency.passBarrier(reply);
     const caller = callers.identify(reply.request);
-    const check = problem ?? boots.guard(reply, caller, this.#check(reply, caller));
+    const check = problem ?? boots.guard({ reply, caller, arrivedAt }, this.#check(reply, caller));
     return check === null ? ok(caller) : await this.#admitAfter(check, reply, caller);
   }
 

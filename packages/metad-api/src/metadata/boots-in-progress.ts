@@ -14,6 +14,12 @@ const BOOT_MS = 300_000;
 const HOLD_MS = 8000;
 const MAX_BOOTS = 20_000;
 
+interface Arrival {
+  readonly reply: Reply;
+  readonly caller: Caller;
+  readonly arrivedAt: number;
+}
+
 interface Held extends Timed {
   readonly release: () => void;
 }
@@ -34,12 +40,16 @@ export class BootsInProgress {
   }
 
   /** Returns the result of a request's freshness check. Within a boot, a refusal becomes a dropped connection. */
-  guard({ path, request }: Reply, { client, via }: Caller, check: FreshnessResult): FreshnessResult {
+  guard({ reply, caller, arrivedAt }: Arrival, check: FreshnessResult): FreshnessResult {
+    const { path, request } = reply;
+    const { client, via } = caller;
     if (via !== 'connection' || client === null || path === null) return check;
     if (FIRST_FILE.test(path)) return this.#begin(client, check);
     if (check === null || !LATER_FILE.test(path) || refusesStale(request)) return check;
     const begunAt = this.#begunAt.get(client);
-    return begunAt !== undefined && this.#clock.now() - begunAt < BOOT_MS ? this.#hold(check) : check;
+    return begunAt !== undefined && this.#clock.now() - begunAt < BOOT_MS
+      ? this.#hold(check, arrivedAt + HOLD_MS)
+      : check;
   }
 
   #begin(client: string, check: FreshnessResult): FreshnessResult {
@@ -48,8 +58,7 @@ export class BootsInProgress {
     return check;
   }
 
-  async #hold(check: FreshnessResult): Promise<Problem | null> {
-    const endsAt = this.#clock.now() + HOLD_MS;
+  async #hold(check: FreshnessResult, endsAt: number): Promise<Problem | null> {
     const problem = await check;
     if (problem === null) return null;
     await new Promise<void>((release) =>

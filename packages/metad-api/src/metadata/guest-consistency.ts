@@ -2,7 +2,7 @@ import type { Caller } from '../hosts/callers.ts';
 import type { Owners } from '../hosts/owners.ts';
 import { prefersEvents } from '../http/negotiate.ts';
 import { notReached, type Problem, unavailable } from '../http/problem.ts';
-import { isWait } from '../http/query-options.ts';
+import { isLinearizable, isWait } from '../http/query-options.ts';
 import { type Freshness, refusesStale, STALE } from '../read/freshness.ts';
 import type { SharedBarriers } from '../read/shared-barriers.ts';
 import { FAVICON } from '../view/mapping.ts';
@@ -39,20 +39,28 @@ export class GuestConsistency {
    * begins. This is in the path of every read.
    */
   isBoot(reply: Reply): boolean {
-    const { request, path } = reply;
-    return path !== null && isBootRequest(request, path) && lacksBarrier(reply) && !isLongPoll(reply);
+    const { request, path, query } = reply;
+    if (path === null || !isBootRequest(request, path)) return false;
+    return lacksBarrier(reply) && (query === null || !isLinearizable(query));
+  }
+
+  /** Like `isBoot`, but leaves out long polls, which pass their barrier only when they end. */
+  isBootAtAdmission(reply: Reply): boolean {
+    return this.isBoot(reply) && !isLongPoll(reply);
   }
 
   /**
-   * Whether the caller is unknown, and must pass a barrier before its request is admitted. Most reads pass it only
+   * Whether a request that is no boot must pass a barrier before it is admitted. Most unknown clients pass it only
    * after a 404, because looking up the caller would slow down every cached read.
    */
-  isUnknownAtAdmission(reply: Reply, caller: Caller): boolean {
+  needsBarrierAtAdmission(reply: Reply, caller: Caller): boolean {
     if (caller.refusal !== undefined && caller.refusal.reason !== 'notFound') return false;
     if (caller.client === null) return lacksBarrier(reply) && !isLongPoll(reply);
     if (caller.refusal !== undefined) return lacksBarrier(reply);
     const { method } = reply.request;
-    return (method === 'POST' || method === 'PUT') && this.isUnknown(reply, caller.client);
+    // A session token is bound to the owner of the address, so one from before a handover would be refused.
+    if (method === 'PUT') return lacksBarrier(reply);
+    return method === 'POST' && this.isUnknown(reply, caller.client);
   }
 
   /** Whether the client's address has no owner on this node, and no barrier has confirmed that. */
@@ -105,7 +113,7 @@ function lacksBarrier({ barrier, query, path }: Reply): boolean {
   return barrier === null && path !== FAVICON && query?.get('consistency') !== 'local';
 }
 
-/** A long poll must begin at once. Without a version, it would miss the changes during a barrier. */
+/** A long poll must begin at once. During a barrier it could miss a change, or pass to the next owner of its address. */
 function isLongPoll({ request, query }: Reply): boolean {
   return query !== null && isWait(query) && !prefersEvents(request.header('accept'));
 }

@@ -416,7 +416,14 @@ export class MetadataApi implements WaitListener<HeldRead> {
    */
   #answerAfter(end: WaitEnd, read: Read): Answer | Promise<Answer> {
     const problem = end === 'gone' ? CLIENT_GONE : this.#freshness.findProblem();
-    return problem === null ? this.#answerIfNew(read) : this.#problemAfterWait(problem, read.form);
+    if (problem !== null) return this.#problemAfterWait(problem, read.form);
+    const { consistency } = this.#parts;
+    if (!consistency.isBoot(read.reply)) return this.#answerIfNew(read);
+    return consistency
+      .passBarrier(read.reply)
+      .then((refusal) =>
+        refusal ? this.#problemAfterWait(refusal, read.form) : this.#answerAfter(end, read),
+      );
   }
 
   /**

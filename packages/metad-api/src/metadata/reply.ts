@@ -290,19 +290,21 @@ export class Reply implements TrackedRequest, EnvelopeNotes {
    */
   #keepingVersion(error: Answer): Answer {
     const { request } = this;
-    const { seen, newest } = readNamedVersions(request, this.query);
+    // A target with an invalid path is not parsed.
+    const query = this.path === null ? new URLSearchParams(request.target.replace(/^[^?]*/, '')) : this.query;
+    const { seen, newest } = readNamedVersions(request, query);
     if (error === CONNECTION_RESET || (seen === null && newest === 0)) return error;
-    const isFromOtherCluster = this.barrier === 'passed' && newest > this.#context.feed.version;
-    const isOlder = (error.version ?? 0) < newest;
+    const isBehind = newest > this.#context.feed.version;
+    const isFromOtherCluster = isBehind && this.barrier === 'passed';
     // These two show a state. It can be too old if the address has changed hands while this node was catching up.
     if (error.status === STATUS_OF.notFound || error.status === STATUS_OF.tooLarge) {
-      const isValid = !isOlder || isFromOtherCluster || this.path === FAVICON;
-      return isValid ? error : errorAnswer(notReached(newest), seen ?? newest);
+      const isValid = (error.version ?? 0) >= newest || isFromOtherCluster || this.path === FAVICON;
+      return isValid ? error : errorAnswer(isBehind ? notReached(newest) : REASSIGNED, seen ?? newest);
     }
     // The Node.js client sends this header. Only a lower version makes its watch look for a new cluster.
     if (isFromOtherCluster && request.header('x-metad-version') !== undefined) return error;
     const { wire: _, ...unprepared } = error;
-    return { ...unprepared, version: seen ?? (isOlder ? newest : error.version) };
+    return { ...unprepared, version: seen ?? newest };
   }
 
   #fail(error: unknown): void {

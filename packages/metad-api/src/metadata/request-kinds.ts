@@ -29,5 +29,9 @@ export function isLongPollOrStream(request: ApiRequest, query: URLSearchParams |
 
 /** Whether a header names a state that the client has seen. */
 export function hasConditions(request: ApiRequest): boolean {
-  return request.header('x-metad-version') !== undefined || request.header('if-none-match') !== undefined;
+  return (
+    request.header('x-metad-version') !== undefined ||
+    request.header('if-none-match') !== undefined ||
+    request.header('last-event-id') !== undefined
+  );
 }

@@ -41,7 +41,8 @@ export class SharedBarriers {
     const { promise, resolve, reject } = Promise.withResolvers<boolean>();
     // Without a quorum, all nodes become stale together. So a proxy that asks them in turn does not wait anew at each.
     const stopTimer = clock.every(CHECK_INTERVAL_MS, () => {
-      if (staleness.isStale || clock.now() - begunAt >= BARRIER_PATIENCE_MS) resolve(false);
+      // After a pause of this thread, timers run before messages. The barrier may have passed meanwhile.
+      if (staleness.isStale || clock.now() - begunAt >= BARRIER_PATIENCE_MS) setImmediate(resolve, false);
     });
     freshness.passBarrier().then((problem) => resolve(problem === null), reject);
     const hasPassed = await promise.finally(stopTimer);

@@ -54,6 +54,7 @@ describe('a version that the node lacks', () => {
     ['?wait=true&pre_version=50', {}],
     ['?wait=true', { 'if-none-match': '"50.text"' }],
     ['', { 'if-none-match': 'W/"40", "50.json"' }],
+    ['', { 'last-event-id': '50' }],
   ];
   const STREAMS: typeof WAITS = [
     ['', { ...EVENTS, 'last-event-id': '50' }],
@@ -132,6 +133,37 @@ describe('a boot, and the verdict that a client is unknown,', () => {
     expect(await shown(await held.response)).toBe('200 new');
   });
 
+  test('get a session token of the new owner', async () => {
+    const node = await LaggingNode.open();
+    await node.write('PUT', '/v1/networks/default', { session: 'required' });
+    const catchUp = node.lag();
+    const asking = node.metadata('/latest/api/token', {
+      method: 'PUT',
+      headers: { 'x-metad-token-ttl-seconds': '60' },
+    });
+    await catchUp(() => node.register('new'));
+    const headers = { 'x-metad-token': await (await asking).text() };
+    expect(await shown(await node.metadata(USER_DATA, { headers }))).toBe('200 new');
+  });
+
+  test("get a handover from a long poll, and not the predecessor's file", async () => {
+    const node = await LaggingNode.open();
+    await node.write('PATCH', '/v1/hosts/old', { cloudInit: { 'user-data': 'secret' } });
+    const catchUp = node.lag();
+    const held = new Held(node.metadata(`${USER_DATA}?wait=true&prev_version=1&envelope=true`));
+    expect(await held.isAnswered()).toBe(false);
+    await catchUp(() => node.register('new'));
+    expect(await held.json()).toMatchObject({ access: 'changed', value: null });
+  });
+
+  test('pass the barrier at the end of a long poll', async () => {
+    const node = await LaggingNode.open();
+    node.replica.barrier = { type: 'unavailable', message: 'no quorum' };
+    const wait = '?wait=true&timeout=1';
+    expect(await shown(await node.after(1000, USER_DATA + wait))).toBe('200 old, stale');
+    expect(await shown(await node.after(1000, `/self${wait}`, STRANGER))).toBe('404 Not found, stale');
+  });
+
   test('are the only reads that need a barrier', async () => {
     const node = await LaggingNode.open();
     const { barriers } = node.replica;
@@ -170,6 +202,16 @@ describe('a boot, and the verdict that a client is unknown,', () => {
     expect(await shown(await node.after(1100, USER_DATA))).toBe('200 old, stale');
   });
 });
+
+test.each(['/%zz?prev_version=1', '/?min_version=1&max_lag=x'])(
+  'the error for %s keeps that version',
+  async (path) => {
+    const node = await LaggingNode.open();
+    await node.register('new');
+    const response = await node.metadata(path);
+    expect([response.status, versionOf(response)]).toEqual([400, 1]);
+  },
+);
 
 test('maxLag never gives way, and after meta_data.json its refusal is a dropped connection', async () => {
   const node = await LaggingNode.open();
