@@ -1,8 +1,9 @@
 import { execFileSync, spawnSync } from 'node:child_process';
+import { globSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { read } from './manual/markdown.ts';
-import { PARTS, ROOT, UNPACKAGED_PROGRAMS } from './parts.ts';
+import { PARTS, ROOT, SLOW_IN_PACKAGES, UNPACKAGED_PROGRAMS } from './parts.ts';
 
 const RUN = join(ROOT, 'test/run.ts');
 
@@ -18,6 +19,14 @@ test.for(['all', 'long'] as const)('each file that Vitest knows is in one part o
   );
   const inParts = [...PARTS[suite].values()].flat().map((file) => join(ROOT, file));
   expect(inParts.sort()).toEqual(listed.map(({ file }) => file).sort());
+});
+
+test('each slow test still has its name, so none has slipped into `npm test`', () => {
+  const patterns = SLOW_IN_PACKAGES.flatMap((pattern) => {
+    const [before, names = '', after = ''] = pattern.split(/[{}]/);
+    return names.split(',').map((name) => before + name + after);
+  });
+  expect(patterns.filter((pattern) => globSync(pattern, { cwd: ROOT }).length === 0)).toEqual([]);
 });
 
 test('no part is empty, which would make it run all files', () => {

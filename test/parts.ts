@@ -11,17 +11,75 @@ export type Parts = ReadonlyMap<string, readonly string[]>;
 
 type Patterns = Readonly<Record<string, readonly string[]>>;
 
-/** `main` is `npm test`: what needs no real node, and real nodes for each main path. */
+/** The packages' tests that take about two seconds of processor time or more, and folders with many such tests. */
+export const SLOW_IN_PACKAGES = [
+  '*/test/**/*.model',
+  'cluster-api/test/server/api/routes/cluster-app',
+  'cluster-api/test/server/config/{load-config,tls-faults}',
+  'cluster-api/test/server/daemon/{daemon.write-costs,node-ports}',
+  'cluster-api/test/server/node/calls/{forwarder,leader-calls}',
+  'cluster-api/test/server/node/consensus/node',
+  'cluster-api/test/server/node/founding/founding',
+  'cluster-api/test/server/node/snapshots/{layout-conversion,snapshots}',
+  'cluster-api/test/tools/metadctl/setup/cert',
+  'kv-store/test/{data-directory,restore,store.crash-points,store.durability,store.kill,store.repair,store}',
+  'kv-store/test/apply/command-applier',
+  'kv-store/test/apply/hosts/registration',
+  'kv-store/test/apply/settings/rejoin-records',
+  'kv-store/test/apply/tables/table-layout',
+  'kv-store/test/apply/undo/undo',
+  'kv-store/test/compare/{row-hash,state-differences}',
+  'kv-store/test/log/log-store.crash',
+  'kv-store/test/snapshots/snapshot-store',
+  'kv-store/test/state/{state-checkpoints,state-machine.first-level}',
+  'metad-api/test/boot/warnings.secrets',
+  'metad-api/test/client/{index.real-apis,watch.following}',
+  'metad-api/test/delivery/**/*',
+  'metad-api/test/hosts/{enrollment,owners}',
+  'metad-api/test/http/read-body',
+  'metad-api/test/manage/{manage-app.long-answers,manage-app.robustness,manage-app}',
+  'metad-api/test/manage/commands/named-network',
+  'metad-api/test/manage/hosts/host-permissions',
+  'metad-api/test/manage/isolation/restrictions',
+  'metad-api/test/manage/read/tree-reads',
+  'metad-api/test/manage/routes/**/*',
+  'metad-api/test/manage/write/{write.registration,write}',
+  'metad-api/test/metadata/{enroller,envelope.access,event-stream}',
+  'metad-api/test/read/{answer-cache,answer-keys,conditional,long-answers}',
+  'metad-api/test/routing/large-json',
+  'metad-api/test/wait/{entitlement-comparison,waiters}',
+  'raft-core/test/raft.cost',
+  'raft-core/test/simulation/linearizability',
+].map((pattern) => `packages/${pattern}.test.ts`);
+
+/** What `npm test` runs besides the packages' tests. Each file is named, so that no new one joins unnoticed. */
+const NAMED_IN_MAIN = [
+  'test/repository',
+  'test/manual/client',
+  'test/manual/metadctl',
+  'test/manual/pages',
+  'test/simulation/seeds',
+  // These start three or four real nodes.
+  'test/conformance/three-nodes',
+  'test/e2e/api/any-node',
+  'test/manual/tutorial',
+];
+
+const SLOW_FILES = find(...SLOW_IN_PACKAGES);
+const MAIN = [
+  ...find('packages/*/test/**/*.test.ts').filter((file) => !SLOW_FILES.includes(file)),
+  ...NAMED_IN_MAIN.map((name) => `${name}.test.ts`),
+];
+
+/** The parts after `main`. `broad` has all else that needs no real node, and real nodes for each main path. */
 const FOR_EACH_CHANGE: Patterns = {
-  main: [
-    // That model alone takes minutes.
-    'packages/*/test/**/!(rollout.model)',
-    'test/{find-programs,go,parts,repository}',
+  broad: [
+    'packages/*/test/**/*',
+    'test/{find-programs,go,parts}',
     'test/compatibility/stored-data',
     'test/manual/*',
     'test/simulation/{*,mutants/*,node/*,node/mutants/catalogue}',
     'test/operators/previews',
-    'test/e2e/api/any-node',
     'test/e2e/failures/fail-over',
     'test/e2e/gateway/shared-connections',
     'test/e2e/identity/tokens',
@@ -32,7 +90,7 @@ const FOR_EACH_CHANGE: Patterns = {
     'test/e2e/examples/tours',
     'test/e2e/security/credentials',
   ],
-  api: ['packages/*/test/**/*', 'test/{conformance,garbage}/**/*', 'test/e2e/{api,identity,proxies}/*'],
+  api: ['test/{conformance,garbage}/**/*', 'test/e2e/{api,identity,proxies}/*'],
   console: ['test/console/**/*'],
   cluster: ['test/e2e/{failures,learners,membership}/*', 'test/{faults,simulation}/**/*'],
   security: ['test/e2e/security/*'],
@@ -71,9 +129,9 @@ function find(...patterns: string[]): string[] {
 }
 
 /** A file belongs to the first part that matches it. The last part matches all, so no file is left out. */
-function divide(patterns: Patterns): Parts {
+function divide(patterns: Patterns, taken: readonly string[] = []): Parts {
   const files = find('packages/*/test/**/*.test.ts', 'test/**/*.test.ts');
-  let left = files.filter((file) => !file.startsWith('test/system/'));
+  let left = files.filter((file) => !file.startsWith('test/system/') && !taken.includes(file));
   const parts = new Map<string, readonly string[]>();
   for (const [name, own] of Object.entries(patterns)) {
     const matches = (file: string): boolean => own.some((one) => matchesGlob(file, `${one}.test.ts`));
@@ -84,7 +142,7 @@ function divide(patterns: Patterns): Parts {
 }
 
 export const PARTS = {
-  all: divide(FOR_EACH_CHANGE),
+  all: new Map([['main', MAIN], ...divide(FOR_EACH_CHANGE, MAIN)]),
   long: divide(LONG),
   system: new Map(find('test/system/**/*.test.ts').map((file) => [basename(file, '.test.ts'), [file]])),
 } satisfies Record<string, Parts>;

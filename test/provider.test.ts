@@ -13,7 +13,7 @@ import {
 import { GO_LIMIT_MS, OTHER_PACKAGES, PROVIDER_PACKAGES, runGo } from './harness/go.ts';
 import { LONG_ONLY, skipFor } from './skips.ts';
 
-// Go's own checks of the provider, and its reference. They are not in `npm test`, because the plugin framework compiles for a minute.
+// Go's own checks of the provider, and its reference. They are not in go.test.ts, because the plugin framework compiles for a minute.
 
 describe("the provider's Go code", { ...skipFor(missingGo), timeout: GO_LIMIT_MS }, () => {
   test('passes go vet', async () => {
@@ -24,7 +24,7 @@ describe("the provider's Go code", { ...skipFor(missingGo), timeout: GO_LIMIT_MS
     expect(await runGo('go', 'test', ...BUILD_FLAGS, '-vet=off', ...PROVIDER_PACKAGES)).toMatch(/^ok/m);
   });
 
-  test('adds no module to the agent, or to what `npm test` compiles', async () => {
+  test('adds no module to the agent, or to what go.test.ts compiles', async () => {
     expect(OTHER_PACKAGES).toContain(AGENT_PACKAGE);
     const imported = await runGo('go', 'list', '-deps', '-test', ...OTHER_PACKAGES);
     // The gateway makes its system calls with x/sys.

@@ -1,8 +1,10 @@
-import { spawnSync } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { randomInt } from 'node:crypto';
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { PARTS, type Parts, ROOT, UNPACKAGED_PROGRAMS } from './parts.ts';
+import { showProgress } from './progress-reporter.ts';
 
 // The command lines of `npm test`, `test:all`, `test:long` and `test:system`.
 
@@ -24,6 +26,7 @@ interface Suite {
 
 const VITEST = join(ROOT, 'node_modules/vitest/vitest.mjs');
 const MAIN_FILES = PARTS.all.get('main') ?? [];
+const BROAD_FILES = PARTS.all.get('broad') ?? [];
 const MAX_SEED = 1_000_000;
 
 /** A relative path would select every file whose path contains it. */
@@ -42,15 +45,18 @@ function forEachChange(): Suite {
   const oldest = `node@${engines.node.replace('>=', '')}.0`;
   const main: Run = { command: ['npm', 'test'] };
   const shortPass: Run = { command: [process.execPath, ...vitest([])], env: { TEST_SHORT_PASS: '1' } };
-  const rest = [...PARTS.all.values()].flat().filter((file) => !MAIN_FILES.includes(file));
+  const first = [...MAIN_FILES, ...BROAD_FILES];
+  const rest = [...PARTS.all.values()].flat().filter((file) => !first.includes(file));
   return {
     parts: runsOf(PARTS.all, {})
       .set('main', main)
       .set('short-pass', shortPass)
-      .set('oldest-node', { command: ['npx', '--yes', '--package', oldest, 'node', ...vitest(MAIN_FILES)] }),
+      .set('oldest-node', { command: ['npx', '--yes', '--package', oldest, 'node', ...vitest(first)] }),
     // In one run, the topics fill each other's gaps.
     whole: new Map<string, Run>([
       ['main', main],
+      // It fills Go's build cache for the topics, and keeps the models' load away from their nodes.
+      ['broad', { command: [process.execPath, ...vitest(BROAD_FILES)] }],
       ['topics', { command: [process.execPath, ...vitest(rest)] }],
       ['short-pass', shortPass],
     ]),
@@ -84,6 +90,14 @@ function passes({ command: [program, ...words], env }: Run): boolean {
   return status === 0;
 }
 
+/** The compiler prints nothing while it works. */
+async function passesChecks(): Promise<boolean> {
+  const stop = showProgress(() => 'checking types and style');
+  const [status] = await once(spawn('npm', ['run', 'verify'], { cwd: ROOT, stdio: 'inherit' }), 'exit');
+  stop();
+  return status === 0;
+}
+
 /** Runs all parts, also after a failure. Returns the exit code. */
 function runSuite(name: string, { parts, whole, listed, seed }: Suite, asked: readonly string[]): number {
   if (asked.includes('--list')) {
@@ -114,6 +128,7 @@ function runSuite(name: string, { parts, whole, listed, seed }: Suite, asked: re
 const [name = '', ...words] = process.argv.slice(2);
 const suite = SUITES[name]?.();
 if (suite !== undefined) process.exitCode = runSuite(name, suite, words);
+else if (!(await passesChecks())) process.exitCode = 1;
 else {
   // The words after `npm test --` select among all tests.
   const files = words.length === 0 ? MAIN_FILES : [];

@@ -12,21 +12,9 @@ const SLOWEST_FILES = 5;
  */
 export default class SummaryReporter implements Reporter {
   #isFiltered = false;
-  #filesLeft = 0;
 
   onInit({ config }: Vitest): void {
     this.#isFiltered = config.testNamePattern !== undefined;
-  }
-
-  onTestRunStart(files: readonly unknown[]): void {
-    this.#filesLeft = files.length;
-  }
-
-  /** The cursor returns to the start of the line, so that other output replaces the count. */
-  onTestModuleEnd(): void {
-    this.#filesLeft -= 1;
-    const count = this.#filesLeft > 0 ? `${this.#filesLeft} files left` : '';
-    if (process.stdout.isTTY) process.stdout.write(`\u001b[K${count}\r`);
   }
 
   onTestRunEnd(modules: readonly TestModule[], unhandledErrors: readonly unknown[]): void {

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { fileURLToPath } from 'node:url';
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config';
 import { isLong, isShortPass, SHORT_PASS } from './effort.ts';
+import { SLOW_IN_PACKAGES } from './parts.ts';
 
 // A terminal that is set up for a cluster, as in the README, must not direct the tests to it.
 for (const name of Object.keys(process.env)) if (name.startsWith('METADCTL_')) delete process.env[name];
@@ -29,15 +30,6 @@ const OWN_PROCESS = [
   'packages/metad-api/test/manage/routes/host-routes.members.test.ts',
 ];
 
-/** Tests of packages that start processes or take seconds. `npm run test:quick` skips them. */
-const SLOW = [
-  'packages/cluster-api/test/**/{backups,daemon.write-costs,exit,logger,node,node-ports,snapshots}.test.ts',
-  'packages/kv-store/test/**/{log-store.crash,restore,snapshot-store,state-checkpoints}.test.ts',
-  'packages/kv-store/test/store.{crash-points,durability,kill}.test.ts',
-  'packages/metad-api/test/**/{history-routes,long-answers,manage-app.long-answers,read-body}.test.ts',
-  'packages/raft-core/test/**/{linearizability,raft.cost}.test.ts',
-];
-
 /** The settings of most test files. */
 const SHARED_PROCESS = {
   // Test files share a process, because each leaves it clean.
@@ -52,10 +44,14 @@ const PROJECTS: TestProjectInlineConfiguration[] = [
   { extends: true, test: { name: 'own process', include: OWN_PROCESS } },
   {
     extends: true,
+    test: { ...SHARED_PROCESS, name: 'packages', include: SLOW_IN_PACKAGES, exclude: OWN_PROCESS },
+  },
+  {
+    extends: true,
     test: {
       ...SHARED_PROCESS,
       name: 'processes',
-      include: ['test/**/*.test.ts', ...SLOW],
+      include: ['test/**/*.test.ts'],
       exclude: ['test/system/**', ...SHORT_PASS.alone],
     },
   },
@@ -65,7 +61,7 @@ const PROJECTS: TestProjectInlineConfiguration[] = [
       ...SHARED_PROCESS,
       name: 'quick',
       include: ['packages/*/test/**/*.test.ts'],
-      exclude: [...OWN_PROCESS, ...SLOW],
+      exclude: [...OWN_PROCESS, ...SLOW_IN_PACKAGES],
     },
   },
 ];
@@ -107,7 +103,7 @@ export default defineConfig({
     // May exceed the number of processors, because many tests wait for an election or a start.
     maxWorkers: 4,
     // `minimal` prints only failures, each with what its test has logged.
-    reporters: ['minimal', './test/summary-reporter.ts'],
+    reporters: ['minimal', './test/progress-reporter.ts', './test/summary-reporter.ts'],
     projects: [...(isShortPass ? [SHORT_PASS_PROJECT] : PROJECTS), ALONE],
   },
 });
