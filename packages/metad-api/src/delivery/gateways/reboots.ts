@@ -91,7 +91,7 @@ function assess({ uuid, smbios }: Vm, offer: BootOffer, isShared: boolean): Verd
     return unknown('the user-data is not for cloud-init');
   const steps = found.map(([, step]) => step).join(', and ');
   const remedy = needsId
-    ? `${steps}. A new instance id makes cloud-init set the guest up again; to prevent that, first follow ${PROTECTION}`
+    ? `${steps}; a new instance id makes cloud-init treat the guest as a new machine, so first follow ${PROTECTION}`
     : `${steps}; see ${PROTECTION}`;
   return { reboot: 'at-risk', cause: found[0][0], remedy };
 }
