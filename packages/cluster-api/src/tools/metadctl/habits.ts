@@ -11,6 +11,7 @@ const ALIASES: Readonly<Record<string, string>> = {
   'cluster health': 'check health',
   'endpoint status': 'status',
   'cluster status': 'status',
+  'cluster list': 'status',
   'cluster-info': 'status',
   'member list': 'status',
   'member ls': 'status',
@@ -36,6 +37,10 @@ const TAKE_BACKUP = 'to save a backup, run metadctl backup FILE';
 const CHECK_BACKUP = 'to check a backup, run metadctl verify FILE';
 const RESTORE_BACKUP = 'to restore a backup, run metadctl cluster restore FILE';
 const ADD_MACHINE = 'to add a machine to a cluster, run metadctl init --add ADDRESS';
+const ADD_LEARNER = 'to add a running node as a learner, run metadctl member add ID ADDRESS --learner';
+const NODES =
+  'to see the nodes and their leader, run metadctl status; to change them, see metadctl member --help';
+const GRANTS = 'to see the mapping and the rules of a client, run metadctl host show ADDRESS';
 const REMOVE_NODE = 'to take a node out of its cluster, run metadctl member remove ID';
 
 /** Words that look like subcommands of `backup`. It has none, and takes such a word for the name of a file. */
@@ -57,7 +62,17 @@ const HINTS: Readonly<Record<string, string>> = {
   install: 'to make this machine a node, run metadctl setup',
   join: ADD_MACHINE,
   'cluster add': ADD_MACHINE,
-  'member add-learner': 'to add a running node as a learner, run metadctl member add ID ADDRESS --learner',
+  'member add-learner': ADD_LEARNER,
+  'add-learner': ADD_LEARNER,
+  learner: ADD_LEARNER,
+  'change-membership': 'to change the voters, run metadctl member promote ID or metadctl member demote ID',
+  node: NODES,
+  nodes: NODES,
+  leader: NODES,
+  mapping: GRANTS,
+  rule: GRANTS,
+  upgrade: 'to upgrade the nodes, run metadctl cluster upgrade --package FILE',
+  'token delete': 'to end all tokens of a name, run metadctl token revoke NAME',
   'network add': SET_NETWORK,
   'network create': SET_NETWORK,
   'profile add': SET_PROFILE,

@@ -90,6 +90,8 @@ test.each([
   ['range add 10.0.0.0/8', 2, /metadctl range set RANGE\n$/],
   ['backup list /srv/backups', 2, /^metadctl: unknown command 'backup list'; .* metadctl backups PLACE\n$/],
   ['backup verify now.backup', 2, /metadctl verify FILE\n$/],
+  ['add-learner 4', 2, /metadctl member add ID ADDRESS --learner\n$/],
+  ['rule list', 2, /metadctl host show ADDRESS\n$/],
   ['lease grant 5', 2, /values do not expire/],
   ['delete host web-1', 2, /metadctl host remove NAME\n$/],
   ['get /a --prefix', 2, /^metadctl: unknown option '--prefix'; .* all that is below it\n$/],
