@@ -106,6 +106,7 @@ const LONG: Patterns = {
   simulation: ['test/simulation/**/*'],
   operators: ['test/operators/*'],
   'fault-rounds': ['test/faults/{kill-loop,waits}'],
+  guests: ['test/faults/{guests,lagging-learner}'],
   'mixed-releases': ['test/faults/mixed-releases'],
   'bit-flips': ['test/faults/bit-flips'],
   faults: ['test/faults/**/*'],

@@ -40,7 +40,8 @@ const ADD_MACHINE = 'to add a machine to a cluster, run metadctl init --add ADDR
 const ADD_LEARNER = 'to add a running node as a learner, run metadctl member add ID ADDRESS --learner';
 const NODES =
   'to see the nodes and their leader, run metadctl status; to change them, see metadctl member --help';
-const GRANTS = 'to see the mapping and the rules of a client, run metadctl host show ADDRESS';
+const GRANTS =
+  'to see the mapping and the rules of a client, run metadctl host show ADDRESS; to change them, run metadctl host edit NAME with --path, --allow or --forbid';
 const REMOVE_NODE = 'to take a node out of its cluster, run metadctl member remove ID';
 
 /** Words that look like subcommands of `backup`. It has none, and takes such a word for the name of a file. */

@@ -142,7 +142,10 @@ export class MemberCalls {
     const outcome = await this.#ask(addr);
     const { clusterId } = this.#options;
     if (outcome.type === 'failed') {
-      const advice = this.#recordOf(id) === undefined ? `start it with --id ${id} --standby` : 'start it';
+      const advice =
+        this.#recordOf(id) === undefined
+          ? `start it with --id ${id} --standby, and name the port of its --listen_cluster`
+          : 'start it';
       const message = `node ${id} does not answer at ${addr} (${outcome.reason}): ${advice}`;
       return { refusal: { type: 'unreachable', message } };
     }

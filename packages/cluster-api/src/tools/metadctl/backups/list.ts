@@ -47,7 +47,7 @@ export async function list(
   const formatted = formatDocument(items, output, {
     table: () =>
       rows.length === 0
-        ? `${target.location} has no backups${cluster === undefined ? '' : ' of this cluster'}`
+        ? `${target.location} has no backups${cluster === undefined ? ' with the names that metadctl gives them; to check another file, run metadctl verify FILE' : ' of this cluster'}`
         : formatTable([['TIME', 'VERSION', 'SIZE', 'NAME', ''], ...rows]).replace(/ +$/gm, ''),
     value: () => items.map(({ location }) => location).join('\n'),
   });
