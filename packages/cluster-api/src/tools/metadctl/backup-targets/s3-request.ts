@@ -62,8 +62,7 @@ export class S3Refusal extends CommandError {
     const [code = ''] = textsIn(document, 'Code');
     const [sentence = ''] = textsIn(document, 'Message');
     const region = headers['x-amz-bucket-region'] ?? textsIn(document, 'Region')[0];
-    const isInOtherRegion =
-      region !== undefined && (statusCode < 400 || code === 'AuthorizationHeaderMalformed');
+    const isInOtherRegion = region !== undefined && (statusCode < 400 || WRONG_REGION.includes(code));
     const advice = isInOtherRegion ? `set AWS_REGION=${region}` : ADVICE.get(code);
     const answerText = `${statusCode} ${code}${sentence && `: ${sentence.replace(/\.$/, '')}`}`
       .trim()
@@ -74,7 +73,10 @@ export class S3Refusal extends CommandError {
   }
 }
 
+const WRONG_REGION = ['AuthorizationHeaderMalformed', 'IllegalLocationConstraintException'];
+
 const ADVICE: ReadonlyMap<string, string> = new Map([
+  ['IllegalLocationConstraintException', 'set AWS_REGION to the region of the bucket'],
   ['InvalidAccessKeyId', 'check AWS_ACCESS_KEY_ID and AWS_ENDPOINT_URL'],
   ['SignatureDoesNotMatch', 'check AWS_SECRET_ACCESS_KEY'],
   ['AccessDenied', 'check what the bucket allows this key'],

@@ -22,6 +22,12 @@ export interface S3Settings {
 
 export const ENCRYPTION_HEADER = 'x-amz-server-side-encryption';
 
+/** Amazon's partitions with a domain of their own, by the first part of their regions' names. */
+const DOMAINS = new Map([
+  ['cn', 'amazonaws.com.cn'],
+  ['eusc', 'amazonaws.eu'],
+]);
+
 const MAX_CA_BYTES = 1024 * 1024;
 
 /**
@@ -93,7 +99,8 @@ function readEndpoint(env: NodeJS.ProcessEnv): URL | undefined {
 }
 
 function baseOf(bucket: string, given: URL | undefined, region: string, env: NodeJS.ProcessEnv): string {
-  const url = given ?? new URL(`https://s3.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`);
+  const domain = DOMAINS.get(region.split('-')[0] ?? '') ?? 'amazonaws.com';
+  const url = given ?? new URL(`https://s3.${region}.${domain}`);
   const root = url.pathname.replace(/\/?$/, '/');
   // Amazon's certificate does not cover a bucket name with dots.
   const usual = given === undefined && /^[a-z\d-]+$/.test(bucket) ? 'virtual' : 'path';

@@ -115,6 +115,8 @@ const KEYS = { AWS_ACCESS_KEY_ID: 'id', AWS_SECRET_ACCESS_KEY: 'secret\n' };
 
 test.for([
   ['b-1', {}, 'https://b-1.s3.us-east-1.amazonaws.com/'],
+  ['b-1', { AWS_REGION: 'eusc-de-east-1' }, 'https://b-1.s3.eusc-de-east-1.amazonaws.eu/'],
+  ['b-1', { AWS_REGION: 'cn-north-1' }, 'https://b-1.s3.cn-north-1.amazonaws.com.cn/'],
   ['b.1', { AWS_DEFAULT_REGION: 'eu-west-1' }, 'https://s3.eu-west-1.amazonaws.com/b.1/'],
   [
     'b-1',
