@@ -5,7 +5,7 @@ import { isHostName, isWildcard } from '../../../common/values/address.ts';
 import { identifier, integer, path } from '../../../common/values/values.ts';
 import { flagParser } from '../framework/flag-parser.ts';
 import type { ProgramOptions } from '../framework/manage-command.ts';
-import type { AuthorityFlags, ClientFlags, NodeFlags } from './make-cert.ts';
+import type { AuthorityFlags, ClientFlags, LearnerFlags, NodeFlags } from './make-cert.ts';
 
 export const AUTHORITY_DAYS = 3650;
 const CLIENT_DAYS = 365;
@@ -36,6 +36,17 @@ export function certCommand({ print }: ProgramOptions): Command {
         addresses,
       ),
   ).action(async (flags: NodeFlags) => (await import('./make-cert.ts')).makeNode(flags, print));
+
+  withCommonFlags(
+    cert
+      .command('learner')
+      .description('Make the certificate of an invited learner, which can only serve.')
+      .requiredOption(
+        '--address <hosts>',
+        'IP addresses and host names of the learner, separated by commas',
+        addresses,
+      ),
+  ).action(async (flags: LearnerFlags) => (await import('./make-cert.ts')).makeLearner(flags, print));
 
   withCommonFlags(
     cert

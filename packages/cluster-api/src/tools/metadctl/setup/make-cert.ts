@@ -1,11 +1,11 @@
 import type { X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import type { NodeId } from '@metad/raft-core';
-import { issueAuthority, issueClient, issueNode } from '../../../common/certificates/issue.ts';
+import { issueAuthority, issueClient, issueNode, issueServer } from '../../../common/certificates/issue.ts';
 import type { Credentials } from '../../../common/certificates/sign.ts';
 import { type CredentialFiles, filesOf, readAuthority, writeCredentials } from './cert-files.ts';
 
-// The actions of `metadctl cert ca`, `cert node` and `cert client`. cert.ts declares the commands, and loads this file
+// The actions of the `metadctl cert` commands. cert.ts declares the commands, and loads this file
 // only when one of them runs.
 
 interface CommonFlags {
@@ -23,6 +23,8 @@ export interface NodeFlags extends CommonFlags {
   readonly address: readonly string[];
   readonly days?: number;
 }
+
+export type LearnerFlags = Omit<NodeFlags, 'id'>;
 
 export interface ClientFlags extends CommonFlags {
   readonly name: string;
@@ -62,6 +64,16 @@ export async function makeNode(flags: NodeFlags, print: Print): Promise<void> {
   tls_cert: ${files.certificate}
   tls_key: ${files.key}
   tls_ca: ${filesOf(flags.dir, 'ca').certificate}`);
+}
+
+/** The certificate names no node and no client, so its holder can't use it to join or to log in. */
+export async function makeLearner(flags: LearnerFlags, print: Print): Promise<void> {
+  const authority = readAuthority(flags.dir);
+  const learner = await issueServer(authority, { addresses: flags.address, days: flags.days });
+  const files = save(learner, `learner-${flags.address[0]}`, { authority, flags, print });
+  print(`In metad.yaml of the learner, with the paths on its machine:
+  tls_manage_cert: ${files.certificate}
+  tls_manage_key: ${files.key}`);
 }
 
 export async function makeClient(flags: ClientFlags, print: Print): Promise<void> {

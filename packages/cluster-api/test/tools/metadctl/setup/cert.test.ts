@@ -59,6 +59,17 @@ describe('the certificates', () => {
     expect(output).toContain(`tls_ca: ${join(dir, 'ca.crt')}`);
   });
 
+  test('of a learner, which can only serve', async () => {
+    await cert('ca', '--dir', dir);
+    const output = await cert('learner', '--dir', dir, '--address', '10.0.0.6,edge.example');
+    const learner = certificate('learner-10.0.0.6');
+    expect(learner.verify(certificate('ca').publicKey)).toBe(true);
+    expect(learner.checkPrivateKey(key('learner-10.0.0.6'))).toBe(true);
+    expect(learner.subjectAltName).toBe('IP Address:10.0.0.6, DNS:edge.example');
+    expect(learner.keyUsage).toEqual(['1.3.6.1.5.5.7.3.1']);
+    expect(output).toContain(`tls_manage_cert: ${join(dir, 'learner-10.0.0.6.crt')}`);
+  });
+
   test('of a node', async () => {
     await cert('ca', '--dir', dir);
     const addresses = ['10.0.0.2,Node2.Example.', '--address', 'FD00:0::2,::ffff:10.0.0.3,localhost'];
