@@ -11,6 +11,7 @@ import { getBuiltinModule } from 'node:process';
 import { fileURLToPath } from 'node:url';
 import { build } from 'rolldown';
 import { build as buildPage } from 'vite';
+import { SCRIPTS } from './src/tools/metadctl/remote/scripts.ts';
 
 const here = (path) => fileURLToPath(new URL(path, import.meta.url));
 
@@ -69,6 +70,15 @@ const leaveOut = {
   },
 };
 
+/** metadctl's scripts for other machines become part of its code, because an upgrade replaces its files while it runs. */
+const inlineScripts = {
+  name: 'inline-scripts',
+  load: {
+    filter: { id: /\/metadctl\/remote\/scripts\.ts$/ },
+    handler: () => `export const SCRIPTS = ${JSON.stringify(SCRIPTS)};`,
+  },
+};
+
 /** Vite would only warn, and the page would fail in the browser. */
 const refuseNode = {
   name: 'refuse-node',
@@ -121,7 +131,7 @@ export function bundlePrograms(dir, sourcemap, plugins = []) {
 
 function bundleGroup(group, { dir, sourcemap, plugins }) {
   return build({
-    plugins: [readWhatIsUsed, leaveOut, ...plugins],
+    plugins: [readWhatIsUsed, leaveOut, inlineScripts, ...plugins],
     input: GROUPS[group],
     platform: 'node',
     // This native addon looks for its binary next to its own files.

@@ -103,7 +103,11 @@ test('all machines are lost, and one command restores the cluster at other addre
   expect(await site.files(...THREE)).toBe(files);
   await lab.ok('10.0.0.3', 'touch /etc/asks-for-password');
 
-  await lab.crash(OPERATOR, `${restore} --checksum ${checksum}`, /after cluster.json .*emptied/);
+  const begun = await lab.crash(
+    OPERATOR,
+    `${restore} --checksum ${checksum}`,
+    /after cluster.json .*emptied/,
+  );
   const { cluster } = site.record;
   expect(await site.run('metadctl cluster renew')).toEqual(refusal(/a restore is not finished/));
   expect((await site.run('metadctl check health')).output).toContain('a restore is not finished');
@@ -114,7 +118,8 @@ test('all machines are lost, and one command restores the cluster at other addre
   expect(output).toContain(
     'metad-gateway use https://10.0.0.4:9611,https://10.0.0.5:9611,https://10.0.0.2:9611',
   );
-  expect(output).toMatch(/stopped the old node 1\n.*could not stop the old node 3 at 10\.0\.0\.3/);
+  expect(begun).toMatch(/stopped the old node 1\n.*serves the new cluster/s);
+  expect(output).toMatch(/could not stop the old node 3 at 10\.0\.0\.3 for good, so it is not retired/);
   expect(output).toContain('add them on each new machine too');
   expect(site.record.cluster).toBe(cluster);
   await site.expectWorking(['10.0.0.2', '10.0.0.4', '10.0.0.5']);

@@ -19,6 +19,8 @@ case $name in
   ssh)
     address=${*: -2:1}
     [ -d "$LAB/$address" ] || { echo "ssh: connect to host $address port 22: No route to host" >&2; exit 255; }
+    [ ! -e "$LAB/$address/etc/banner" ] || cat "$LAB/$address/etc/banner" >&2
+    [ ! -e "$LAB/$address/etc/forced-command" ] || exec sh "$LAB/$address/etc/forced-command"
     exec on "$address" "${*: -1}" ;;
   sudo)
     [ ! -e /etc/asks-for-password ] || { echo 'sudo: a password is required' >&2; exit 1; }
@@ -36,6 +38,7 @@ case $name in
   dpkg)
     case $1 in
       --print-architecture) echo amd64 ;;
+      --get-selections) [ ! -e /etc/metad.held ] || printf 'metad\t\thold\n' ;;
       --compare-versions) printf '%s\n' "$2" "$4" | sort --check=quiet --version-sort ;;
     esac ;;
   apt-get)
@@ -52,13 +55,17 @@ case $name in
       cat) [ -d /etc/metad ] || { echo 'No files found for metad.service.' >&2; exit 1; } ;;
       is-active) is_active ;;
       kill) end KILL ;;
-      stop | disable) end TERM ;;
+      is-enabled) [ ! -e /etc/metad.disabled ] ;;
+      stop) end TERM ;;
+      disable) touch /etc/metad.disabled; end TERM ;;
       reload) kill -HUP "$(cat /etc/metad.pid)" ;;
       start)
         [ "$2" = metad-backup ] || exit 0
+        [ ! -e /etc/sandbox-fault ] || { cat /etc/sandbox-fault >> /etc/backup.log; exit 1; }
         set -a; . /etc/metad/backup.env
         metadctl backup "$TARGET" --recipient "$RECIPIENT" --every "$EVERY" --keep "$KEEP" >> /etc/backup.log 2>&1 ;;
       enable)
+        rm -f /etc/metad.disabled
         is_active && exit
         cd /
         # The machines share one network, so they can't all have port 80. No signal parts the node from its file.

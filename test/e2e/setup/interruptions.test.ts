@@ -76,10 +76,11 @@ test.for(seeds(isLong ? 3 : 1))(
         const added = spares().slice(0, 2);
         for (const address of lost) await site.lose(address);
         voters = roll(2) === 0 ? [kept, ...added] : [...added, kept];
-        return `restore last.backup ${voters.join(' ')} --checksum ${checksum} --package ${file}`;
+        return `restore last.backup ${voters.join(' ')} --checksum ${checksum} --yes --package ${file}`;
       },
     };
 
+    const interrupted: string[] = [];
     for (const act of [...order, ...(isLong ? order : [])]) {
       await site.write();
       const command = `metadctl cluster ${await prepare[act]()} --ssh admin`;
@@ -88,6 +89,7 @@ test.for(seeds(isLong ? 3 : 1))(
       const killed = `timeout --preserve-status ${roll(2) === 0 ? '--foreground' : ''} -s KILL ${seconds} ${command}`;
       const first = await site.run(`${killed} > first.log 2>&1; code=$?; cat first.log; exit $code`);
       expect([0, 137], `${killed}\n${first.output}`).toContain(first.code);
+      if (first.code === 137) interrupted.push(act);
       const second = await site.run(command);
       expect(second.code, `${killed}\n${first.output}\nand then\n${second.output}`).toBe(0);
       await site.expectWorking(voters);
@@ -95,5 +97,6 @@ test.for(seeds(isLong ? 3 : 1))(
         for (const address of voters)
           await site.lab.ok(address, 'systemctl start metad-backup || { cat /etc/backup.log; false; }');
     }
+    expect(interrupted, 'each command has ended before its kill; lower SECONDS').not.toEqual([]);
   },
 );

@@ -110,6 +110,15 @@ export async function decrypterFor(files: readonly string[]): Promise<Decrypt> {
   };
 }
 
+/** Returns the public keys of the private keys in `files`. Skips lines that are none. */
+export async function recipientsOf(files: readonly string[]): Promise<string[]> {
+  const { identityToRecipient } = await import('age-encryption');
+  const outcomes = await Promise.allSettled(
+    files.flatMap(readIdentities).map(({ key }) => identityToRecipient(key)),
+  );
+  return outcomes.flatMap((outcome) => (outcome.status === 'fulfilled' ? outcome.value : []));
+}
+
 function readIdentities(file: string): { readonly key: string; readonly location: string }[] {
   const identities = readUserText(file, MAX_IDENTITY_FILE_BYTES)
     .split(/\r\n?|\n/)

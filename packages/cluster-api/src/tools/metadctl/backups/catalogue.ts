@@ -34,8 +34,7 @@ function isFull({ isLocal, isUnconfirmed }: Pick<StoredBackup, 'isLocal' | 'isUn
 export const UNKNOWN_CLUSTER = 'unknown';
 
 const NAME_PREFIX = 'metad-';
-const NAME =
-  /^metad-([\w-]{1,64})-(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z-v(\d{1,16})-[\da-f]{8}(-local)?\.backup\.gz(\.age)?$/;
+const NAME = /^metad-([\w-]{1,64})-(\d{8}T\d{6}Z-)v(\d{1,16})-[\da-f]{8}(-local)?\.backup\.gz(\.age)?$/;
 
 /** Clocks may differ by this much. */
 export const MAX_SKEW_MS = 5 * 60_000;
@@ -59,8 +58,8 @@ export function backupNameOf(
 
 /** Parses the name of a backup. Returns null for any other file. */
 export function parseBackupName(file: TargetFile): StoredBackup | null {
-  const [, cluster, year, month, day, hour, minute, second, version, local, age] = NAME.exec(file.name) ?? [];
-  const time = Date.parse(`${year}-${month}-${day}T${hour}:${minute}:${second}Z`);
+  const [, cluster, stamp = '', version, local, age] = NAME.exec(file.name) ?? [];
+  const time = timeInName(stamp);
   if (cluster === undefined || Number.isNaN(time)) return null;
   return {
     ...file,
@@ -70,6 +69,16 @@ export function parseBackupName(file: TargetFile): StoredBackup | null {
     isLocal: Boolean(local),
     isEncrypted: Boolean(age),
   };
+}
+
+/** The names of the backups that the `cluster` commands take into `pki/backups`. They sort by time. */
+export const OCCASIONAL_NAME = /^\d{8}T\d{6}Z-(before-.+|after-restore)\.backup$/;
+
+/** The time in either kind of name, in ms since 1970. NaN if there is none. */
+export function timeInName(name: string): number {
+  const [, year, month, day, hour, minute, second] =
+    /(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)Z-/.exec(name) ?? [];
+  return Date.parse(`${year}-${month}-${day}T${hour}:${minute}:${second}Z`);
 }
 
 /** Lists the backups in a target, the oldest first. `cluster` is a whole id; without it, all clusters count. */

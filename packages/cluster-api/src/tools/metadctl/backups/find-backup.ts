@@ -9,7 +9,14 @@ import { Folder } from '../backup-targets/folder.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import type { ProgramOptions } from '../framework/manage-command.ts';
 import { decrypterFor } from './age-encryption.ts';
-import { isFuture, listBackups, newestOf, parseBackupName, type StoredBackup } from './catalogue.ts';
+import {
+  isFuture,
+  listBackups,
+  newestOf,
+  OCCASIONAL_NAME,
+  parseBackupName,
+  type StoredBackup,
+} from './catalogue.ts';
 import { lacksConfirmation } from './confirmation.ts';
 
 // Resolves the arguments of `restore`, `verify` and `backups`. A source is such an argument, as the user typed it. It
@@ -51,7 +58,7 @@ export function isBackupFolder(path: string, { identity, cluster }: BackupSource
     if (names.some(isNodeFile)) return false;
     return (
       (identity ?? cluster) !== undefined ||
-      names.some((name) => parseBackupName({ name, bytes: 0 }) !== null)
+      names.some((name) => parseBackupName({ name, bytes: 0 }) !== null || OCCASIONAL_NAME.test(name))
     );
   } catch {
     return false;
@@ -83,7 +90,9 @@ export async function backupFinder(
     const all = object === undefined ? await listBackups(target) : [];
     const wanted =
       cluster ?? (newestOf(all, Date.now())?.cluster === usualCluster ? usualCluster : undefined);
-    const { name, onManifest } = object === undefined ? chooseNewest(all, target, wanted) : { name: object };
+    const others = all.length === 0 && !isUrl(source) && cluster === undefined ? readdirSync(source) : [];
+    const named = object ?? others.sort().findLast((one) => OCCASIONAL_NAME.test(one));
+    const { name, onManifest } = named === undefined ? chooseNewest(all, target, wanted) : { name: named };
     // With `--identity`, a backup that metadctl has chosen must be encrypted. Anybody who can write to the target could
     // plant an unencrypted one, even without the public key.
     const mustBeEncrypted = isTarget && decrypt !== undefined;

@@ -10,7 +10,7 @@ import {
 } from '../setup/cluster-record.ts';
 import type { ClusterContext } from './cluster-context.ts';
 import { type Access, askEach, isStatus, type Plan } from './form-cluster.ts';
-import type { KeyDirectory } from './key-directory.ts';
+import { type KeyDirectory, lackOfKeys } from './key-directory.ts';
 import { CLUSTER_PORT, endpointOf } from './node-settings.ts';
 
 // Decides which node each address is. Changes nothing.
@@ -65,14 +65,13 @@ export async function planAdditions(
 ): Promise<Plan & { readonly voters: readonly number[] }> {
   const { keys, context } = sources;
   context.refuseLostKeys();
-  if (!keys.hasTokens)
-    throw new CommandError(`${keys.path} has no keys of a cluster; name their directory with --dir`);
+  if (!keys.hasTokens) throw lackOfKeys(keys.path);
   const saved = readRecord(keys.path) ?? { nodes: [] };
   refuseDuringRestore(saved);
   const member = await findMember(saved, sources);
   if (member === undefined)
     throw new CommandError(
-      '--add: no member of the cluster answers; run metadctl status. If all data is lost, run metadctl cluster restore',
+      '--add: no member of the cluster answers; start the nodes, check that no firewall blocks port 9611, and run metadctl status',
       EXIT.unavailable,
     );
   return {

@@ -60,7 +60,10 @@ For example, three voters, and later two more:
 
 Without --ssh, run "metadctl setup FILE" on each machine, then this command again.
 After a failure, run it again. It keeps all keys, settings and data that exist,
-and never founds a second cluster.`;
+and never founds a second cluster.
+
+--add needs the directory pki, and sets up the machines. For a node that you
+have started yourself, as in a container, use "metadctl member add" instead.`;
 
 const SETUP_NOTES = `
 It needs root and the Debian package. It writes only the files that /etc/metad

@@ -13,7 +13,12 @@ const PATIENCE_MS = 5 * 60_000;
  * The lock is a socket in Linux's abstract namespace. So it needs no directory yet, and ends with its process. Other systems
  * have no such sockets, and get no lock.
  */
-export async function withLock<T>(directory: string, signal: AbortSignal, act: () => Promise<T>): Promise<T> {
+export async function withLock<T>(
+  directory: string,
+  signal: AbortSignal,
+  act: () => Promise<T>,
+  patienceMs = PATIENCE_MS,
+): Promise<T> {
   if (process.platform !== 'linux') return await act();
   const server = createServer((socket) => socket.destroy());
   const isTaken = (): Promise<boolean> =>
@@ -25,7 +30,7 @@ export async function withLock<T>(directory: string, signal: AbortSignal, act: (
   const obstacle = `another metadctl works in ${directory}`;
   await waitUntil(isTaken, (taken) => (taken ? obstacle : null), {
     signal,
-    patienceMs: PATIENCE_MS,
+    patienceMs,
     giveUp: () => conflict(`${obstacle}; run this command again when it has ended`),
   });
   try {

@@ -19,7 +19,7 @@ import {
   waitForNodes,
 } from './form-cluster.ts';
 import type { Installer } from './installer.ts';
-import { KeyDirectory } from './key-directory.ts';
+import { KeyDirectory, lackOfKeys } from './key-directory.ts';
 import { Machine } from './machine.ts';
 import { MachineInstaller } from './machine-installer.ts';
 import type { NodeFile } from './node-file.ts';
@@ -59,6 +59,8 @@ export async function init(
   const keys = new KeyDirectory(
     resolve(flags.dir ?? (flags.add && directoryOfContext(flags.context)) ?? 'pki'),
   );
+  // Before the context is looked at, because that of a personal token would be taken for another cluster's.
+  if (flags.add && existsSync(keys.path) && !keys.hasTokens) throw lackOfKeys(keys.path);
   const installer =
     ssh === undefined
       ? null

@@ -28,6 +28,12 @@ const TOKENS = ['cluster-token', 'manage-token'] as const;
 /** A certificate that ends sooner is not put on a machine. */
 const MIN_REST_MS = 30 * 86_400_000;
 
+/** A certificate and its private key, in PEM. */
+interface Pair {
+  readonly certificate: string;
+  readonly key: string;
+}
+
 /**
  * The operator's directory of a cluster, by default `pki`. Its files have the names that `metadctl cert` gives them, so the
  * runbooks work on it. A key is made only if it is missing, so each method can be repeated after a crash.
@@ -71,6 +77,29 @@ export class KeyDirectory {
       ? readdirSync(this.path).map((name) => /^learner-(.+)\.key$/.exec(name))
       : [];
     return new Map(found.flatMap((match) => (match?.[1] ? [[match[1], this.read(match[0])]] : [])));
+  }
+
+  /** The address under which a learner's private key is here. An untrusted learner can fake its settings, but not that key. */
+  addressOfLearner(key: string): string | undefined {
+    return [...this.learnerKeys()].find(([, one]) => one.trim() === key.trim())?.[0];
+  }
+
+  /** Whether a certificate has its key, is of this CA, and has not expired. */
+  accepts({ certificate, key }: Pair): boolean {
+    const found = unlessFailed(() => new X509Certificate(certificate));
+    return (
+      found !== undefined &&
+      unlessFailed(() => found.checkPrivateKey(createPrivateKey(key))) === true &&
+      this.authorities().some((authority) => isSignedBy(found, authority)) &&
+      found.validToDate.getTime() > Date.now()
+    );
+  }
+
+  /** Takes the certificate that a machine has, if it is valid. */
+  adopt(holder: Holder, pair: Pair): void {
+    if (!this.accepts(pair)) return;
+    this.write(`${nameOf(holder)}.key`, pair.key);
+    this.write(`${nameOf(holder)}.crt`, pair.certificate);
   }
 
   /** Writes the record, and the members' addresses in their files. */
@@ -122,8 +151,13 @@ export class KeyDirectory {
       namesHost(present, holder.address) &&
       // After a rotation of the CA, a certificate may be of the old one.
       this.authorities().some((authority) => isSignedBy(present, authority)) &&
-      present.validToDate.getTime() > Date.now() + MIN_REST_MS;
+      present.validToDate.getTime() > Date.now() + (this.has('ca.key') ? MIN_REST_MS : 0);
     if (renewal !== undefined || !isGood) {
+      if (!this.has('ca.key'))
+        throw new CommandError(
+          `${holder.address} needs a new certificate, but ${this.shown('ca.key')} is missing. Put it back. ` +
+            'If it is lost, use only machines that have a node, and then follow "CA rotation" (docs/operations/certificates.md)',
+        );
       const names = present?.subjectAltName?.match(/(?<=(?:^|, )(?:DNS|IP Address):)[\w.:*-]+/g) ?? [];
       const addresses = [holder.address, ...names.map((one) => (isIP(one) === 6 ? hostAddress(one) : one))];
       const options = { addresses, key, days: renewal?.days };
@@ -136,7 +170,7 @@ export class KeyDirectory {
     }
   }
 
-  pairOf(holder: Holder): { readonly certificate: string; readonly key: string } {
+  pairOf(holder: Holder): Pair {
     return { certificate: this.read(`${nameOf(holder)}.crt`), key: this.read(`${nameOf(holder)}.key`) };
   }
 
@@ -237,6 +271,13 @@ export class KeyDirectory {
       throw new CommandError(`cannot write in ${this.path}: ${reasonOf(error)}`);
     }
   }
+}
+
+export function lackOfKeys(path: string): CommandError {
+  return new CommandError(
+    `${path} has no keys of a cluster; name their directory with --dir. A new node needs ca.key, cluster-token and manage-token ` +
+      'from the directory pki that metadctl init has made. A personal token is not enough',
+  );
 }
 
 function nameOf(holder: Holder): string {

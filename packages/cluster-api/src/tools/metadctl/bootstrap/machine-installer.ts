@@ -1,16 +1,10 @@
 import { printable } from '../../shared/text.ts';
 import { CommandError } from '../framework/command-error.ts';
+import { SCRIPTS } from '../remote/scripts.ts';
 import type { RecordedNode } from '../setup/cluster-record.ts';
 import type { Installer } from './installer.ts';
 import { type Machine, readPackage } from './machine.ts';
 import { formatNodeFile, type NodeFile } from './node-file.ts';
-
-/** The user metad is made last, so it is missing after an interrupted installation. */
-const PROBE = [
-  'if ! command -v metadctl > /dev/null || ! id metad > /dev/null 2>&1; then echo missing',
-  'elif metadctl setup --help 2>&1 | grep -q "metadctl setup"; then echo ready',
-  'else echo old; fi',
-];
 
 export interface InstallerOptions {
   readonly machineAt: (address: string) => Promise<Machine> | Machine;
@@ -29,34 +23,40 @@ export class MachineInstaller implements Installer {
     this.#package = options.packageFile === undefined ? null : readPackage(options.packageFile);
   }
 
-  async prepare(addresses: readonly string[]): Promise<void> {
+  /** Returns the machines that need the package. Throws a CommandError if one can't get it. Changes nothing. */
+  async findLacking(addresses: readonly string[]): Promise<Machine[]> {
     const lacking: Machine[] = [];
     for (const address of addresses) {
       const machine = await this.#options.machineAt(address);
-      const state = await machine.run(PROBE);
+      const state = await machine.run(SCRIPTS.findPackage);
       if (state === 'missing' && this.#package !== null) lacking.push(machine);
       else expectReady(machine, state);
     }
+    return lacking;
+  }
+
+  async prepare(addresses: readonly string[]): Promise<void> {
+    const lacking = await this.findLacking(addresses);
     if (this.#package === null) return;
     for (const machine of lacking) {
-      await machine.installPackage(this.#package);
+      await machine.usePackage(this.#package, 'install');
       this.#options.print(`${machine.address}: installed the package`);
-      expectReady(machine, await machine.run(PROBE));
+      expectReady(machine, await machine.run(SCRIPTS.findPackage));
     }
   }
 
   async check(node: RecordedNode, file: NodeFile): Promise<void> {
-    await this.#setUp(node, file, '--dry_run -');
+    await this.#setUp(node, file, 'metadctl setup --dry_run -');
   }
 
   async install(node: RecordedNode, file: NodeFile): Promise<void> {
-    const output = await this.#setUp(node, file, '-');
+    const output = await this.#setUp(node, file, 'metadctl setup -');
     for (const line of output.split('\n')) this.#options.print(`${node.address}: ${printable(line)}`);
   }
 
-  async #setUp(node: RecordedNode, file: NodeFile, args: string): Promise<string> {
+  async #setUp(node: RecordedNode, file: NodeFile, command: string): Promise<string> {
     const machine = await this.#options.machineAt(node.address);
-    return machine.run([`metadctl setup ${args}`], formatNodeFile(file));
+    return machine.run(command, {}, formatNodeFile(file));
   }
 }
 

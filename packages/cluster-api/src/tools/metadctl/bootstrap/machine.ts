@@ -1,6 +1,9 @@
 import { hash } from 'node:crypto';
+import { PassThrough } from 'node:stream';
 import { readUserBytes } from '../../../common/files/user-file.ts';
+import { shellWord } from '../../shared/text.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
+import { SCRIPTS } from '../remote/scripts.ts';
 import { type Ended, type RunOptions, reasonIn, run } from './run-program.ts';
 
 const MAX_PACKAGE_BYTES = 256 * 1024 * 1024;
@@ -12,21 +15,27 @@ const MAX_FILE_BYTES = 1024 * 1024;
 const SSH_OPTIONS = ['-T', '-a', '-x', '-o', 'ConnectTimeout=20', '-o', 'ServerAliveInterval=15'];
 const SSH_FAILED = 255;
 /** A script goes on when metadctl is killed. With this lock, those of the next run wait for it. */
-const LOCK = ['umask 077', 'exec 9> /run/metadctl.lock', 'umask 022', 'flock 9'];
-/** A script prints this line first. It separates the script's output from what the user's shell prints at login. */
+const ONE_AT_A_TIME = 'set -e; umask 077; exec 9> /run/metadctl.lock; umask 022; flock 9';
+/** A script prints this line first, on both outputs. Anything before it is from the login, such as a banner. */
 const BEGIN = '-- metadctl --';
+/** Far below the time after which lock.sh gives up. */
+const HEARTBEAT_MS = 10_000;
 
-/** The commands of a script, which stops at the first that fails. The user's shell parses it first, so it has no single quote. */
-export type Script = readonly string[];
+/** The variables of a script. No value is ever written into its text, so that only {@link commandOf} quotes. */
+type Values = Readonly<Record<Uppercase<string>, string | number>>;
+
+/** Another `cluster` command holds the lock of a machine. */
+export class LockedError extends CommandError {}
 
 type Ownership = readonly [owner: `${string}:${string}`, mode: string];
 export const NODE_SECRET: Ownership = ['metad:metad', '600'];
 
-/** A machine on which metadctl runs scripts as root. They need only the programs of Debian, so they suit every release. */
+/** A machine on which metadctl runs scripts as root. */
 export class Machine {
   readonly address: string;
   readonly #user: string | null;
   readonly #signal: AbortSignal;
+  #lock: { readonly release: () => Promise<void> } | 'lost' | null = null;
 
   /** `user` logs in by SSH. Null: it is the machine of metadctl. */
   constructor(address: string, user: string | null, signal: AbortSignal) {
@@ -39,97 +48,121 @@ export class Machine {
     return this.#user === null;
   }
 
-  /** Returns the output. Throws a CommandError. */
-  async run(script: Script, input?: RunOptions['input']): Promise<string> {
-    const ended = await this.#start(['set -e', ...LOCK, `echo ${BEGIN}`, ...script].join('; '), input);
-    const start = ended.stdout.indexOf(BEGIN);
-    const stdout = ended.stdout.slice(start + BEGIN.length).trim();
-    if (start >= 0 && ended.code === 0) return stdout;
-    const reason = `${this.address}: ${reasonIn({ ...ended, stdout }).replace(/^metadctl: /m, '')}`;
-    if (start >= 0 && ended.code === SSH_FAILED)
-      throw new CommandError(`${reason}\nRun this command again when the machine is back.`, EXIT.unavailable);
-    if (start >= 0)
-      throw new CommandError(reason, ended.code === EXIT.conflict ? EXIT.conflict : EXIT.failed);
-    const advice =
-      ended.code === SSH_FAILED
-        ? `Make sure that "ssh ${this.#user}@${this.address}" works, or name another user with --ssh USER`
-        : `${this.#user} needs sudo without a password`;
-    throw new CommandError(this.isLocal ? reason : `${reason}\n${advice}.`, EXIT.unavailable);
+  /** Runs a script, which stops at the first command that fails. Returns the output. Throws a CommandError. */
+  async run(script: string, values: Values = {}, input?: RunOptions['input']): Promise<string> {
+    if (this.#lock === 'lost')
+      throw new CommandError(
+        `${this.address}: the connection that held its lock has ended; run this command again`,
+        EXIT.unavailable,
+      );
+    return this.#outputOf(await this.#start(`${ONE_AT_A_TIME}\n${script}`, values, { input }));
   }
 
   /** Returns whether a command succeeds. */
-  async test(command: string): Promise<boolean> {
-    return (await this.run([`if ${command}; then echo yes; fi`])) !== '';
+  async test(command: string, values?: Values): Promise<boolean> {
+    return (await this.run(`if ${command}; then echo yes; fi`, values)) !== '';
   }
 
   /** Returns an empty text if the file is missing. */
   async read(path: string): Promise<string> {
-    const text = await this.run([`[ ! -e ${word(path)} ] || head -c ${MAX_FILE_BYTES} ${path}`]);
+    const text = await this.run('[ ! -e "$FILE" ] || head -c "$BYTES" "$FILE"', {
+      FILE: path,
+      BYTES: MAX_FILE_BYTES,
+    });
     return text && `${text}\n`;
   }
 
-  /** Replaces a file, whole or not at all. `check` may refuse the new one, which is `$new`. */
-  async write(path: string, text: string, [owner, mode]: Ownership, check: Script = []): Promise<void> {
-    await this.run(
-      [
-        `new=${word(path)}.new`,
-        'trap "rm -f $new" EXIT',
-        'rm -f $new',
-        '(umask 077; cat > $new)',
-        `[ $(wc -c < $new) = ${Buffer.byteLength(text)} ]`,
-        `chown ${owner} $new`,
-        `chmod ${mode} $new`,
-        ...check,
-        'sync $new',
-        `mv $new ${path}`,
-      ],
-      text,
-    );
+  /** Replaces a file, whole or not at all. */
+  async write(path: string, text: string, [OWNER, MODE]: Ownership): Promise<void> {
+    await this.run(SCRIPTS.writeFile, { FILE: path, BYTES: Buffer.byteLength(text), OWNER, MODE }, text);
   }
 
-  /** Runs a script in a temporary folder with the file `metad.deb`. */
-  withPackage(bytes: Buffer, script: Script): Promise<string> {
-    return this.run(
-      [
-        'dir=$(mktemp -d -p /var/cache)',
-        'trap "rm -r $dir" EXIT',
-        'cd $dir',
-        'cat > metad.deb',
-        `echo "${hash('sha256', bytes)}  metad.deb" | sha256sum --check --quiet`,
-        // After a failure, this trap tests whether the package is damaged. Not earlier, because the test takes seconds.
-        'trap "[ \\$? = 0 ] || dpkg-deb --fsys-tarfile metad.deb > /dev/null 2>&1 || echo --package is cut off or damaged >&2; rm -r $dir" EXIT',
-        'name=$(dpkg-deb --field metad.deb Package)',
-        '[ "$name" = metad ] || { echo "--package is $name, not metad; pass metad_VERSION_ARCH.deb" >&2; exit 1; }',
-        ...script,
-      ],
-      bytes,
-    );
+  /** Checks the Debian package, or installs it, which restarts a node that runs. */
+  usePackage(bytes: Buffer, action: 'check' | 'install'): Promise<string> {
+    return this.run(SCRIPTS.package, { ACTION: action, SHA256: hash('sha256', bytes) }, bytes);
   }
 
-  /** Installs the Debian package, which restarts a node that runs. apt writes to a file, so that it continues when the connection breaks. */
-  async installPackage(bytes: Buffer): Promise<void> {
-    const install = 'apt-get install -y --reinstall -o DPkg::Lock::Timeout=300 ./metad.deb';
-    await this.withPackage(bytes, [
-      'export DEBIAN_FRONTEND=noninteractive',
-      `{ ${install} || { dpkg --configure -a; apt-get update; ${install}; }; } > log 2>&1 || { tail -n 10 log >&2; exit 1; }`,
-    ]);
+  /** Keeps other `cluster` commands off this machine, until {@link unlock} or the end of this process. */
+  async lock(holder: string): Promise<void> {
+    if (this.#lock !== null) return;
+    const [input, giveUp] = [new PassThrough(), new AbortController()];
+    const heartbeat = setInterval(() => input.write('.'), HEARTBEAT_MS).unref();
+    const held = Promise.withResolvers<null>();
+    const ended = this.#start(
+      SCRIPTS.lock,
+      { HOLDER: holder },
+      {
+        input,
+        signal: AbortSignal.any([this.#signal, giveUp.signal]),
+        onOutput: (text) => text.includes(holder) && held.resolve(null),
+      },
+    ).finally(() => {
+      clearInterval(heartbeat);
+      this.#lock = 'lost';
+    });
+    const failure = await Promise.race([held.promise, ended]);
+    if (failure?.code === EXIT.conflict)
+      throw new LockedError(`${this.address}: ${afterLogin(failure.stderr)}`, EXIT.conflict);
+    if (failure !== null) return void this.#outputOf(failure);
+    const release = async () => {
+      clearInterval(heartbeat);
+      input.end();
+      // The machine may be gone by now.
+      setTimeout(() => giveUp.abort(), 2_000).unref();
+      await Promise.allSettled([ended]);
+    };
+    this.#lock = { release };
   }
 
-  #start(script: string, input: RunOptions['input']): Promise<Ended> {
-    const options = { signal: this.#signal, input, maxOutput: 2 * MAX_FILE_BYTES };
-    if (this.#user === null) return run('sh', ['-c', script], options);
-    const command = `${this.#user === 'root' ? '' : 'sudo -n '}sh -c '${script}'`;
-    return run('ssh', [...SSH_OPTIONS, '-l', this.#user, this.address, command], options);
+  async unlock(): Promise<void> {
+    if (this.#lock !== 'lost') await this.#lock?.release();
+  }
+
+  /** Only a new survey may do this, because another command may have changed the machine meanwhile. */
+  forgetLostLock(): void {
+    if (this.#lock === 'lost') this.#lock = null;
+  }
+
+  #outputOf({ code, stdout, stderr }: Ended): string {
+    if (!stdout.includes(BEGIN)) throw this.#loginFailure({ code, stdout, stderr });
+    if (code === 0) return afterLogin(stdout);
+    const cause = reasonIn({ code, stdout: afterLogin(stdout), stderr: afterLogin(stderr) });
+    const reason = `${this.address}: ${cause.replace(/^metadctl: /m, '')}`;
+    if (code === SSH_FAILED)
+      throw new CommandError(`${reason}\nRun this command again when the machine is back.`, EXIT.unavailable);
+    throw new CommandError(reason, code === EXIT.conflict ? EXIT.conflict : EXIT.failed);
+  }
+
+  /** The cause is in the last line, after any banner. A cloud image answers root on the standard output. */
+  #loginFailure(ended: Ended): CommandError {
+    const { code, stdout, stderr } = ended;
+    const isSudo = code !== SSH_FAILED && this.#user !== 'root' && /\bsudo/.test(stderr);
+    const text = reasonIn(code === SSH_FAILED || isSudo || !stdout ? ended : { ...ended, stderr: '' });
+    const reason = `${this.address}: ${text.split('\n').at(-1)?.slice(0, 500)}`;
+    const advice = isSudo
+      ? `${this.#user} needs sudo without a password`
+      : `Make sure that "ssh ${this.#user}@${this.address}" works, or name another user with --ssh USER`;
+    return new CommandError(this.isLocal ? reason : `${reason}\n${advice}.`, EXIT.unavailable);
+  }
+
+  #start(script: string, values: Values, more: Partial<RunOptions>): Promise<Ended> {
+    const options = { signal: this.#signal, maxOutput: 2 * MAX_FILE_BYTES, ...more };
+    const command = commandOf(`echo ${BEGIN}; echo ${BEGIN} >&2\n${script}`, values);
+    if (this.#user === null) return run('sh', ['-c', `exec ${command}`], options);
+    const sudo = this.#user === 'root' ? '' : 'sudo -n ';
+    return run('ssh', [...SSH_OPTIONS, '-l', this.#user, this.address, sudo + command], options);
   }
 }
 
-/** Returns a path that can stand in a script as it is. Throws a CommandError for any other. */
-export function word(path: string): string {
-  if (/^(\/[\w.+@:-]+)+\/?$/.test(path)) return path;
-  throw new CommandError(
-    `expected an absolute path of letters, digits and ._+@:-, not ${JSON.stringify(path)}`,
-    EXIT.usage,
-  );
+/** The user's shell parses the command first, and not every shell can quote a line break. So each line is one word. */
+export function commandOf(script: string, values: Values): string {
+  const assignments = Object.entries(values).map(([name, value]) => `${name}=${shellWord(String(value))}`);
+  const lines = [...assignments, script].join('\n').split('\n');
+  return ['sh', '-c', 'eval "$(printf "%s\\n" "$@")"', 'sh', ...lines].map(shellWord).join(' ');
+}
+
+function afterLogin(output: string): string {
+  return (output.includes(BEGIN) ? output.slice(output.indexOf(BEGIN) + BEGIN.length) : output).trim();
 }
 
 export function readPackage(file: string): Buffer {

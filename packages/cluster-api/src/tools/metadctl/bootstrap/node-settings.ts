@@ -12,7 +12,7 @@ export const SETTINGS_FILE = `${SETTINGS_DIR}/metad.yaml`;
 export const OWN_KEYS = `${SETTINGS_DIR}/pki`;
 export const DATA_DIR = '/var/lib/metad';
 export const CLUSTER_PORT = 21_001;
-const MANAGE_PORT = 9611;
+export const MANAGE_PORT = 9611;
 
 type Addressed = Pick<RecordedNode, 'address'>;
 export type Settings = ReadonlyMap<string, unknown>;

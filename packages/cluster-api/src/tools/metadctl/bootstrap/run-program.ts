@@ -23,13 +23,15 @@ export interface RunOptions {
   readonly input?: string | Buffer | Readable | undefined;
   /** How many characters of the standard output to keep. */
   readonly maxOutput?: number;
+  /** Called with the standard output so far, whenever the program has written something. */
+  readonly onOutput?: (stdout: string) => void;
 }
 
 /** Runs a program without a shell. Throws a CommandError only if it can't be started, or its input can't be read. */
 export async function run(
   program: string,
   args: readonly string[],
-  { signal, input, maxOutput = MAX_OUTPUT_CHARS }: RunOptions,
+  { signal, input, onOutput, maxOutput = MAX_OUTPUT_CHARS }: RunOptions,
 ): Promise<Ended> {
   const child = spawn(program, args, {
     signal,
@@ -39,6 +41,7 @@ export async function run(
   for (const name of ['stdout', 'stderr'] as const)
     child[name].setEncoding('utf8').on('data', (text: string) => {
       output[name] = (output[name] + text).slice(name === 'stdout' ? -maxOutput : -MAX_OUTPUT_CHARS);
+      onOutput?.(output.stdout);
     });
   // A program that fails may not read its input. Its exit code tells more than the broken pipe.
   child.stdin.on('error', () => child.stdin.destroy());

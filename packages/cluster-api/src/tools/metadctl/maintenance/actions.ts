@@ -1,5 +1,6 @@
 // The code of the `cluster` commands, which is loaded as a whole: an upgrade of this machine replaces its files.
 
+export { abandonRestore } from './abandon.ts';
 export { scheduleBackups } from './backup-schedule.ts';
 export { withCluster } from './known-cluster.ts';
 export { addLearner } from './learner.ts';

@@ -1,36 +1,33 @@
-import { existsSync, mkdirSync } from 'node:fs';
+import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { readUserText } from '../../../common/files/user-file.ts';
 import { printable } from '../../shared/text.ts';
 import { isUrl } from '../backup-targets/backup-target.ts';
-import { encrypterFor } from '../backups/age-encryption.ts';
+import { encrypterFor, recipientsOf } from '../backups/age-encryption.ts';
 import { backUp } from '../backups/backup-to-file.ts';
 import { connectionTo } from '../bootstrap/form-cluster.ts';
-import { type Machine, NODE_SECRET, word } from '../bootstrap/machine.ts';
+import { type Machine, NODE_SECRET } from '../bootstrap/machine.ts';
 import { endpointOf, SETTINGS_DIR } from '../bootstrap/node-settings.ts';
 import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
 import { withConnection } from '../framework/manage-command.ts';
+import { SCRIPTS } from '../remote/scripts.ts';
 import { type RecordedNode, votersOf } from '../setup/cluster-record.ts';
-import { InstalledNode } from './installed-node.ts';
 import type { KnownCluster } from './known-cluster.ts';
+import { expectNode } from './plans/plan.ts';
+import { planSchedule } from './plans/upkeep-plans.ts';
+import { bucketFor, bucketIn, ENV, findSchedule, format, KEY, type Schedule } from './schedule-file.ts';
+import { surveyWithQuorum } from './survey.ts';
 
-// The settings and the credential of the timer `metad-backup`. Each voter has them, and asks its own node. The key directory
-// has a copy, for the day when all machines are lost.
+// Sets up the timer `metad-backup`. New settings replace the present ones only after they have stored a backup.
 
-/** The variables of backup.env, without those that say how to reach the node. */
-export type Schedule = Readonly<Record<string, string>>;
-
-const ENV = 'backup.env';
 /** A node must not be able to read or change the settings of the backups. */
 const ROOT_SECRET = ['root:root', '600'] as const;
 const TOKEN = 'backup-token';
-export const KEY = 'backup.key';
-const OF_BUCKET = /^(AWS_(?!PROFILE|DEFAULT_PROFILE|PAGER)\w+|(HTTPS?|NO)_PROXY)$/i;
 /** The sandbox of metad-backup.service makes these folders read-only, inaccessible or temporary. */
 const HIDDEN_FOLDER = /^\/(home|root|tmp|var\/tmp|usr|etc|boot|var\/lib\/metad)(\/|$)/;
 
 export interface ScheduleFlags {
   readonly recipient?: string;
+  readonly identity?: readonly string[];
   readonly every?: string;
   readonly keep?: string;
 }
@@ -42,128 +39,132 @@ export async function scheduleBackups(
   cluster: KnownCluster,
 ): Promise<void> {
   const { keys } = cluster;
-  await cluster.refreshWithQuorum();
+  const { machines: survey } = await surveyWithQuorum(() => [], cluster);
   const voters = votersOf(cluster.record);
-  const machines: Machine[] = [];
-  for (const { address } of voters) machines.push((await InstalledNode.expect(address, cluster)).machine);
+  for (const { address } of voters) expectNode(survey, address, { leavesProcess: true });
+  const machines = voters.map(({ address }) => survey.at(address).machine);
   const before = (await findSchedule(machines, cluster)) ?? {};
   const target = named ?? before.TARGET;
   if (target === undefined) throw new CommandError('name a bucket or a folder', EXIT.usage);
-  if (!isUrl(target) && HIDDEN_FOLDER.test(word(target)))
+  if (HIDDEN_FOLDER.test(folderOf(target)))
     throw new CommandError(
       `the timer can't write to ${target}; choose a folder such as /srv/metad`,
       EXIT.usage,
     );
-  const bucket = bucketIn(named !== undefined && process.env.AWS_ACCESS_KEY_ID ? process.env : before);
-  const hadKey = keys.has(KEY);
-  const schedule = await keys.tentatively(async () => {
-    const wanted = {
-      TARGET: target,
-      RECIPIENT: flags.recipient ?? before.RECIPIENT ?? (await ownRecipient(cluster)),
-      EVERY: flags.every ?? before.EVERY ?? '1d',
-      KEEP: flags.keep ?? before.KEEP ?? 'all',
-      ...(isUrl(target) && bucket),
-    };
-    await encrypterFor([wanted.RECIPIENT]);
-    for (const machine of machines) await checkTarget(wanted, machine);
-    return wanted;
-  });
+  const wanted: Schedule = {
+    TARGET: target,
+    EVERY: flags.every ?? before.EVERY ?? '1d',
+    KEEP: flags.keep ?? before.KEEP ?? 'all',
+    ...(isUrl(target) && (named === undefined ? bucketIn(before) : bucketFor(process.env, before))),
+  };
+  if (wanted.AWS_SESSION_TOKEN)
+    cluster.warn(
+      'AWS_SESSION_TOKEN belongs to a temporary key, and the backups will stop when it expires; use a permanent key',
+    );
+  const recipient = flags.recipient ?? before.RECIPIENT;
+  if (recipient !== undefined) await encrypterFor([recipient]);
+  const ownKey = keys.has(KEY) ? [join(keys.path, KEY)] : [];
+  const isOwn = recipient === undefined || (await opens(ownKey, recipient));
+  const planned = isOwn || (await opens(flags.identity ?? [], recipient));
+  if (flags.identity && !planned)
+    throw new CommandError(
+      '--identity: none of these keys would open the backups; check --recipient',
+      EXIT.usage,
+    );
+  for (const machine of machines)
+    await machine.run(SCRIPTS.trySchedule, { ACTION: 'check', FOLDER: folderOf(target) }, format(wanted, ''));
+  const present = await opens(ownKey, before.RECIPIENT);
+  if (
+    !(await cluster.agreesTo(planSchedule(survey, { voters, target, opens: { present, planned } }), survey))
+  )
+    return;
+
+  const schedule = { ...wanted, RECIPIENT: recipient ?? (await ownRecipient(cluster)) };
   await cluster.save();
-  if (!hadKey && keys.has(KEY)) cluster.print(`wrote the key of the backups to ${keys.shown(KEY)}`);
+  if (ownKey.length === 0 && keys.has(KEY))
+    cluster.print(`wrote the key of the backups to ${keys.shown(KEY)}`);
   await installSchedule(schedule, voters, cluster);
   cluster.print(
-    `Keep a copy of ${keys.shown()} at another site: a restore needs it${keys.has(KEY) ? '' : ', and your private key'}.`,
+    `Keep a copy of ${keys.shown()} at another site: a restore needs it${isOwn ? '' : ', and your private key'}.`,
   );
 }
 
-export function bucketIn(variables: Readonly<Record<string, string | undefined>>): Schedule {
-  return Object.fromEntries(Object.entries(variables).filter(([name]) => OF_BUCKET.test(name))) as Schedule;
+/** Empty for a bucket. */
+function folderOf(target: string): string {
+  if (isUrl(target)) return '';
+  if (/^(\/[\w.+@:-]+)+\/?$/.test(target)) return target;
+  throw new CommandError(
+    `expected an absolute path of letters, digits and ._+@:-, not ${JSON.stringify(target)}`,
+    EXIT.usage,
+  );
+}
+
+/** Whether a private key in these files opens a backup for `recipients`. */
+async function opens(files: readonly string[], recipients = ''): Promise<boolean> {
+  return (await recipientsOf(files)).some((one) => recipients.split(/[\s,]+/).includes(one));
 }
 
 async function ownRecipient({ keys }: KnownCluster): Promise<string> {
   const age = await import('age-encryption');
   if (!keys.has(KEY)) keys.write(KEY, `${await age.generateIdentity()}\n`);
-  return age.identityToRecipient(/^AGE-SECRET-KEY-\S+/m.exec(keys.read(KEY))?.[0] ?? '').catch(() => {
-    throw new CommandError(`${keys.shown(KEY)} has no key from age-keygen; pass --recipient`);
-  });
+  const [recipient] = await recipientsOf([join(keys.path, KEY)]);
+  if (recipient !== undefined) return recipient;
+  throw new CommandError(`${keys.shown(KEY)} has no key from age-keygen; pass --recipient`);
 }
 
-/** The variables travel on standard input, because every user of a machine can read a command line. */
-async function checkTarget(schedule: Schedule, machine: Machine): Promise<void> {
-  const folder = isUrl(schedule.TARGET ?? '') ? null : '"$TARGET"';
-  const check =
-    folder === null
-      ? 'runuser -u metad -- metadctl backups "$TARGET" > /dev/null'
-      : `[ ! -e ${folder} ] || runuser -u metad -- test -d ${folder} -a -w ${folder} || { echo "the user metad must be able to write in $TARGET" >&2; exit 1; }`;
-  await machine.run(
-    ['cd /', 'while IFS= read -r line; do export "$line"; done', check],
-    format(schedule, ''),
-  );
-}
-
-/**
- * Reads the backup.env of the first machine that has one, because the operator may have edited it there. Otherwise it
- * reads the one in the key directory, or the one beside `pki`, where the guide of release 0.6.0 put it.
- */
-export async function findSchedule(
-  machines: readonly Machine[],
-  { keys }: KnownCluster,
-): Promise<Schedule | null> {
-  for (const machine of machines) {
-    const schedule = parse(await machine.read(`${SETTINGS_DIR}/${ENV}`));
-    if (schedule !== null) return schedule;
-  }
-  const file = [join(keys.path, ENV), keys.path.replace(/(?<=\/)pki$/, ENV)].find(
-    (path) => path.endsWith(ENV) && existsSync(path),
-  );
-  return file === undefined ? null : parse(readUserText(file));
-}
-
-/** Gives the voters the schedule, runs the timer's service once on each, and makes sure of a new backup. */
+/** Stores a backup with the schedule. Only then does it give the voters the schedule, and run the timer's service once on each. */
 export async function installSchedule(
   schedule: Schedule,
   voters: readonly RecordedNode[],
   cluster: KnownCluster,
 ): Promise<void> {
   const token = await workingToken(cluster);
-  const startedMs = performance.now();
-  cluster.keys.write(ENV, format(schedule));
+  const FOLDER = folderOf(schedule.TARGET ?? '');
+  // The token comes first on all, because the present schedule needs it too if it is new.
+  for (const { address } of voters) {
+    const machine = await cluster.machineAt(address);
+    await machine.write(`${SETTINGS_DIR}/${TOKEN}`, token, NODE_SECRET);
+    if (FOLDER)
+      await machine.run('[ -e "$FOLDER" ] || install -d -o metad -g metad -m 700 "$FOLDER"', { FOLDER });
+  }
   for (const node of voters) {
     const machine = await cluster.machineAt(node.address);
-    const folder = isUrl(schedule.TARGET ?? '') ? null : word(schedule.TARGET ?? '');
-    if (folder !== null)
-      await machine.run([`[ -e ${folder} ] || install -d -o metad -g metad -m 700 ${folder}`]);
-    await machine.write(`${SETTINGS_DIR}/${TOKEN}`, token, NODE_SECRET);
-    const connection = {
+    const settings = {
+      ...schedule,
       METADCTL_ENDPOINTS: endpointOf(node),
       METADCTL_CA: `${SETTINGS_DIR}/ca.crt`,
       METADCTL_TOKEN_FILE: `${SETTINGS_DIR}/${TOKEN}`,
     };
-    await machine.write(`${SETTINGS_DIR}/${ENV}`, format({ ...schedule, ...connection }), ROOT_SECRET);
-    await machine.run([
-      'systemctl start metad-backup.timer',
-      'systemctl start metad-backup 2> /dev/null || { echo "the backup has failed:"; journalctl -q -o cat -n 3 -t metad-backup; exit 1; }',
-    ]);
+    if (node === voters[0]) await storeFirstBackup(settings, machine, cluster);
+    await machine.write(`${SETTINGS_DIR}/${ENV}.next`, format(settings), ROOT_SECRET);
+    await machine.run(SCRIPTS.swapSchedule);
+    if (node === voters[0]) cluster.keys.write(ENV, format(schedule));
     cluster.print(
       `${node.address}: backs up to ${printable(`${schedule.TARGET} every ${schedule.EVERY ?? '1d'}`)}`,
     );
   }
-  const findNew = async () => {
-    const last = (await cluster.waitFor(({ leader }) => (leader ? null : 'the cluster has no leader'))).leader
-      ?.last_backup;
-    return last && last.age_ms <= performance.now() - startedMs ? last : null;
-  };
-  // The service does nothing if this period has a backup already. But that one may be encrypted for another key.
-  if ((await findNew()) === null) await (await cluster.machineAt(voters[0]?.address ?? '')).run(BACK_UP_NOW);
-  const last = await findNew();
-  if (last === null) throw new CommandError('the cluster has recorded no backup; run metadctl check data');
-  cluster.print(printable(`wrote ${last.location}, with the checksum ${last.checksum}`));
 }
 
-const BACK_UP_NOW = [
-  `cd /; set -a; . ${SETTINGS_DIR}/${ENV}; TMPDIR=/var/tmp`,
-  'runuser -u metad -- metadctl backup "$TARGET" --recipient "$RECIPIENT" > /dev/null',
-];
+async function storeFirstBackup(settings: Schedule, machine: Machine, cluster: KnownCluster): Promise<void> {
+  const startedMs = performance.now();
+  // With a period, the cluster watches the place at once. But nothing is stored if that period has a backup already.
+  for (const PERIOD of [settings.EVERY ?? '1d', '']) {
+    await machine
+      .run(SCRIPTS.trySchedule, { ACTION: 'store', PERIOD }, format(settings, ''))
+      .catch((error: unknown) => {
+        if (error instanceof CommandError)
+          error.message += '\nThe backup has failed, so no schedule was changed.';
+        throw error;
+      });
+    const view = await cluster.waitFor(({ leader }) => (leader ? null : 'the cluster has no leader'));
+    const last = view.leader?.last_backup;
+    if (last && last.age_ms <= performance.now() - startedMs)
+      return cluster.print(printable(`wrote ${last.location}, with the checksum ${last.checksum}`));
+  }
+  throw new CommandError(
+    'the cluster has recorded no backup, so no schedule was changed; run metadctl check data',
+  );
+}
 
 /** After a move, the timer finds its node at the new address. */
 export async function moveSchedule(node: RecordedNode, machine: Machine): Promise<void> {
@@ -209,22 +210,4 @@ export async function backUpBesideKeys(occasion: string, cluster: KnownCluster):
   await cluster.withSession(({ client, signal, warn }) =>
     backUp(client.cluster, { file, replaces: true, local: false, signal, print, warn }),
   );
-}
-
-function parse(text: string): Schedule | null {
-  const lines = [...text.matchAll(/^[ \t]*(?!METADCTL_)(\w+)=[ \t]*(["']?)(.*?)\2[ \t\r]*$/gm)];
-  const schedule = Object.fromEntries(lines.map(([, name, , value]) => [name, value]));
-  return schedule.TARGET ? schedule : null;
-}
-
-/** systemd and the shell read single quotes alike. */
-function format(schedule: Schedule, quote = "'"): string {
-  const lines = Object.entries(schedule).map(([name, value]) => {
-    if (/^[^\p{C}']{0,8192}$/u.test(value)) return `${name}=${quote}${value}${quote}\n`;
-    throw new CommandError(
-      `${name}: expected up to 8192 printable characters, without a single quote`,
-      EXIT.usage,
-    );
-  });
-  return lines.join('');
 }

@@ -1,10 +1,11 @@
 import { dirname } from 'node:path';
-import { Command, InvalidArgumentError } from 'commander';
+import { Command, InvalidArgumentError, Option } from 'commander';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { identifier, path } from '../../../common/values/values.ts';
 import { printable } from '../../shared/text.ts';
 import { clusterOption, identityOption, parseKeep, parsePeriod } from '../backups/backup-commands.ts';
 import { addAddress, nodeAddress, userName } from '../bootstrap/commands.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
 import { flagParser } from '../framework/flag-parser.ts';
 import { connectionFlagsOf, type ProgramOptions } from '../framework/manage-command.ts';
 import { daysOption } from '../setup/cert.ts';
@@ -54,6 +55,7 @@ export function clusterCommand(options: ProgramOptions): Command {
       '--recipient <keys>',
       'Public keys of age, separated by commas. Default: that of a new pki/backup.key',
     )
+    .addOption(identityOption())
     .option('--every <time>', 'Period of the backups. Default: 1d', checkedBy(parseTimerPeriod))
     .option('--keep <count>', 'How many backups stay. Default: all', checkedBy(parseKeep))
     .addHelpText('after', SCHEDULE_NOTES)
@@ -68,6 +70,7 @@ export function clusterCommand(options: ProgramOptions): Command {
     .option('--tokens', 'Let it pass on requests for identity tokens')
     .option('--force', 'Also at the address of a former voter')
     .option(...NEW_PACKAGE)
+    .addHelpText('after', TWINS.learner)
     .action((address, flags) => run(flags, (code, cluster) => code.addLearner(address, flags, cluster)));
 
   group
@@ -76,36 +79,50 @@ export function clusterCommand(options: ProgramOptions): Command {
     .argument('<id>', 'The voter', flagParser(identifier()))
     .argument('[address]', 'A new machine. Default: the same one, whose data is set aside', nodeAddress)
     .option(...NEW_PACKAGE)
+    .addHelpText('after', TWINS.replace)
     .action((id, address, flags) => run(flags, (code, cluster) => code.replace(id, address, cluster)));
 
   group
     .command('move')
     .description('Move nodes to the new addresses of their machines.')
     .argument('<addresses...>', 'The new addresses', addAddress)
-    .option('--force', `${NO_QUORUM}, and leave gateways of 0.6.0 behind`)
+    .option('--force', `${NO_QUORUM}, and leave gateways behind`)
+    .addHelpText('after', TWINS.move)
     .action((addresses, flags) => run(flags, (code, cluster) => code.move(addresses, cluster)));
 
   group
     .command('restore')
     .description('Make a new cluster from a backup, on old or new machines.')
-    .argument('<source>', 'A backup, or a folder or s3://BUCKET/PREFIX for its newest')
+    .argument('[source]', 'A backup, or a folder or s3://BUCKET/PREFIX for its newest')
     .argument('[addresses...]', 'The machines of the voters. Default: the present ones', addAddress)
     .option(
       '--checksum <hex>',
-      'Ask no question if the checksum of the backup begins like this',
+      'Ask no question if the checksum of the backup begins like this, unless a node has newer data',
       parseChecksum,
     )
-    .option('--yes', 'Ask no question, whatever the checksum is')
-    .option('--force', 'Also if the cluster has a quorum')
+    .option('--force', 'Also if the cluster has a quorum, or may have one')
+    .addOption(
+      new Option('--abandon', 'Give up an unfinished restore, and keep the old cluster').conflicts([
+        'checksum',
+        'force',
+      ]),
+    )
     .addOption(identityOption())
     .addOption(clusterOption())
     .option(...NEW_PACKAGE)
-    .action((source, addresses, flags) =>
-      run(flags, (code, cluster) => code.restore(source, addresses, flags, cluster)),
-    );
+    .addHelpText('after', TWINS.restore)
+    .action((source, addresses, flags) => {
+      if ((source === undefined) !== (flags.abandon === true))
+        throw new CommandError('name a backup, or pass --abandon without one', EXIT.usage);
+      return run(flags, (code, cluster) =>
+        flags.abandon ? code.abandonRestore(cluster) : code.restore(source, addresses, flags, cluster),
+      );
+    });
 
   for (const command of group.commands)
     command
+      .option('--dry_run', 'Show the machines and the plan, and change nothing')
+      .option('--yes', 'Answer each question with yes')
       .option(
         '--ssh <user>',
         'root, or a user with sudo. Default: that of the last change, or root',
@@ -122,12 +139,28 @@ export function clusterCommand(options: ProgramOptions): Command {
 
 const NOTES = `
 These commands need the directory pki, and the Debian package on the machines.
-Each checks all machines before it changes the first, and deletes no data.
-After a failure or an interruption, run it again.`;
+Each asks all machines over SSH before it changes the first, and deletes no data.
+Only one runs at a time. After a failure or an interruption, run it again.`;
+
+const TWINS = {
+  learner: `
+This sets up the machine over SSH. For a learner that you start yourself, as in a
+container or from an image, use "metadctl member invite" instead.`,
+  replace: `
+This sets up the machine over SSH. If you start the new node yourself, as in a
+container, use "metadctl member replace", which changes only the membership.`,
+  move: `
+This changes the settings and the certificates over SSH, and restarts the nodes.
+If you do that yourself, use "metadctl member move", which changes only the membership.`,
+  restore: `
+This retires the old nodes and sets up all voters, over SSH. Without SSH or the Debian
+package, use "metadctl restore", which only writes the data directory of one node.`,
+};
 
 const SCHEDULE_NOTES = `
-If you name a bucket, the voters get the AWS_ variables and the proxy of your environment;
-see metadctl backup --help. What you leave out stays as it was.`;
+If you name a bucket, the voters get those variables of your environment that
+metadctl backup --help lists. What you leave out stays as it was. The present
+schedule stays unless the new one has stored a backup.`;
 
 const MEMBERSHIP_CHANGES = ['add', 'promote', 'demote', 'remove', 'replace', 'move'];
 

@@ -1,9 +1,10 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { GatewayStatus } from '@metad/metad-api/client';
 import { printable, shellWord } from '../../shared/text.ts';
 import { endpointOf } from '../bootstrap/node-settings.ts';
 import { registerOwnGateway } from '../bootstrap/own-gateway.ts';
-import { statusOf } from '../framework/command-error.ts';
-import { votersOf } from '../setup/cluster-record.ts';
+import { conflict, statusOf } from '../framework/command-error.ts';
+import { type RecordedNode, votersOf } from '../setup/cluster-record.ts';
 import type { KnownCluster } from './known-cluster.ts';
 
 // What a change of the nodes means for the gateways.
@@ -11,6 +12,10 @@ import type { KnownCluster } from './known-cluster.ts';
 type Gateway = Pick<GatewayStatus, 'name' | 'state' | 'release'>;
 
 const MAX_NAMES = 20;
+/** Twice the longest time between two probes of a gateway. It learns new addresses only from a node that it knows. */
+const LEARN_MS = 10_000;
+/** Then a gateway needs up to 5 s to fail, calls a member unreachable after 20 s, and says so with its next probe. */
+const REPORT_MS = LEARN_MS + 30_000;
 
 /** From a node of release 0.6.0, it gets only the names of the gateways, without their state and release. */
 export function listGateways(cluster: KnownCluster): Promise<readonly Gateway[]> {
@@ -35,6 +40,36 @@ export function namesOf(gateways: readonly Gateway[]): string {
   );
 }
 
+/** Throws a CommandError if a gateway reaches none of the `others`, and so would lose the cluster when `last` moves. */
+export async function expectGatewaysAt(
+  others: readonly RecordedNode[],
+  last: RecordedNode,
+  cluster: KnownCluster,
+): Promise<void> {
+  if (others.length === 0) return;
+  const active = (await listGateways(cluster)).filter(({ state }) => ['up', 'unknown'].includes(state));
+  if (active.length === 0) return;
+  const waitMs = cluster.isForced ? LEARN_MS : REPORT_MS;
+  cluster.print(
+    `giving the gateways ${waitMs / 1000} s to reach the other voters, before node ${last.id} moves`,
+  );
+  await sleep(waitMs, undefined, { signal: cluster.signal });
+  if (cluster.isForced) return;
+  const cutOff: Gateway[] = [];
+  await cluster.withSession(async ({ client, signal }) => {
+    for (const gateway of active.filter(({ release }) => release !== null)) {
+      const { state, warnings } = await client.gateways.show(gateway.name, { signal });
+      const isUnreachable = (node: RecordedNode) => warnings.some((text) => text.includes(endpointOf(node)));
+      if (state === 'silent' || others.every(isUnreachable)) cutOff.push(gateway);
+    }
+  });
+  if (cutOff.length > 0)
+    throw conflict(
+      `node ${last.id} stays at its address, because these gateways reach no other voter: ${namesOf(cutOff)}. ` +
+        `Let their hypervisors reach ${others.map(endpointOf).join(', ')}, and run this command again. To cut off their VMs, pass --force`,
+    );
+}
+
 /**
  * Prints the command that points a gateway at the voters. If this machine is a voter with the gateway of
  * `setup --bridge`, it also runs the command here. `condition` continues the words "On each hypervisor".
@@ -46,7 +81,9 @@ export async function tellHypervisors(condition: string, cluster: KnownCluster):
   for (const { address } of voters) {
     const machine = await cluster.machineAt(address);
     if (!machine.isLocal || !(await machine.test('[ -e /etc/metad-gateway/gateway.yaml ]'))) continue;
-    const step = registerOwnGateway(cluster).then(() => machine.run([`metad-gateway use "${endpoints}"`]));
+    const step = registerOwnGateway(cluster).then(() =>
+      machine.run('metad-gateway use "$NODES"', { NODES: endpoints }),
+    );
     if (await cluster.attempt(step, 'the gateway of this machine serves no VM; see metad-gateway status'))
       others = 'other ';
   }

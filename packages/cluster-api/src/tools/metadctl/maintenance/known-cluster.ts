@@ -1,8 +1,8 @@
+import { randomUUID } from 'node:crypto';
 import { lookup } from 'node:dns/promises';
 import { existsSync, realpathSync } from 'node:fs';
-import { networkInterfaces } from 'node:os';
+import { hostname, networkInterfaces } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { ClusterStatus } from '@metad/metad-api/client';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { isLoopback } from '../../../common/values/address.ts';
@@ -18,6 +18,7 @@ import { MachineInstaller } from '../bootstrap/machine-installer.ts';
 import { endpointOf, OWN_KEYS } from '../bootstrap/node-settings.ts';
 import { readCluster } from '../cluster/read-cluster.ts';
 import { CommandError, conflict, EXIT } from '../framework/command-error.ts';
+import { confirm } from '../framework/confirm.ts';
 import { type ManageSession, type ProgramOptions, withConnection } from '../framework/manage-command.ts';
 import { waitUntil } from '../framework/progress.ts';
 import {
@@ -26,9 +27,14 @@ import {
   readRecord,
   refuseDuringRestore,
 } from '../setup/cluster-record.ts';
+import { describeSurvey, type Survey } from './plans/facts.ts';
+import type { Plan } from './plans/plan.ts';
 
-// The base of the `cluster` commands. Like `init`, each first checks all machines, and then takes steps that look at what
-// exists and do the rest. So a second run completes an interrupted one.
+// The base of the `cluster` commands. Each surveys the machines, gets a plan from a pure function in plans/, has it
+// confirmed, and only then acts. A second run surveys and plans anew, and so completes an interrupted one.
+
+/** Enough for a command that was killed to end. */
+const LOCK_PATIENCE_MS = 3_000;
 
 /** How long a node may take to start and to catch up. */
 export const PATIENCE_MS = 3 * 60_000;
@@ -39,6 +45,8 @@ export interface ClusterFlags {
   readonly dir?: string;
   readonly context?: string;
   readonly force?: true;
+  readonly yes?: true;
+  readonly dry_run?: true;
 }
 
 /** Runs `act` while no other command works with the keys. */
@@ -48,7 +56,11 @@ export function withCluster(
   act: (cluster: KnownCluster) => Promise<void>,
 ): Promise<void> {
   const keys = findKeys(flags);
-  return withLock(keys.path, options.interruption(), () => act(new KnownCluster(keys, flags, options)));
+  const run = () => {
+    const cluster = new KnownCluster(keys, flags, options);
+    return act(cluster).finally(() => cluster.unlock());
+  };
+  return flags.dry_run ? run() : withLock(keys.path, options.interruption(), run, LOCK_PATIENCE_MS);
 }
 
 /** Refuses to guess, because these commands can replace all data of a cluster. */
@@ -76,9 +88,14 @@ export class KnownCluster {
   /** It may be ahead of the file, until {@link save}. */
   record: ClusterRecord;
   readonly isForced: boolean;
+  readonly flags: ClusterFlags;
+  readonly #machines = new Map<string, Machine>();
+  /** Names this command in the locks. Another operator is shown all but the first word. */
+  readonly #holder = printable(`${randomUUID()} process ${process.pid} on ${hostname()}`);
 
   constructor(keys: KeyDirectory, flags: ClusterFlags, options: ProgramOptions) {
     this.keys = keys;
+    this.flags = flags;
     this.options = options;
     this.signal = options.interruption();
     this.context = new ClusterContext(keys, flags.context);
@@ -114,7 +131,42 @@ export class KnownCluster {
   /** The machine of `setup` needs no SSH to itself. */
   async machineAt(address: string): Promise<Machine> {
     const isLocal = this.keys.path === OWN_KEYS && (await isOwnAddress(address));
-    return new Machine(address, isLocal ? null : (this.record.ssh ?? 'root'), this.signal);
+    const machine =
+      this.#machines.get(address) ??
+      new Machine(address, isLocal ? null : (this.record.ssh ?? 'root'), this.signal);
+    this.#machines.set(address, machine);
+    return machine;
+  }
+
+  /** A dry run takes no lock, so it disturbs nobody. */
+  async lock(address: string): Promise<void> {
+    if (!this.flags.dry_run) await (await this.machineAt(address)).lock(this.#holder);
+  }
+
+  async unlock(): Promise<void> {
+    await Promise.all([...this.#machines.values()].map((machine) => machine.unlock()));
+  }
+
+  /**
+   * Prints the risks of a plan, and asks `question`. Throws a CommandError unless the operator agrees. In a dry run, it prints the
+   * survey and the plan, and returns false.
+   */
+  async agreesTo(
+    { steps, risks }: Plan,
+    survey: Survey,
+    question: string | null = risks.length > 0 ? 'Do you want to go on?' : null,
+  ): Promise<boolean> {
+    const { dry_run: isDryRun, yes } = this.flags;
+    const preview = [
+      'The machines:',
+      ...describeSurvey(survey).map((line) => `  ${line}`),
+      'The plan:',
+      ...steps.map((step, at) => `  ${at + 1}. ${step}`),
+    ];
+    const lines = isDryRun ? [...preview, ...risks, 'This was a dry run, so nothing was changed.'] : risks;
+    for (const line of lines) this.print(printable(line));
+    if (!isDryRun && !yes && question !== null) await confirm(question, this.signal);
+    return !isDryRun;
   }
 
   /** Takes the members into the record, if one answers at a known address or at `more`. Returns its status. */
@@ -123,28 +175,6 @@ export class KnownCluster {
     const member = await findMember(this.record, this, more);
     if (member !== undefined) this.record = updated(this.record, member);
     return member;
-  }
-
-  /** Like {@link refresh}, but waits for a quorum. */
-  async refreshWithQuorum(): Promise<ClusterView> {
-    // A node may just have been restarted.
-    const deadline = performance.now() + 15_000;
-    while ((await this.refresh()) === undefined) {
-      await sleep(500, undefined, { signal: this.signal });
-      if (performance.now() < deadline) continue;
-      const cause = this.record.nodes.length > 0 ? await this.view() : 'none is known';
-      throw new CommandError(
-        `no member of the cluster answers: ${typeof cause === 'string' ? cause : 'see metadctl status'}\n` +
-          'If the machines have new addresses, run metadctl cluster move. If all data is lost, run metadctl cluster restore.',
-        EXIT.unavailable,
-      );
-    }
-    const obstacle =
-      'the cluster has no quorum. If its voters are lost for good, run metadctl cluster restore';
-    return await this.waitFor(
-      ({ hasQuorum, leader }) => (hasQuorum && leader !== null ? null : obstacle),
-      15_000,
-    );
   }
 
   /** Writes the record, and gives the context its nodes. The context comes first, because only the old record names the nodes to drop. */
@@ -185,10 +215,11 @@ export class KnownCluster {
   async waitFor(
     findObstacle: (view: ClusterView) => string | null,
     patienceMs = PATIENCE_MS,
+    advice = '',
   ): Promise<ClusterView> {
     const giveUp = (obstacle: string) =>
       new CommandError(
-        `${obstacle}. To see more, run metadctl check health; then run this command again`,
+        `${obstacle}${advice}. To see more, run metadctl check health; then run this command again`,
         EXIT.unavailable,
       );
     const view = await waitUntil(

@@ -3,11 +3,13 @@ import { shellWord } from '../../shared/text.ts';
 import { type Machine, NODE_SECRET } from '../bootstrap/machine.ts';
 import { endpointOf, learnerSettingsOf, SETTINGS_DIR } from '../bootstrap/node-settings.ts';
 import { MemberChanges } from '../cluster/member-changes.ts';
-import { conflict } from '../framework/command-error.ts';
+import { CommandError, conflict } from '../framework/command-error.ts';
 import type { RecordedLearner } from '../setup/cluster-record.ts';
-import { InstalledNode, START, STOP } from './installed-node.ts';
+import { InstalledNode, START } from './installed-node.ts';
 import type { KnownCluster } from './known-cluster.ts';
 import { waitForPort } from './node-port.ts';
+import { planLearner } from './plans/upkeep-plans.ts';
+import { surveyWithQuorum } from './survey.ts';
 
 export interface LearnerFlags {
   readonly reports?: true;
@@ -18,28 +20,32 @@ export interface LearnerFlags {
 
 /** `cluster add-learner`. */
 export async function addLearner(address: string, flags: LearnerFlags, cluster: KnownCluster): Promise<void> {
-  await cluster.refreshWithQuorum();
+  const { machines } = await surveyWithQuorum(() => [address], cluster);
   const hypervisors: Machine[] = [];
   for (const one of flags.for ?? []) hypervisors.push(await cluster.machineAt(one));
-  for (const machine of hypervisors)
-    await machine.run([
-      'metad-gateway --help 2>&1 | grep -qw prefer || { echo "it needs metad-gateway 0.7.0 or later" >&2; exit 1; }',
-      '[ -e /etc/metad-gateway/gateway.yaml ] || { echo "its gateway is not set up" >&2; exit 1; }',
-    ]);
-  const { learners, non_members } = cluster.record;
-  if (non_members?.some((node) => node.address === address) && !cluster.isForced)
-    throw conflict(
-      `${address} was a voter, so old contexts would send their tokens to the learner; choose another address, or pass --force`,
-    );
+  for (const machine of hypervisors) {
+    if (!(await machine.test('metad-gateway --help 2>&1 | grep -qw prefer')))
+      throw new CommandError(`${machine.address}: it needs metad-gateway 0.7.0 or later`);
+    if (!(await machine.test('[ -e /etc/metad-gateway/gateway.yaml ]')))
+      throw new CommandError(`${machine.address}: its gateway is not set up`);
+  }
+  const { learners } = cluster.record;
+  const plan = planLearner(machines, cluster.record, {
+    address,
+    hypervisors: flags.for ?? [],
+    isForced: cluster.isForced,
+  });
+  await cluster.installer.findLacking([address]);
+  if (!(await cluster.agreesTo(plan, machines))) return;
   await cluster.installer.prepare([address]);
   const { reports = false, tokens = false } = {
     ...learners?.find((one) => one.address === address),
     ...flags,
   };
-  await setUpLearner({ address, reports, tokens }, await InstalledNode.find(address, cluster), cluster);
+  await setUpLearner({ address, reports, tokens }, machines.installed.get(address) ?? null, cluster);
   const endpoint = endpointOf({ address });
   for (const machine of hypervisors) {
-    await machine.run([`metad-gateway prefer "${endpoint}"`]);
+    await machine.run('metad-gateway prefer "$NODE"', { NODE: endpoint });
     cluster.print(`${machine.address}: the gateway prefers the learner`);
   }
   if (hypervisors.length === 0) tellToPrefer(address, cluster);
@@ -51,12 +57,12 @@ export function tellToPrefer(address: string, cluster: KnownCluster): void {
 }
 
 /** Returns the record of the learner on a machine, which may have had another address. */
-export function recordOf(
+export async function recordOf(
   node: InstalledNode | null,
   address: string,
-  { record }: KnownCluster,
-): RecordedLearner | undefined {
-  const addresses = [node?.learnerAddress, address];
+  { record, keys }: KnownCluster,
+): Promise<RecordedLearner | undefined> {
+  const addresses = [node && keys.addressOfLearner(await node.machine.read(node.pairFiles.key)), address];
   return addresses.flatMap((one) => record.learners?.find((learner) => learner.address === one) ?? [])[0];
 }
 
@@ -68,19 +74,14 @@ export async function setUpLearner(
 ): Promise<void> {
   const { keys } = cluster;
   const { address, reports, tokens } = wanted;
-  if (present?.isLearner === false || cluster.record.nodes.some((node) => node.address === address))
-    throw conflict(
-      `${address} has the keys of a voter, which a learner must not have; choose another machine`,
-    );
-  const before = recordOf(present, address, cluster);
+  const before = await recordOf(present, address, cluster);
   const machine = present?.machine ?? (await cluster.machineAt(address));
   const text = learnerSettingsOf(wanted, cluster.record, present?.text);
   const node = new InstalledNode(machine, text);
   await node.expectAddressOf(text);
-  if (present === null)
-    await machine.run([
-      `[ -z "$(ls -A ${node.dataDir} 2> /dev/null | grep -vx lost+found)" ] || { echo "${node.dataDir} has the data of another node; move it away" >&2; exit 4; }`,
-    ]);
+  const values = { DATA: node.dataDir };
+  if (present === null && (await machine.test('ls -A "$DATA" 2> /dev/null | grep -qvx lost+found', values)))
+    throw conflict(`${address}: ${node.dataDir} has the data of another node; move it away`);
   await keys.tentatively(() => keys.certify(wanted));
   const others = cluster.record.learners?.filter((one) => ![address, before?.address].includes(one.address));
   const save = (invitation?: Invitation) =>
@@ -99,7 +100,7 @@ export async function setUpLearner(
     invitation?.reports === reports &&
     invitation.tokens === tokens &&
     invitation.learners.length > 0 &&
-    (await machine.test(`[ -e ${node.dataDir}/log.db ]`));
+    (await machine.test('[ -e "$DATA/log.db" ]', values));
   if (!isKept)
     invitation = await cluster.withSession(async (session) => {
       const { client, signal } = session;
@@ -114,9 +115,10 @@ export async function setUpLearner(
     });
   await save(invitation);
   await node.writeCertificate(wanted, cluster);
-  if (text !== present?.text) await machine.run([STOP]);
-  await (present ?? new InstalledNode(machine, '')).writeSettings(text);
-  await machine.run([START]);
+  // It stops first, so that a run after an interruption does not take the new settings for those of the process.
+  if (text !== present?.text) await machine.run('systemctl stop metad');
+  await node.writeSettings(text);
+  await machine.run(START);
   await waitForPort(wanted, 'data', cluster);
   const used = (await invitations()).find((one) => one.id === invitation?.id);
   await save(used);

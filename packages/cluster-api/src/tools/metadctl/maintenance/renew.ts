@@ -1,8 +1,10 @@
 import { endpointOf } from '../bootstrap/node-settings.ts';
 import { isInvited } from '../setup/cluster-record.ts';
-import { findNodes, START } from './installed-node.ts';
+import { START } from './installed-node.ts';
 import type { KnownCluster } from './known-cluster.ts';
 import { waitForPort } from './node-port.ts';
+import { addressesOrAll, planRenewal } from './plans/upkeep-plans.ts';
+import { Machines } from './survey.ts';
 
 /** `cluster renew`. It needs no answer of a node, because an expired cluster gives none. */
 export async function renew(
@@ -12,7 +14,10 @@ export async function renew(
 ): Promise<void> {
   const { keys } = cluster;
   await cluster.refresh();
-  const found = await findNodes(addresses, cluster);
+  const machines = await Machines.survey(addressesOrAll(addresses, cluster.record), cluster);
+  const plan = planRenewal(machines, addresses, cluster.record);
+  if (!(await cluster.agreesTo(plan, machines))) return;
+  const found = plan.chosen.map(({ holder }) => ({ holder, node: machines.at(holder.address) }));
   await keys.tentatively(async () => {
     for (const { holder } of found) await keys.certify(holder, { days });
   });
@@ -20,9 +25,9 @@ export async function renew(
   for (const { holder, node } of found) {
     await node.writeCertificate(holder, cluster);
     // The node may be down, because it can't start with an expired certificate.
-    await node.machine.run([
+    await node.machine.run(
       `if systemctl is-active --quiet metad; then systemctl reload metad; else ${START}; fi`,
-    ]);
+    );
     const end = keys.certificateOf(holder)?.validToDate.toISOString().slice(0, 10);
     cluster.print(`${holder.address}: the certificate lasts until ${end}`);
   }

@@ -1,39 +1,47 @@
-import { join } from 'node:path';
-import { type SnapshotManifest, verifyBackup } from '@metad/kv-store';
+import { existsSync, realpathSync } from 'node:fs';
+import { basename, join } from 'node:path';
+import { type SnapshotManifest, StateDatabase, verifyBackup } from '@metad/kv-store';
 import { inputName, withBackupFile } from '../../../common/backup-streams/backup-input.ts';
-import { printable } from '../../shared/text.ts';
+import { ago, printable, shortTime } from '../../shared/text.ts';
+import { timeInName } from '../backups/catalogue.ts';
 import { describeContent } from '../backups/describe-content.ts';
 import { type BackupSourceFlags, backupFinder } from '../backups/find-backup.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
-import { confirm } from '../framework/confirm.ts';
-import { bucketIn, KEY, type Schedule } from './backup-schedule.ts';
 import type { KnownCluster } from './known-cluster.ts';
+import { bucketFor, bucketIn, KEY, type Schedule } from './schedule-file.ts';
 
 export interface SourceFlags extends BackupSourceFlags {
   readonly checksum?: string;
-  readonly yes?: true;
+}
+
+export interface Backup {
+  readonly file: string;
+  readonly manifest: SnapshotManifest;
 }
 
 /**
- * Calls `use` with the backup as a plain file, once it is verified and the operator has agreed. It is decrypted on this machine,
- * so that no node needs the private key. That key defaults to the file `KEY`, and the S3 credentials to those of `schedule`.
+ * Describes the backup, and calls `use` with it as a plain, verified file. It is decrypted on this machine, so that no node
+ * needs the private key. That key defaults to the file `KEY`, and the S3 settings to those of `schedule`.
  */
-export async function withConfirmedBackup(
+export async function withBackup<T>(
   source: string,
   {
     flags,
     schedule,
     cluster,
   }: { readonly flags: SourceFlags; readonly schedule: Schedule | null; readonly cluster: KnownCluster },
-  use: (file: string, manifest: SnapshotManifest) => Promise<void>,
-): Promise<void> {
-  const { keys, record, options, signal } = cluster;
-  if (process.env.AWS_ACCESS_KEY_ID === undefined) Object.assign(process.env, bucketIn(schedule ?? {}));
-  const identity = flags.identity ?? (keys.has(KEY) ? [join(keys.path, KEY)] : []);
-  const input = await (
-    await backupFinder([source], { ...flags, identity, usualCluster: record.cluster }, options)
-  )(source);
-  await withBackupFile(input, async (file) => {
+  use: (backup: Backup) => Promise<T>,
+): Promise<T> {
+  const { keys, record, options } = cluster;
+  const bucket = bucketFor(process.env, schedule ?? {});
+  for (const name of Object.keys(bucketIn(process.env))) delete process.env[name];
+  Object.assign(process.env, bucket);
+  // The backups beside the keys are not encrypted, and nobody else can plant one there.
+  const isOwn = existsSync(source) && realpathSync(source) === join(keys.path, 'backups');
+  const identity = flags.identity ?? (keys.has(KEY) && !isOwn ? [join(keys.path, KEY)] : []);
+  const usualCluster = record.restore?.unfinished?.backup?.cluster ?? record.cluster;
+  const input = await (await backupFinder([source], { ...flags, identity, usualCluster }, options))(source);
+  return await withBackupFile(input, async (file) => {
     const manifest = verifyBackup(file);
     input.onManifest?.(manifest);
     cluster.print(`${printable(inputName(input.path))} is intact\n${describeContent(file, manifest).lines}`);
@@ -41,16 +49,31 @@ export async function withConfirmedBackup(
       cluster.warn('no quorum has confirmed this backup, so it has any damage that its node had');
     if (flags.checksum !== undefined && !manifest.checksum.startsWith(flags.checksum))
       throw new CommandError('--checksum: this backup has another one; nothing was changed', EXIT.differs);
-    if (flags.checksum === undefined && !flags.yes) {
-      const advice = 'compare the checksum with the log of the job that made the backup';
-      if (!process.stdin.isTTY) throw new CommandError(`${advice}, and pass it with --checksum`, EXIT.usage);
-      cluster.print(`Whoever can write there could plant a backup, so ${advice}.`);
-      const machines = record.nodes.map(({ address }) => address).join(', ');
-      await confirm(
-        `Is it the same, and shall it replace the cluster of ${keys.shown()}, on ${machines}?`,
-        signal,
-      );
-    }
-    await use(file, manifest);
+    cluster.print(`${describeAge(input.path, file)}. All later writes will be lost.`);
+    cluster.print(
+      manifest.cluster === usualCluster
+        ? `It is of the cluster that ${keys.shown()} names.`
+        : printable(
+            `It is of the cluster ${manifest.cluster ?? 'unknown'}, but ${keys.shown()} names ${record.cluster ? `another one, ${record.cluster}` : 'none'}.`,
+          ),
+    );
+    return await use({ file, manifest });
   });
+}
+
+/** Only its name says when a backup was taken. */
+function describeAge(path: string, file: string): string {
+  const at = (ms: number) =>
+    `${ago(new Date(ms).toISOString())}, at ${shortTime(new Date(ms).toISOString())}`;
+  const taken = timeInName(basename(path));
+  if (!Number.isNaN(taken)) return `The backup was taken ${at(taken)}`;
+  const state = StateDatabase.open(file);
+  try {
+    const time = state.read((view) => view.history({ before: null, limit: 1 }))[0]?.time;
+    return time
+      ? `The last write in the backup was made ${at(time)}`
+      : 'The backup does not say how old it is';
+  } finally {
+    state.close();
+  }
 }

@@ -1,27 +1,35 @@
 import { createReadStream } from 'node:fs';
-import type { SnapshotManifest } from '@metad/kv-store';
 import { VERSION_STEP } from '@metad/kv-store/internal';
-import { parseDialAddress } from '../../../common/values/address.ts';
-import { printable } from '../../shared/text.ts';
 import { findMember, updated, withMembers, withNodesAt } from '../bootstrap/cluster-plan.ts';
-import { waitForNodes } from '../bootstrap/form-cluster.ts';
-import { word } from '../bootstrap/machine.ts';
-import { clusterAddressOf, endpointOf, OWN_SETTINGS_ADVICE } from '../bootstrap/node-settings.ts';
-import { MemberChanges } from '../cluster/member-changes.ts';
+import {
+  clusterAddressOf,
+  endpointOf,
+  OWN_SETTINGS_ADVICE,
+  SETTINGS_FILE,
+} from '../bootstrap/node-settings.ts';
 import { CommandError, conflict, EXIT } from '../framework/command-error.ts';
-import { type ClusterRecord, type RecordedNode, votersOf } from '../setup/cluster-record.ts';
-import { backUpBesideKeys, findSchedule, installSchedule, type Schedule } from './backup-schedule.ts';
-import { listGateways, namesOf, tellHypervisors } from './hypervisors.ts';
-import { InstalledNode, planSetup, START, STOP } from './installed-node.ts';
+import { SCRIPTS } from '../remote/scripts.ts';
+import { type RecordedNode, votersOf } from '../setup/cluster-record.ts';
+import { InstalledNode, planSetup } from './installed-node.ts';
 import type { KnownCluster } from './known-cluster.ts';
-import { setUpLearner } from './learner.ts';
-import { type SourceFlags, withConfirmedBackup } from './restore-source.ts';
+import { addressesIn, canContinue, planRestore, type RestorePlan } from './plans/restore-plan.ts';
+import { membersIn, readMachine } from './read-machine.ts';
+import { type Backup, type SourceFlags, withBackup } from './restore-source.ts';
+import { finishRestore, noteProgress, switchClusters } from './restore-switch.ts';
+import { findSchedule } from './schedule-file.ts';
+import { Machines } from './survey.ts';
 
-// `cluster restore`. The first node gets the backup in a folder beside its data, while everything still runs. Then the
-// record names the new cluster, and from there on each run continues that one.
+// `cluster restore`, up to the point where nodes stop. The first node gets the backup in a folder beside its data, while
+// everything still runs. Then the record names the new cluster, and from there on each run continues that one.
 
-type Restore = NonNullable<ClusterRecord['restore']>;
-type Installed = ReadonlyMap<string, InstalledNode | null>;
+interface Job {
+  readonly source: string;
+  readonly flags: SourceFlags;
+  readonly cluster: KnownCluster;
+  readonly voters: readonly string[];
+  /** The risks that the operator has agreed to. */
+  readonly accepted: Set<string>;
+}
 
 export async function restore(
   source: string,
@@ -30,222 +38,209 @@ export async function restore(
   cluster: KnownCluster,
 ): Promise<void> {
   const last = cluster.record.restore;
+  const recorded = addressesIn(cluster.record);
   const member = await findMember(
     cluster.record,
     cluster,
     named.map((address) => endpointOf({ address })),
   );
-  if (member !== undefined && !last?.unfinished) cluster.record = updated(cluster.record, member);
-  const addresses = named.length > 0 ? named : votersOf(cluster.record).map(({ address }) => address);
-  if (addresses.length === 0) throw new CommandError('name the addresses of the voters', EXIT.usage);
   const isSame = last?.source === source && last.checksum.startsWith(flags.checksum ?? '');
-  const founder = cluster.record.nodes[0]?.address ?? '';
-  const continues =
-    isSame &&
-    last.unfinished &&
-    addresses.includes(founder) &&
-    (await InstalledNode.find(founder, cluster)) !== null;
-  const view = member === undefined || continues || cluster.isForced ? '' : await cluster.view();
-  if (typeof view !== 'string' && view.hasQuorum) {
-    const state = `the cluster has a quorum${isSame ? ', and was restored from there already' : ''}`;
-    const text = `${state}. A restore drops all writes since the backup; if you want that, pass --force`;
-    // Repeating a finished restore is no error, but only with `--checksum`: a folder or a bucket may have a newer
-    // backup by now.
-    if (isSame && flags.checksum !== undefined && !last.unfinished) return cluster.print(text);
-    throw conflict(text);
-  }
+  // Repeating a finished restore is no error, but only with `--checksum`: a folder or a bucket may have a newer backup by now.
+  const mayBeDone =
+    isSame && !last.unfinished && flags.checksum && member?.cluster === cluster.record.cluster;
+  if (member !== undefined && !last?.unfinished) cluster.record = updated(cluster.record, member);
+  const view = mayBeDone && !cluster.isForced ? await cluster.view() : '';
+  if (typeof view !== 'string' && view.hasQuorum)
+    return cluster.print(
+      'the cluster has a quorum, and was restored from there already. To restore it again, pass --force',
+    );
+  const { record, isForced } = cluster;
+  const addresses = named.length > 0 ? named : votersOf(record).map(({ address }) => address);
+  if (addresses.length === 0) throw new CommandError('name the addresses of the voters', EXIT.usage);
 
-  await cluster.installer.prepare(addresses).catch((error: unknown) => {
-    if (error instanceof CommandError && named.length === 0)
-      error.message += '\nTo use other machines, name their addresses.';
-    throw error;
-  });
-  const installed = new Map<string, InstalledNode | null>();
-  for (const address of new Set([...(continues ? [founder] : []), ...addresses]))
-    installed.set(address, await InstalledNode.findMember(address, cluster));
+  const machines = await Machines.survey([...addresses, ...recorded], cluster);
+  const continues = isSame && canContinue(machines, record, addresses);
+  const voters = [...new Set([...(continues ? recorded.slice(0, 1) : []), ...addresses])];
+  const job = {
+    source,
+    flags,
+    cluster,
+    voters,
+    accepted: new Set(continues ? last.unfinished?.accepted : []),
+  };
+  // For a new restore, this only refuses early, before the backup is fetched.
+  const plan = continues
+    ? planRest(machines, job)
+    : planRestore(machines, { record, voters, isForced, backup: undefined, restored: undefined });
+  const added = voters.filter((address) => !machines.installed.has(address));
+  await cluster.installer.findLacking(added);
   const schedule = await findSchedule(
-    [...installed.values()].flatMap((node) => node?.machine ?? []),
+    voters.flatMap((one) => machines.installed.get(one)?.machine ?? []),
     cluster,
   );
-  const before = cluster.record;
-  // The record needs some cluster id, even 'unknown': a new node then waits to be added, and founds no cluster.
-  cluster.record = {
-    ...withMembers(before, chooseNodes(installed, cluster)),
-    cluster: before.cluster ?? 'unknown',
-  };
-  if (continues) {
-    cluster.print('continuing the restore');
-    const steps = await planSetup(cluster.record.nodes, installed, cluster);
-    await cluster.save();
-    for (const step of steps) await step();
-  } else
-    await withConfirmedBackup(source, { flags, schedule, cluster }, async (file, manifest) => {
-      const floor = Math.max(member?.version ?? 0, last?.version ?? 0);
-      await begin({ source, file, manifest, floor }, { before, installed }, cluster);
-    });
-  await formRestoredCluster(installed, cluster);
-  if ([...installed.values()].includes(null)) cluster.print(OWN_SETTINGS_ADVICE);
-  await finish(schedule, cluster);
+  const isPrepared = continues
+    ? await resume(plan, machines, job)
+    : await withBackup(source, { flags, schedule, cluster }, (backup) => begin(backup, machines, job));
+  if (!isPrepared) return;
+
+  // A question or an installation may have taken long enough for old nodes to return. So nodes stop only by a plan that is fresh.
+  for (;;) {
+    const now = await Machines.survey(machines.addresses, cluster);
+    const rest = planRest(now, job);
+    if (!canContinue(now, cluster.record, voters))
+      throw conflict(`${voters[0]} has lost the restored data; to begin anew, run this command again`);
+    const isStale = needsQuestion(rest, job) && !cluster.flags.yes;
+    await agreesTo(rest, now, job);
+    await noteProgress({ accepted: [...job.accepted] }, cluster);
+    if (isStale) continue;
+    const notRetired = await switchClusters(rest, now, cluster);
+    if (added.length > 0) cluster.print(OWN_SETTINGS_ADVICE);
+    return await finishRestore({ schedule, notRetired, machines: now }, cluster);
+  }
 }
 
-/** A machine with a node keeps its id, at any address. */
-function chooseNodes(installed: Installed, { record, keys }: KnownCluster): RecordedNode[] {
-  const present = [...installed].flatMap(([address, node]) =>
-    node === null ? [] : [{ id: node.id, address }],
+function planRest(machines: Machines, { voters, cluster: { record, isForced } }: Job): RestorePlan {
+  const backup = record.restore?.unfinished?.backup;
+  return planRestore(machines, { record, voters, isForced, backup, restored: record.cluster });
+}
+
+/** `--checksum` stands for the answer, as in release 0.7.0, unless the survey has seen writes that would be lost. */
+function needsQuestion({ risks, losses }: RestorePlan, { flags, cluster, accepted }: Job): boolean {
+  const asked = flags.checksum === undefined ? risks : cluster.isForced ? [] : losses;
+  return asked.some((risk) => !accepted.has(risk));
+}
+
+async function agreesTo(
+  plan: RestorePlan,
+  machines: Machines,
+  job: Job,
+  question?: string,
+): Promise<boolean> {
+  const { cluster, accepted } = job;
+  const risks = plan.risks.filter((risk) => cluster.flags.dry_run || !accepted.has(risk));
+  const advice = cluster.record.restore?.unfinished
+    ? 'To keep the old cluster instead, run metadctl cluster restore --abandon.'
+    : 'To keep those writes, start that node, save them with metadctl backup FILE --local --endpoints https://ADDRESS:9611, and restore that file.';
+  const isAsked = needsQuestion(plan, job);
+  if (isAsked && !cluster.isForced && !cluster.flags.yes && plan.losses.length > 0) risks.push(advice);
+  const isAgreed = await cluster.agreesTo(
+    { ...plan, risks },
+    machines,
+    question ?? (isAsked ? 'Do you want to go on with the restore?' : null),
   );
-  if (new Set(present.map(({ id }) => id)).size < present.length)
-    throw conflict('two of these addresses lead to the same node');
-  const { nodes } = withNodesAt([...installed.keys()], withMembers(record, present), keys);
-  return nodes.map(({ id, address }) => ({ id, address }));
+  for (const risk of plan.risks) accepted.add(risk);
+  return isAgreed;
 }
 
-interface Backup {
-  readonly source: string;
-  readonly file: string;
-  readonly manifest: SnapshotManifest;
-  /** The highest version that guests are known to have seen. */
-  readonly floor: number;
+async function resume(plan: RestorePlan, machines: Machines, job: Job): Promise<boolean> {
+  if (!(await agreesTo(plan, machines, job))) return false;
+  job.cluster.print('continuing the restore');
+  const steps = await prepareVoters(machines, job);
+  await noteProgress({ accepted: [...job.accepted] }, job.cluster);
+  for (const step of steps) await step();
+  return true;
 }
 
-/** Restores the backup into a folder of the first node, records the new cluster, and sets up the machines. Stops no node. */
-async function begin(
-  { source, file, manifest, floor }: Backup,
-  { before, installed }: { readonly before: ClusterRecord; readonly installed: Installed },
-  cluster: KnownCluster,
-): Promise<void> {
-  const { nodes, non_members = [] } = cluster.record;
-  const releases = new Set<string>();
-  for (const { address } of nodes)
-    releases.add(await (await cluster.machineAt(address)).run(['metadctl --version']));
-  if (releases.size > 1)
-    throw conflict('the machines have different releases of metad; install the newest package on all');
-  const steps = await planSetup(nodes, installed, cluster);
-  const [first] = nodes as [RecordedNode];
+/** Has the backup confirmed, stages it, records the new cluster, and sets up the machines. Stops no node. */
+async function begin(backup: Backup, machines: Machines, job: Job): Promise<boolean> {
+  const { cluster, flags, voters, source } = job;
+  const { record, isForced } = cluster;
+  const { manifest } = backup;
+  const request = { record, voters, isForced, backup: manifest, restored: undefined };
+  if (flags.checksum === undefined && !cluster.flags.yes) {
+    const advice = 'compare the checksum with the log of the job that made the backup';
+    if (!process.stdin.isTTY && !cluster.flags.dry_run)
+      throw new CommandError(`${advice}, and pass it with --checksum`, EXIT.usage);
+    cluster.print(`Whoever can write there could plant a backup, so ${advice}.`);
+    const question = `Do you trust this backup, and want to make a new cluster from it on ${voters.join(', ')}?`;
+    if (!(await agreesTo(planRestore(machines, request), machines, job, question))) return false;
+  }
+  // The key directory may be older than the backup. But only a backup that the operator trusts may say where to log in.
+  const { members } = membersIn({ configs: [], nodes: Object.fromEntries(manifest.meta.membership.nodes) });
+  await machines.include(members.map(({ address }) => address));
+  const plan = planRestore(machines, request);
+  if (!(await agreesTo(plan, machines, job))) return false;
+
+  const steps = await prepareVoters(machines, job);
+  const [first] = cluster.record.nodes as [RecordedNode];
   // A new first machine is set up now, because `setup` would refuse it once its data directory has the restored folder.
-  if (installed.get(first.address) === null) await steps.shift()?.();
-
-  const { machine, dataDir } =
-    installed.get(first.address) ?? (await InstalledNode.expect(first.address, cluster));
-  // Release 0.6.0 lacks `--after_version`, so it is passed only if it matters.
-  const isAhead = Math.floor(floor / VERSION_STEP) > Math.floor(manifest.version / VERSION_STEP);
-  const flags = `--id ${first.id} --advertise_cluster "${clusterAddressOf(first)}" ${isAhead ? `--after_version ${floor}` : ''}`;
-  const output = await machine.run(
-    [
-      `install -d -o metad -g metad -m 700 ${dataDir}`,
-      `cd ${dataDir}`,
-      'rm -rf restoring',
-      `runuser -u metad -- metadctl restore - --data_dir ${dataDir}/restoring ${flags}`,
-    ],
-    createReadStream(file),
-  );
-  const [, id, version] = /new cluster ([\da-f-]+) .* at version (\d+)/.exec(output) ?? [];
-  if (id === undefined) throw new CommandError(`${first.address}: metadctl restore has named no cluster`);
-  await machine.run([`mv -T ${dataDir}/restoring ${dataDir}/restoring-${id}`]);
-  for (const [, warning = ''] of output.matchAll(/^WARNING: (.*)/gm)) cluster.warn(warning);
-
-  // The key directory may be a copy that is older than the backup. Then the backup names members that the record lacks.
-  const unknown = [...manifest.meta.membership.nodes].flatMap(([id, { addr }]) => {
-    const address = parseDialAddress(addr)?.host;
-    return address === undefined || [...nodes, ...non_members].some((one) => one.id === id)
-      ? []
-      : [{ id, address }];
-  });
-  const old_nodes = [...(before.restore?.unfinished?.old_nodes ?? []), ...before.nodes, ...unknown];
+  if (!machines.installed.has(first.address)) await steps.shift()?.();
+  const restored = await stage(backup, { first, floor: plan.floor }, cluster);
+  const earlier = record.restore?.unfinished;
+  const seen = machines.nodes.filter(({ address }) => plan.retire.includes(address));
+  const old_nodes = [...(earlier?.old_nodes ?? []), ...record.nodes, ...members, ...seen];
   await cluster.save({
-    cluster: id,
+    cluster: restored.cluster,
     restore: {
       source,
       checksum: manifest.checksum,
-      version: Number(version),
-      unfinished: { old_nodes, emptied: [] },
+      version: restored.version,
+      unfinished: {
+        old_nodes: [...new Map(old_nodes.map(({ id, address }) => [address, { id, address }])).values()],
+        emptied: [],
+        backup: { cluster: manifest.cluster, version: manifest.version },
+        accepted: [...job.accepted],
+        before: record,
+      },
     },
     // The learners lose their ids, which belong to the old cluster. One whose machine becomes a voter is dropped.
-    learners: before.learners?.flatMap((one) =>
-      installed.has(one.address) ? [] : [{ ...one, id: undefined }],
+    learners: record.learners?.flatMap((one) =>
+      voters.includes(one.address) ? [] : [{ ...one, id: undefined }],
     ),
   });
   for (const step of steps) await step();
+  return true;
 }
 
-/** The first node serves before the others stop, so that gateways can use those meanwhile. */
-async function formRestoredCluster(installed: Installed, cluster: KnownCluster): Promise<void> {
-  const { nodes, cluster: id } = cluster.record;
-  const restore = cluster.record.restore as Restore;
-  const { old_nodes = [], emptied = [] } = restore.unfinished ?? {};
-  const [first, ...others] = nodes as [RecordedNode, ...RecordedNode[]];
-  const empty = await cluster.answering(nodes, (status) => status.cluster === null);
-  const isNew = ({ id, machine }: InstalledNode) =>
-    installed.get(machine.address) === null || empty.some((one) => one.id === id);
-  const setAside = (node: InstalledNode) =>
-    node.setDataAside(isNew(node) ? () => undefined : cluster.options.print);
-
-  const founder = installed.get(first.address) ?? (await InstalledNode.expect(first.address, cluster));
-  const { machine, dataDir } = founder;
-  const staged = word(`${dataDir}/restoring-${id}`);
-  if (await machine.test(`[ -d ${staged} ]`)) {
-    await setAside(founder);
-    await machine.run([`cd ${dataDir}`, 'rm -rf restored', `mv ${staged} restored`, 'rm -rf restoring*']);
-  }
-  const takeOver = `cd ${dataDir}; find restored -mindepth 1 -maxdepth 1 -exec mv -t . {} +; rmdir restored; sync .`;
-  await machine.run([`if [ -d ${dataDir}/restored ]; then ${takeOver}; fi`, START]);
-  const [status] = await waitForNodes([first], cluster);
-  if (status?.cluster !== id) {
-    await cluster.save({ restore: { ...restore, source: '' } });
-    throw conflict(`node ${first.id} has lost the restored data; to begin anew, run this command again`);
-  }
-  cluster.print(`node ${first.id} serves the new cluster ${id}, from version ${restore.version}`);
-  await tellHypervisors(', unless a voter has kept its address', cluster);
-
-  for (const { address } of others) {
-    const node = installed.get(address) ?? (await InstalledNode.expect(address, cluster));
-    if (!emptied.includes(node.id)) {
-      await setAside(node);
-      emptied.push(node.id);
-      await cluster.save({ restore: { ...restore, unfinished: { old_nodes, emptied } } });
-    }
-    await node.machine.run([START]);
-  }
-  const statuses = await waitForNodes(others, cluster);
-  for (const [at, node] of others.entries()) {
-    const member = { id: node.id, address: clusterAddressOf(node), votes: true };
-    // An empty node replaces itself, if it has lost its data since an earlier run added it.
-    const add = (changes: MemberChanges) =>
-      statuses[at]?.cluster === id ? changes.add(member) : changes.replace(node.id, member);
-    await cluster.withSession((session) => add(new MemberChanges(session)), [first]);
-  }
-  await cluster.waitUntilHealthy(nodes);
+/** Installs the package, takes the voters into the record, and returns the steps of {@link planSetup}. */
+async function prepareVoters({ installed }: Machines, { voters, cluster }: Job) {
+  const { record, keys } = cluster;
+  // A machine with a node keeps its id, at any address.
+  const present = [...installed].flatMap(([address, { id }]) =>
+    voters.includes(address) ? { id, address } : [],
+  );
+  if (new Set(present.map(({ id }) => id)).size < present.length)
+    throw conflict('two of these addresses lead to the same node');
+  await cluster.installer.prepare(voters.filter((address) => !installed.has(address)));
+  const releases = new Set<string>();
+  for (const address of voters)
+    releases.add(await (await cluster.machineAt(address)).run('metadctl --version'));
+  if (releases.size > 1)
+    throw conflict('the machines have different releases of metad; install the newest package on all');
+  const { nodes } = withNodesAt(voters, withMembers(record, present), keys);
+  const members = withMembers(
+    record,
+    nodes.map(({ id, address }) => ({ id, address })),
+  );
+  // The record needs some cluster id, even 'unknown': a new node then waits to be added, and founds no cluster.
+  cluster.record = { ...members, cluster: record.cluster ?? 'unknown' };
+  return await planSetup(members.nodes, installed, cluster);
 }
 
-/** The cluster works. So what fails here is reported, and does not keep the other steps from running. */
-async function finish(schedule: Schedule | null, cluster: KnownCluster): Promise<void> {
-  const { unfinished, ...restore } = cluster.record.restore as Restore;
-  const { nodes } = cluster.record;
-  for (const old of new Map(unfinished?.old_nodes.map((node) => [node.address, node])).values()) {
-    if (nodes.some(({ id, address }) => id === old.id || address === old.address)) continue;
-    const stop = async (node: InstalledNode | null) => {
-      if (node?.id !== old.id || node.isLearner) return;
-      await node.machine.run([STOP]);
-      cluster.print(`${old.address}: stopped the old node ${old.id}`);
-    };
-    const advice = `could not stop the old node ${old.id} at ${old.address}; make sure that it never starts again`;
-    await cluster.attempt(InstalledNode.find(old.address, cluster).then(stop), advice);
-  }
-  for (const learner of cluster.record.learners ?? [])
-    await cluster.attempt(
-      InstalledNode.expect(learner.address, cluster).then((node) => setUpLearner(learner, node, cluster)),
-      `the learner at ${learner.address} may serve old data; stop it, or run metadctl cluster add-learner ${learner.address}`,
+/** Restores the backup into a folder of the first node. Returns the id and the first version of the new cluster. */
+async function stage(
+  { file, manifest }: Backup,
+  { first, floor }: { readonly first: RecordedNode; readonly floor: number },
+  cluster: KnownCluster,
+) {
+  const machine = await cluster.machineAt(first.address);
+  const node = new InstalledNode(machine, await machine.read(SETTINGS_FILE));
+  // Release 0.6.0 lacks `--after_version`, so it is passed only if it matters.
+  const isAhead = Math.floor(floor / VERSION_STEP) > Math.floor(manifest.version / VERSION_STEP);
+  const values = {
+    DATA: node.dataDir,
+    ID: first.id,
+    ADDRESS: clusterAddressOf(first),
+    FLOOR: isAhead ? floor : '',
+  };
+  const output = await machine.run(SCRIPTS.stageBackup, values, createReadStream(file));
+  for (const [, warning = ''] of output.matchAll(/^WARNING: (.*)/gm)) cluster.warn(warning);
+  const FOLDER = `${node.dataDir}/restoring`;
+  const { data } = await readMachine(node, cluster.keys, FOLDER);
+  if (data === null)
+    throw new CommandError(
+      `${first.address}: can't read the restored data in ${FOLDER}; check that /var/tmp has free space`,
     );
-  const advice = 'scheduled backups do not work; run metadctl cluster schedule-backups';
-  const isScheduled =
-    schedule !== null && (await cluster.attempt(installSchedule(schedule, nodes, cluster), advice));
-  if (!isScheduled) await backUpBesideKeys('after-restore', cluster);
-  const gateways = namesOf(await listGateways(cluster)) || 'none';
-  cluster.print(
-    `The backup has these gateways: ${gateways}. Any other, and any with a newer key, needs metadctl gateway add.`,
-  );
-  await cluster.save({ restore });
-  cluster.print(
-    `restored ${printable(restore.source)}. Copy ${cluster.keys.shown()} to your other site again, and make new tokens for people and for Prometheus.`,
-  );
-  if (schedule !== null && !isScheduled) throw new CommandError(`the cluster is restored, but ${advice}`);
+  await machine.run('mv -T "$FOLDER" "$FOLDER-$CLUSTER"', { FOLDER, CLUSTER: data.cluster });
+  return data;
 }

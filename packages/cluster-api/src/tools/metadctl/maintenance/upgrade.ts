@@ -2,29 +2,16 @@ import { PACKAGE_VERSION } from '../../../common/process/program.ts';
 import type { ClusterView } from '../../shared/cluster-view.ts';
 import { printable } from '../../shared/text.ts';
 import { readPackage } from '../bootstrap/machine.ts';
-import { SETTINGS_FILE } from '../bootstrap/node-settings.ts';
 import { CommandError } from '../framework/command-error.ts';
 import { confirm } from '../framework/confirm.ts';
 import { backUpBesideKeys } from './backup-schedule.ts';
 import { listGateways, namesOf } from './hypervisors.ts';
-import { findNodes, START } from './installed-node.ts';
+import { START } from './installed-node.ts';
 import { isHealthy, type KnownCluster } from './known-cluster.ts';
 import { waitForPort } from './node-port.ts';
+import { addressesOrAll, chooseNodes, planUpgrade } from './plans/upkeep-plans.ts';
 import { renew } from './renew.ts';
-
-/** Fails if the package does not fit, or its release would not start. Prints its version, and `installed` if it is. */
-const CHECK = [
-  'version=$(dpkg-deb --field metad.deb Version)',
-  'have=$(dpkg-query --show metad | cut -f 2)',
-  'arch=$(dpkg --print-architecture)',
-  '[ $(dpkg-deb --field metad.deb Architecture) = $arch ] || { echo "this machine needs the package for $arch" >&2; exit 1; }',
-  'dpkg --compare-versions "$have" le $version || { echo "it has $have, which is newer than $version" >&2; exit 4; }',
-  'echo $version',
-  '[ "$have" != $version ] || [ -n "$(dpkg --audit metad)" ] || { echo installed; exit; }',
-  'chmod 755 .',
-  'dpkg-deb --extract metad.deb new',
-  `runuser -u metad -- new/usr/lib/metad/bin/metad --config ${SETTINGS_FILE} --check > /dev/null`,
-];
+import { surveyWithQuorum } from './survey.ts';
 
 const MAX_SHORT_LIFE_MS = 367 * 86_400_000;
 
@@ -40,44 +27,49 @@ export async function upgrade(
   cluster: KnownCluster,
 ): Promise<void> {
   const bytes = readPackage(flags.package);
-  const before = await cluster.refreshWithQuorum();
-  const found = await findNodes(addresses, cluster);
-  const due: typeof found = [];
+  const { machines, view: before } = await surveyWithQuorum(
+    () => addressesOrAll(addresses, cluster.record),
+    cluster,
+  );
+  const chosen = chooseNodes(machines, addresses, cluster.record);
+  const outdated: typeof chosen = [];
   let release = '';
   const runs = ({ members }: ClusterView, id: number) =>
     members.some((one) => one.id === id && one.status?.release === release);
-  for (const one of found) {
+  for (const one of chosen) {
+    const { machine } = machines.at(one.holder.address);
     cluster.print(`${one.holder.address}: checking the package`);
-    const [version = '', installed] = (await one.node.machine.withPackage(bytes, CHECK)).split('\n');
+    const [version = '', installed] = (await machine.usePackage(bytes, 'check')).split('\n');
     // A learner is untrusted, so the version that it reports counts only if no member reports one.
     if (release === '' || !one.node.isLearner) release = printable(version);
     // A package may be installed while the old process still runs.
-    if (installed === undefined || (!one.node.isLearner && !runs(before, one.node.id))) due.push(one);
+    if (installed === undefined || (!one.node.isLearner && !runs(before, one.node.id))) outdated.push(one);
   }
-  // First the members that are down, which cost no quorum, and last the leader, so that the lead changes only once.
-  const rankOf = ({ node }: (typeof due)[number]): number =>
-    node.isLearner ? 1 : node.id === before.leader?.id ? 3 : isHealthy(before, node.id) ? 2 : 0;
-  due.sort((a, b) => rankOf(a) - rankOf(b));
+  const healthy = before.members.map(({ id }) => id).filter((id) => isHealthy(before, id));
+  const plan = planUpgrade(machines, { chosen, outdated, release, healthy, leader: before.leader?.id });
+  const { due, done } = plan;
   const firstMember = due.find(({ node }) => !node.isLearner);
   if (firstMember !== undefined) await cluster.expectSpare(firstMember.node.id);
+  if (!(await cluster.agreesTo(plan, machines))) return;
   if (due.length > 0) await backUpBesideKeys(`before-${release}`, cluster);
   await cluster.save();
 
   // Those that an earlier run has upgraded come first: if one is not healthy, no other node gets the release.
-  for (const one of [...found.filter((one) => !due.includes(one)), ...due]) {
+  for (const one of [...done, ...due]) {
     const { holder, node } = one;
+    const { machine } = machines.at(holder.address);
     if (due.includes(one)) {
       if (!node.isLearner) await cluster.expectSpare(node.id);
-      await node.machine.installPackage(bytes);
+      await machine.usePackage(bytes, 'install');
     }
-    await node.machine.run([START]);
+    await machine.run(START);
     const obstacle = `node ${node.id} is not healthy with ${release}`;
     if (node.isLearner) await waitForPort(holder, 'data', cluster);
     else await cluster.waitFor((view) => (runs(view, node.id) && isHealthy(view, node.id) ? null : obstacle));
     cluster.print(`${holder.address} runs ${release}`);
   }
   await tellWhatIsOlder(release, cluster);
-  const hasShortLife = found
+  const hasShortLife = chosen
     .flatMap(({ holder }) => cluster.keys.certificateOf(holder) ?? [])
     .some(
       ({ validFromDate, validToDate }) => validToDate.getTime() - validFromDate.getTime() < MAX_SHORT_LIFE_MS,
@@ -103,7 +95,7 @@ async function agreesToRenew(cluster: KnownCluster): Promise<boolean> {
     'The certificates of the nodes last only a year. metadctl cluster renew makes them last as long as their CA.',
   );
   try {
-    await confirm('Renew them now?', cluster.signal);
+    if (!cluster.flags.yes) await confirm('Renew them now?', cluster.signal);
     return true;
   } catch (error) {
     if (error instanceof CommandError) return false;

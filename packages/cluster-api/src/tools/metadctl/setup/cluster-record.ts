@@ -9,7 +9,7 @@ import { printable, shellWord } from '../../shared/text.ts';
 import { CommandError, conflict } from '../framework/command-error.ts';
 
 /** An IP address or a host name, without a port. */
-const ADDRESS = z.union([z.ipv6(), z.string().refine(isHostName)]);
+export const ADDRESS = z.union([z.ipv6(), z.string().refine(isHostName)]);
 
 const NODE = z.object({
   id: z.int().positive(),
@@ -64,14 +64,25 @@ const RECORD = z.object({
         .object({
           /** The members of the old cluster. */
           old_nodes: z.array(NODE),
-          /** The nodes that have set their old data aside, and so may hold new data. */
+          /** The nodes that have set their old data aside, and so may hold new data. Only release 0.7.0 reads it. */
           emptied: z.array(z.int()),
+          /** This and the following are missing if release 0.7.0 has begun the restore. */
+          backup: z.object({ cluster: z.string().nullable(), version: z.int() }).optional(),
+          /** The risks that the operator has accepted. A later run asks only about others. */
+          accepted: z.array(z.string()).optional(),
+          /** The record from before this restore, for {@link recordBefore}. */
+          before: z.unknown().optional(),
         })
         .optional(),
     })
     .optional(),
 });
 export type ClusterRecord = z.output<typeof RECORD>;
+
+/** The record that `restore --abandon` goes back to. It may have an unfinished restore of its own. */
+export function recordBefore({ restore }: ClusterRecord): ClusterRecord | undefined {
+  return RECORD.safeParse(restore?.unfinished?.before).data;
+}
 
 /** ssh would read a leading hyphen as an option. */
 export function isUserName(text: string): boolean {
@@ -93,7 +104,7 @@ export function refuseDuringRestore(record: ClusterRecord | null): void {
   if (record?.restore?.unfinished === undefined) return;
   const source = shellWord(printable(record.restore.source || 'BACKUP'));
   throw conflict(
-    `a restore is not finished; run metadctl cluster restore ${source}. If one of its machines has failed, name the voters that you want now`,
+    `a restore is not finished; run metadctl cluster restore ${source}. If one of its machines has failed, name the voters that you want now. To keep the old cluster instead, run metadctl cluster restore --abandon`,
   );
 }
 

@@ -1,0 +1,113 @@
+import type { RecordedNode } from '../../setup/cluster-record.ts';
+
+// The result of a survey, and what follows from it. Nothing in this folder does I/O.
+
+/** The data of a node that has joined a cluster. */
+export interface NodeData {
+  readonly cluster: string;
+  readonly version: number;
+  /** Commands in the log of a stopped node that its version does not count yet. */
+  readonly unapplied: number;
+  /** The ids of the voters. There are two lists while they change. */
+  readonly configs: readonly (readonly number[])[];
+  /** Without the invited learners. */
+  readonly members: readonly RecordedNode[];
+}
+
+export interface NodeFacts {
+  readonly address: string;
+  readonly id: number;
+  /** An invited learner is untrusted, so it has no data, links or successor here. */
+  readonly isLearner: boolean;
+  /** Whether it has the cluster token of the key directory, and trusts its CA. A learner has both if its key is there. */
+  readonly hasToken: boolean;
+  readonly hasAuthority: boolean;
+  /** A process that can't vote any more, as in a quarantine, does not count. */
+  readonly runs: boolean;
+  readonly isEnabled: boolean;
+  /** The members that it is connected to. Null: it has not said. */
+  readonly links: readonly number[] | null;
+  /** Null if it has none. If `isUnreadable`, it is null or has no true version. */
+  readonly data: NodeData | null;
+  readonly isUnreadable: boolean;
+  /** Whether its data directory has the mark of a retirement or a quarantine, with which it does not start. */
+  readonly isBarred: boolean;
+  /** The cluster for which a restore has retired its data. */
+  readonly successor: { readonly cluster: string; readonly voters: readonly string[] } | null;
+  /** The clusters whose restored data wait beside its own. `moving`: such data are half moved into their place. */
+  readonly staged: readonly string[] | 'moving';
+  /** Why its settings would not start. */
+  readonly fault: string | null;
+  readonly needsCertificate: boolean;
+  /** Why its manage port fails the operator, although it answers on its own machine. */
+  readonly portFault: string | null;
+  /** Whether apt may not upgrade its package. */
+  readonly isHeld: boolean;
+  /** The IP address in its settings, if its machine still has that. */
+  readonly boundAddress: string | null;
+}
+
+export interface Survey {
+  /** The key directory, for messages. */
+  readonly keys: string;
+  /** Each address that was asked. */
+  readonly addresses: readonly string[];
+  /** A machine that SSH has not reached is here too, if its manage port has answered. */
+  readonly nodes: readonly NodeFacts[];
+  /** The machines that SSH has not reached, each with the reason. Their nodes may well run. */
+  readonly unreached: ReadonlyMap<string, string>;
+}
+
+export function nodeAt({ nodes }: Survey, address: string): NodeFacts | undefined {
+  return nodes.find((node) => node.address === address);
+}
+
+/** Whether a node may be of the operator's cluster. The key directory may be older than any one of these signs. */
+export function isRelated(node: NodeFacts, clusters: readonly (string | null | undefined)[]): boolean {
+  const isNamed = node.data !== null && clusters.includes(node.data.cluster);
+  return !node.isLearner && (node.hasToken || node.hasAuthority || isNamed);
+}
+
+/** The further machines that a survey must ask once it has found this node. */
+export function addressesNamedBy({ data, successor }: NodeFacts): string[] {
+  return [...(data?.members.map(({ address }) => address) ?? []), ...(successor?.voters ?? [])];
+}
+
+/**
+ * Whether a node runs, and the survey can't rule out that its cluster has a quorum. A voter that was not reached counts as
+ * running, unless every voter that does run says that it has no link to it.
+ */
+export function mayHaveQuorum({ runs, data, isUnreadable }: NodeFacts, survey: Survey): boolean {
+  if (!runs || data === null) return runs && isUnreadable;
+  const running = survey.nodes.filter((one) => one.runs && one.data?.cluster === data.cluster);
+  const alive = new Set(running.flatMap(({ id, links }) => [id, ...(links ?? [])]));
+  const hasToldLinks = (id: number) => running.some((one) => one.id === id && one.links !== null);
+  const isBlind = data.configs.flat().some((id) => alive.has(id) && !hasToldLinks(id));
+  const wasReached = (id: number) => {
+    const address = data.members.find((member) => member.id === id)?.address ?? '';
+    return survey.addresses.includes(address) && !survey.unreached.has(address);
+  };
+  const mayRun = (id: number) => alive.has(id) || (isBlind && !wasReached(id));
+  return data.configs.length > 0 && data.configs.every((ids) => 2 * ids.filter(mayRun).length > ids.length);
+}
+
+export function listAddresses(nodes: readonly Pick<NodeFacts, 'address'>[]): string {
+  return nodes.map(({ address }) => address).join(', ');
+}
+
+/** One line for each machine. */
+export function describeSurvey(survey: Survey): string[] {
+  return survey.addresses.map((address) => {
+    const [node, silence] = [nodeAt(survey, address), survey.unreached.get(address)];
+    if (node === undefined) return silence?.split('\n')[0] ?? `${address}: it has no node`;
+    const { id, data, runs, successor, isBarred, isUnreadable, portFault, fault } = node;
+    const state = runs ? 'runs' : successor ? 'is retired' : isBarred ? 'is quarantined' : 'is stopped';
+    if (node.isLearner) return `${address}: an invited learner ${state}`;
+    const content = data && `version ${data.version} of the cluster ${data.cluster}`;
+    return (
+      `${address}: node ${id} ${state}, with ${content ?? (isUnreadable ? 'unreadable data' : 'no data')}` +
+      (portFault === null ? '' : `; from here, its manage port gives: ${portFault}`) +
+      (fault === null ? '' : `; it would not start: ${fault}`)
+    );
+  });
+}

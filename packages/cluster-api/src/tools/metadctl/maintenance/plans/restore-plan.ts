@@ -1,0 +1,187 @@
+import { CommandError, conflict, EXIT } from '../../framework/command-error.ts';
+import type { ClusterRecord } from '../../setup/cluster-record.ts';
+import {
+  describeSurvey,
+  isRelated,
+  listAddresses,
+  mayHaveQuorum,
+  type NodeFacts,
+  nodeAt,
+  type Survey,
+} from './facts.ts';
+import { futureVoter, type Plan } from './plan.ts';
+
+export interface RestoreRequest {
+  readonly record: ClusterRecord;
+  /** The machines of the new voters. The first gets the backup. */
+  readonly voters: readonly string[];
+  /** Undefined before it is read, and if release 0.7.0 has begun the restore. */
+  readonly backup: { readonly cluster: string | null; readonly version: number } | undefined;
+  /** The id of the new cluster, once the first machine has its data. */
+  readonly restored: string | undefined;
+  readonly isForced: boolean;
+}
+
+export interface RestorePlan extends Plan {
+  /** The machines whose nodes stop for good before the new cluster starts. */
+  readonly retire: readonly string[];
+  /** The new voters that set their data aside. */
+  readonly empty: readonly string[];
+  /** The machines that may have an old node, which the command can't retire. */
+  readonly notRetired: readonly string[];
+  /** The risks that are certain losses: the survey has seen data that the backup lacks. */
+  readonly losses: readonly string[];
+  /** The highest version that guests are known to have seen. */
+  readonly floor: number;
+}
+
+/** The machines with which the survey of a restore begins. Former members are left out, or each restore would ask about them. */
+export function addressesIn({ nodes, restore }: ClusterRecord): string[] {
+  return [...nodes, ...(restore?.unfinished?.old_nodes ?? [])].map(({ address }) => address);
+}
+
+/** Whether the first machine of an unfinished restore still has the restored data, and is to stay a voter. */
+export function canContinue(survey: Survey, record: ClusterRecord, voters: readonly string[]): boolean {
+  const first = nodeAt(survey, record.nodes[0]?.address ?? '');
+  if (!record.restore?.unfinished || first === undefined || !voters.includes(first.address)) return false;
+  const { staged, data, isBarred } = first;
+  const { cluster = '' } = record;
+  return staged === 'moving' || staged.includes(cluster) || (data?.cluster === cluster && !isBarred);
+}
+
+export function planRestore(survey: Survey, request: RestoreRequest): RestorePlan {
+  const { record, voters, backup, restored } = request;
+  const isRestored = (node: NodeFacts | undefined) =>
+    restored !== undefined &&
+    node !== undefined &&
+    ((node.data?.cluster === restored && !node.isBarred) ||
+      (node.staged === 'moving' && node.id === record.nodes[0]?.id));
+  const old = survey.nodes.filter(
+    (node) =>
+      isRelated(node, [record.cluster, backup?.cluster]) &&
+      (node.data !== null || node.isUnreadable) &&
+      !isRestored(node),
+  );
+  const live = old.filter((node) => mayHaveQuorum(node, survey));
+  if (live.length > 0 && !request.isForced) throw quorumRefusal(survey, record);
+  for (const address of voters) {
+    const fault = futureVoter(survey, address, '\nTo use other machines, name their addresses.')?.portFault;
+    if (fault)
+      throw new CommandError(
+        `${address}: the node runs, but its manage port gives: ${fault}\nOpen port 9611 for this machine, and check that ${survey.keys} has the present manage-token.`,
+        EXIT.unavailable,
+      );
+  }
+  // Nodes with other keys may be those of another site, whose backup is only copied here.
+  const own = old.filter(
+    ({ hasToken, data }) => hasToken || (data !== null && data.cluster === record.cluster),
+  );
+  const reached = own.filter(({ address }) => !survey.unreached.has(address));
+  const retire = reached.filter(({ runs, successor }) => runs || successor === null);
+  const silent = [...survey.unreached.keys()].filter((one) => !isRestored(nodeAt(survey, one)));
+  const foreign = old.filter((node) => !own.includes(node) && !node.isBarred).map(({ address }) => address);
+  const empty = voters.filter((address) => !isRestored(nodeAt(survey, address)));
+  const open = own.filter(({ successor }) => restored === undefined || successor?.cluster !== restored);
+  const losses = open.flatMap((node) => lossAt(node, live.includes(node), backup) ?? []);
+  return {
+    retire: retire.map(({ address }) => address),
+    empty,
+    notRetired: [...new Set([...silent, ...foreign])],
+    floor: Math.max(record.restore?.version ?? 0, ...own.map(({ data }) => data?.version ?? 0)),
+    losses,
+    risks: [
+      ...losses,
+      ...open
+        .filter(({ isUnreadable, isBarred }) => isUnreadable && !isBarred)
+        .map(({ address }) => `The data at ${address} can't be read, and may be newer than the backup.`),
+      ...foreign.map((one) => `The node at ${one} has other keys, so it will not be retired.`),
+      ...silent.map(
+        (one) =>
+          `${one} was not reached, so it will not be retired. It may have newer writes, and if the old nodes still run, there will be two clusters.`,
+      ),
+    ],
+    steps: [
+      ...(restored === undefined ? [`restore the backup into a new folder at ${voters[0]}`] : []),
+      ...retire.map(({ id, address }) => `stop node ${id} at ${address}, and retire its data`),
+      `start the new cluster at ${voters[0]}`,
+      ...voters.slice(1).map((address) => `make ${address} a voter of the new cluster`),
+      'set up the learners and the scheduled backups again, and take a backup',
+    ],
+  };
+}
+
+function quorumRefusal(survey: Survey, { restore }: ClusterRecord): CommandError {
+  const advice = restore?.unfinished
+    ? 'To go back to the cluster from before the unfinished restore, run metadctl cluster restore --abandon.'
+    : `If only you can't reach it, check the firewall, and whether ${survey.keys} is an old copy.`;
+  return conflict(
+    'the cluster has a quorum, or may have one. A restore drops all writes since the backup; if you want that, pass --force\n' +
+      [...describeSurvey(survey).map((line) => `  ${line}`), advice].join('\n'),
+  );
+}
+
+/** The operator agrees to this very text, so it changes only if the loss does. */
+function lossAt(node: NodeFacts, isLive: boolean, backup: RestoreRequest['backup']): string | null {
+  const { id, address, data, successor } = node;
+  const name = `Node ${id} at ${address}`;
+  if (isLive) return `${name} may still take writes. All of them since the backup will be lost.`;
+  if (data === null) return null;
+  const has = `${name} has version ${data.version}`;
+  if (backup === undefined) return `${has}. Its writes since the backup will be lost.`;
+  if (data.cluster !== backup.cluster && (successor === null || data.version > backup.version))
+    return `${has} of the cluster ${data.cluster}, but the backup is of another cluster. The writes that the backup lacks will be lost.`;
+  if (data.version > backup.version)
+    return `${has}, but the backup has only version ${backup.version}. The writes in between will be lost.`;
+  return data.version + data.unapplied > backup.version
+    ? `${has}, and further entries in its log. Any writes among them will be lost.`
+    : null;
+}
+
+export interface AbandonPlan extends Plan {
+  /** The machines that set the data of the new cluster aside. */
+  readonly empty: readonly string[];
+  /** The machines that get back the data that the restore has retired, if it has. */
+  readonly takeBack: readonly string[];
+}
+
+/** The plan starts no node, because a machine that was not reached may still run the new cluster. */
+export function planAbandon(survey: Survey, record: ClusterRecord): AbandonPlan {
+  const { restore, cluster } = record;
+  if (restore?.unfinished === undefined)
+    throw conflict(`${survey.keys} has no unfinished restore, so there is nothing to abandon`);
+  const isNew = ({ data }: NodeFacts) => data !== null && data.cluster === cluster;
+  for (const { address } of survey.nodes.filter(isNew)) {
+    const silence = survey.unreached.get(address);
+    if (silence !== undefined) throw new CommandError(silence, EXIT.unavailable);
+  }
+  const own = survey.nodes.filter(
+    (one) => one.hasToken && !one.isLearner && !survey.unreached.has(one.address),
+  );
+  const isBlank = (one: NodeFacts) =>
+    record.nodes.some(({ address }) => address === one.address) && one.data === null && !one.isUnreadable;
+  const empty = own.filter((one) => isNew(one) || isBlank(one) || one.staged === 'moving');
+  const served = own.filter(isNew);
+  return {
+    empty: empty.map(({ address }) => address),
+    takeBack: own.map(({ address }) => address),
+    risks: [
+      ...(restore.unfinished.before === undefined && served.length > 0
+        ? [
+            'Release 0.7.0 has begun this restore, so you must move the old data back yourself, from the folders old-… in the data directories.',
+          ]
+        : []),
+      ...served.map(
+        ({ address, data }) =>
+          `The new cluster has started at ${address} with version ${restore.version}, and has version ${data?.version} now. Its writes will be lost, and guests that have seen it will get lower versions.`,
+      ),
+      ...[...survey.unreached.keys()].map(
+        (one) => `${one} was not reached. It may run the new cluster, or stay retired.`,
+      ),
+    ],
+    steps: [
+      ...empty.map(({ address }) => `stop the new node at ${address}, and set its data aside`),
+      ...(own.length > 0 ? [`take back any retirement by this restore at ${listAddresses(own)}`] : []),
+      `let ${survey.keys} and the context name the old cluster again`,
+    ],
+  };
+}
