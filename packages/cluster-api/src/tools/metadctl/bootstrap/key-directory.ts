@@ -84,7 +84,7 @@ export class KeyDirectory {
     return [...this.learnerKeys()].find(([, one]) => one.trim() === key.trim())?.[0];
   }
 
-  /** Whether a certificate has its key, is of this CA, and has not expired. */
+  /** Whether a certificate has its key, is of this CA and not of one from before a rotation, and has not expired. */
   accepts({ certificate, key }: Pair): boolean {
     const found = unlessFailed(() => new X509Certificate(certificate));
     return (
@@ -147,10 +147,9 @@ export class KeyDirectory {
     const [present, key] = [this.certificateOf(holder), this.#keyOf(name)];
     const isGood =
       key !== undefined &&
-      present?.checkPrivateKey(key) &&
+      present !== undefined &&
+      this.accepts(this.pairOf(holder)) &&
       namesHost(present, holder.address) &&
-      // After a rotation of the CA, a certificate may be of the old one.
-      this.authorities().some((authority) => isSignedBy(present, authority)) &&
       present.validToDate.getTime() > Date.now() + (this.has('ca.key') ? MIN_REST_MS : 0);
     if (renewal !== undefined || !isGood) {
       if (!this.has('ca.key'))

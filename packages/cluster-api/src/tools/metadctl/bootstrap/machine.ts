@@ -84,7 +84,7 @@ export class Machine {
 
   /** Keeps other `cluster` commands off this machine, until {@link unlock} or the end of this process. */
   async lock(holder: string): Promise<void> {
-    if (this.#lock !== null) return;
+    if (this.#lock !== null && this.#lock !== 'lost') return;
     const [input, giveUp] = [new PassThrough(), new AbortController()];
     const heartbeat = setInterval(() => input.write('.'), HEARTBEAT_MS).unref();
     const held = Promise.withResolvers<null>();
@@ -116,11 +116,6 @@ export class Machine {
 
   async unlock(): Promise<void> {
     if (this.#lock !== 'lost') await this.#lock?.release();
-  }
-
-  /** Only a new survey may do this, because another command may have changed the machine meanwhile. */
-  forgetLostLock(): void {
-    if (this.#lock === 'lost') this.#lock = null;
   }
 
   #outputOf({ code, stdout, stderr }: Ended): string {

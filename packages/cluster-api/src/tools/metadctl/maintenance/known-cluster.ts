@@ -1,7 +1,6 @@
-import { randomUUID } from 'node:crypto';
 import { lookup } from 'node:dns/promises';
 import { existsSync, realpathSync } from 'node:fs';
-import { hostname, networkInterfaces } from 'node:os';
+import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import type { ClusterStatus } from '@metad/metad-api/client';
 import { reasonOf } from '../../../common/process/reason.ts';
@@ -90,8 +89,6 @@ export class KnownCluster {
   readonly isForced: boolean;
   readonly flags: ClusterFlags;
   readonly #machines = new Map<string, Machine>();
-  /** Names this command in the locks. Another operator is shown all but the first word. */
-  readonly #holder = printable(`${randomUUID()} process ${process.pid} on ${hostname()}`);
 
   constructor(keys: KeyDirectory, flags: ClusterFlags, options: ProgramOptions) {
     this.keys = keys;
@@ -136,11 +133,6 @@ export class KnownCluster {
       new Machine(address, isLocal ? null : (this.record.ssh ?? 'root'), this.signal);
     this.#machines.set(address, machine);
     return machine;
-  }
-
-  /** A dry run takes no lock, so it disturbs nobody. */
-  async lock(address: string): Promise<void> {
-    if (!this.flags.dry_run) await (await this.machineAt(address)).lock(this.#holder);
   }
 
   async unlock(): Promise<void> {

@@ -61,13 +61,8 @@ export async function restore(
   const machines = await Machines.survey([...addresses, ...recorded], cluster);
   const continues = isSame && canContinue(machines, record, addresses);
   const voters = [...new Set([...(continues ? recorded.slice(0, 1) : []), ...addresses])];
-  const job = {
-    source,
-    flags,
-    cluster,
-    voters,
-    accepted: new Set(continues ? last.unfinished?.accepted : []),
-  };
+  const accepted = new Set(continues ? last.unfinished?.accepted : []);
+  const job = { source, flags, cluster, voters, accepted };
   // For a new restore, this only refuses early, before the backup is fetched.
   const plan = continues
     ? planRest(machines, job)

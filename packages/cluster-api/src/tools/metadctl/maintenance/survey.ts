@@ -1,3 +1,5 @@
+import { randomUUID } from 'node:crypto';
+import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { askEach, isStatus } from '../bootstrap/form-cluster.ts';
@@ -11,8 +13,9 @@ import { addressesNamedBy, describeSurvey, isRelated, type NodeFacts, type Surve
 import { refuseReplaced } from './plans/plan.ts';
 import { BLANK, factsInStatus, readMachine } from './read-machine.ts';
 
+/** Names this command in the locks. Another operator is shown all but the first word. */
+const HOLDER = `${randomUUID()} process ${process.pid} on ${hostname().replace(/[^\w.-]/g, '')}`;
 const MAX_MACHINES = 2_000;
-const MAX_LOGINS = 8;
 /** A node may just have been restarted. */
 const QUORUM_PATIENCE_MS = 15_000;
 
@@ -44,7 +47,10 @@ export class Machines implements Survey {
     if (this.addresses.length + further.length > MAX_MACHINES)
       throw new CommandError(`the cluster names more than ${MAX_MACHINES} machines; see metadctl status`);
     this.addresses.push(...further);
-    await this.#ask(further).finally(hideProgress);
+    const found = new Map<string, NodeFacts | undefined>();
+    // One at a time, so that the questions of ssh don't mix. And in order, so that one of two commands gets all locks.
+    for (const address of further) found.set(address, await this.#askBySsh(address).finally(hideProgress));
+    this.nodes.push(...(await Promise.all(further.map((one) => this.#askPort(one, found.get(one))))).flat());
     const related = this.nodes.filter((node) => isRelated(node, [this.#cluster.record.cluster]));
     await this.include(related.flatMap(addressesNamedBy));
   }
@@ -56,66 +62,46 @@ export class Machines implements Survey {
     return node;
   }
 
-  async #ask(addresses: readonly string[]): Promise<void> {
+  /** An invited learner gets no token, and no lock with which it could block a command. */
+  #isLearner(address: string): boolean {
+    const { keys, record } = this.#cluster;
+    return keys.has(`learner-${address}.key`) && !record.nodes.some((one) => one.address === address);
+  }
+
+  /** A machine on which anything fails is unreached. Only another command's lock ends the survey. */
+  async #askBySsh(address: string): Promise<NodeFacts | undefined> {
     const cluster = this.#cluster;
-    // On a terminal, the questions of ssh must not mix.
-    const logins = process.stdin.isTTY ? 1 : MAX_LOGINS;
-    await this.#onEach(addresses, logins, async (address) => {
-      const machine = await cluster.machineAt(address);
-      machine.forgetLostLock();
+    const machine = await cluster.machineAt(address);
+    showProgress(`asking ${address}`);
+    try {
+      if (!this.#isLearner(address) && !cluster.flags.dry_run) await machine.lock(HOLDER);
       const node = new InstalledNode(machine, await machine.read(SETTINGS_FILE));
-      if (node.isBroken || !isSample(node.settings)) this.installed.set(address, node);
-    });
-    // An invited learner gets no token, and must not be able to block a command.
-    const isLearner = (address: string) =>
-      cluster.keys.has(`learner-${address}.key`) &&
-      !cluster.record.nodes.some((one) => one.address === address);
-    const trusted = addresses.filter(
-      (address) => !isLearner(address) && !this.installed.get(address)?.isLearner,
-    );
-    // In the same order for all commands, so that one of two gets all locks.
-    await this.#onEach(trusted, 1, (address) => cluster.lock(address));
-    const found = new Map<string, NodeFacts>();
-    const [answers] = await Promise.all([
-      askEach(
-        trusted.map((address) => endpointOf({ address })),
-        cluster,
-      ),
-      this.#onEach(addresses, logins, async (address) => {
-        if (this.installed.has(address))
-          found.set(address, await readMachine(this.at(address), cluster.keys));
-      }),
-    ]);
-    for (const address of addresses) {
-      const [node, answer = ''] = [found.get(address), answers[trusted.indexOf(address)]];
-      const told = factsInStatus(answer);
-      // A node that runs without its settings can't be changed, like one on a machine without SSH.
-      if (told !== undefined && node === undefined && !this.unreached.has(address))
-        this.unreached.set(address, `${address}: a node runs there without ${SETTINGS_FILE}; stop it`);
-      if (node === undefined || node.links === null) {
-        if (told ?? node) this.nodes.push({ ...BLANK, id: 0, address, ...node, ...told });
-        continue;
-      }
-      const shouldAnswer = !node.needsCertificate && addressIn(this.at(address).settings) === address;
-      this.nodes.push({ ...node, portFault: (shouldAnswer && !isStatus(answer) && answer) || null });
+      if (!node.isBroken && isSample(node.settings)) return undefined;
+      const facts = await readMachine(node, cluster.keys);
+      this.installed.set(address, node);
+      return facts;
+    } catch (error) {
+      if (!(error instanceof CommandError) || error instanceof LockedError || cluster.signal.aborted)
+        throw error;
+      this.unreached.set(address, reasonOf(error));
+      return undefined;
     }
   }
 
-  /** A machine on which `ask` fails is unreached from then on. Only another command's lock ends the survey. */
-  async #onEach(addresses: readonly string[], atOnce: number, ask: (address: string) => Promise<void>) {
-    const queue = addresses.filter((address) => !this.unreached.has(address)).values();
-    const work = async () => {
-      for (const address of queue) {
-        showProgress(`asking ${address}`);
-        await ask(address).catch((error: unknown) => {
-          const isFault = error instanceof CommandError && !(error instanceof LockedError);
-          if (!isFault || this.#cluster.signal.aborted) throw error;
-          this.unreached.set(address, reasonOf(error));
-          this.installed.delete(address);
-        });
-      }
-    };
-    await Promise.all(Array.from({ length: atOnce }, work));
+  /** Completes what SSH has found by the answer of the manage port. */
+  async #askPort(address: string, node: NodeFacts | undefined): Promise<NodeFacts | []> {
+    if (node?.isLearner ?? this.#isLearner(address)) return node ?? [];
+    const [answer = ''] = await askEach([endpointOf({ address })], this.#cluster);
+    if (node?.links) {
+      const shouldAnswer = !node.needsCertificate && addressIn(this.at(address).settings) === address;
+      return { ...node, portFault: shouldAnswer && !isStatus(answer) ? answer : null };
+    }
+    const told = factsInStatus(answer);
+    if (told === undefined) return node ?? [];
+    // A node that runs without its settings can't be changed, like one on a machine without SSH.
+    if (node === undefined && !this.unreached.has(address))
+      this.unreached.set(address, `${address}: a node runs there without ${SETTINGS_FILE}; stop it`);
+    return { ...BLANK, address, ...node, ...told };
   }
 }
 
