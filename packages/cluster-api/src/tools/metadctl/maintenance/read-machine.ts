@@ -106,7 +106,7 @@ export async function readMachine(
     hasAuthority: trusted.some(({ raw }) => authority?.raw.equals(raw)),
     data: stored && { ...stored, ...membersIn(stored.membership) },
     // Broken settings may hide where the data are.
-    isUnreadable: data === 'unreadable' || (data === null && (node.isBroken || Boolean(status))),
+    isUnreadable: data === 'unreadable' || (data === null && (node.isBroken || status instanceof Object)),
     isBarred,
     successor: isBarred ? successor : null,
     staged: names.includes('restored')

@@ -115,7 +115,7 @@ async function agreesTo(
   const risks = plan.risks.filter((risk) => cluster.flags.dry_run || !accepted.has(risk));
   const advice = cluster.record.restore?.unfinished
     ? 'To keep the old cluster instead, run metadctl cluster restore --abandon.'
-    : 'To keep those writes, start that node, save them with metadctl backup FILE --local --endpoints https://ADDRESS:9611, and restore that file.';
+    : 'To keep those writes, start the stopped nodes. If that gives no quorum, save the data of the newest with metadctl backup FILE --local --endpoints https://ADDRESS:9611, and restore that file.';
   const isAsked = needsQuestion(plan, job);
   if (isAsked && !cluster.isForced && !cluster.flags.yes && plan.losses.length > 0) risks.push(advice);
   const isAgreed = await cluster.agreesTo(
@@ -128,8 +128,10 @@ async function agreesTo(
 }
 
 async function resume(plan: RestorePlan, machines: Machines, job: Job): Promise<boolean> {
+  job.cluster.print(
+    'continuing the restore with the backup that it began with, even if there is a newer one',
+  );
   if (!(await agreesTo(plan, machines, job))) return false;
-  job.cluster.print('continuing the restore');
   const steps = await prepareVoters(machines, job);
   await noteProgress({ accepted: [...job.accepted] }, job.cluster);
   for (const step of steps) await step();

@@ -58,7 +58,8 @@ async function readSuccessor(): Promise<unknown> {
 }
 
 const names = statSync(dataDir, { throwIfNoEntry: false }) ? readdirSync(dataDir) : [];
-const status = await askNode().catch(() => null);
-const data = status ? null : await readData().catch(() => 'unreadable');
-const successor = await readSuccessor().catch(() => null);
+// A text in place of a part says why that part is missing.
+const status = await askNode().catch(String);
+const data = status instanceof Object ? null : await readData().catch(String);
+const successor = await readSuccessor().catch(String);
 process.stdout.write(JSON.stringify({ status, data, successor, names: names.slice(-1000) }));

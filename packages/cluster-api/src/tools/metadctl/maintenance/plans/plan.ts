@@ -74,7 +74,7 @@ export function risksOfStarting(nodes: readonly NodeFacts[], survey: Survey): st
   for (const { address, id, data, isBarred, isEnabled, runs } of nodes) {
     if (isBarred)
       throw conflict(
-        `the data at ${address} are retired or quarantined, so its node can't start; to give it new ones, run metadctl cluster replace ${id}`,
+        `the data at ${address} are retired or quarantined, so its node can't start. Name only the other machines. To give this node new data, run metadctl cluster replace ${id}`,
       );
     if (data === null) continue;
     if (survey.nodes.some((one) => one.data?.cluster === data.cluster && mayHaveQuorum(one, survey)))

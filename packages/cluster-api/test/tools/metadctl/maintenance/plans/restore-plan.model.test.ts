@@ -52,11 +52,7 @@ class Story {
     const random = this.#random;
     this.#happen();
     const keys = random.chance(0.6) ? (this.#copies[0] as Keys) : random.pick(this.#copies);
-    const name = random.pick([
-      'restore',
-      'restore',
-      keys.record.restore?.unfinished ? 'abandon' : 'start',
-    ] as const);
+    const name = random.pick(['restore', keys.record.restore?.unfinished ? 'abandon' : 'start'] as const);
     try {
       for (const done of this[name](keys)) {
         this.log.push(done);
@@ -179,14 +175,19 @@ class Story {
       assert(plan.risks.join().includes(words), `drops the writes of ${address} unasked`);
       this.log.push('named lost writes');
     }
+    // A full disk takes no mark, and release 0.7.0 wrote none.
+    const successor = this.#random.chance(0.7) ? { cluster, voters } : null;
     for (const address of plan.retire) {
-      Object.assign(world.at(address), { runs: false, successor: { cluster, voters } });
+      Object.assign(world.at(address), { runs: false, successor });
       yield 'retired';
     }
     const first = world.at(voters[0] ?? '');
     for (const machine of voters.map((address) => world.at(address))) {
       if (plan.empty.includes(machine.address)) {
-        assert(machine.data === null || machine.successor !== null, `empties ${machine.address} unasked`);
+        assert(
+          machine.data === null || machine.successor !== null || plan.retire.includes(machine.address),
+          `empties ${machine.address} unasked`,
+        );
         if (machine.successor !== null) machine.aside.set(machine.successor.cluster, machine.data);
         Object.assign(machine, { runs: false, data: null, successor: null });
         yield 'emptied';
