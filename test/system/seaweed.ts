@@ -15,6 +15,7 @@ export const WITH_SEAWEED = skipFor(
 /** The first key may do everything. The second is no admin, so the bucket's policy binds it. */
 export const OWNER = { AWS_ACCESS_KEY_ID: 'your-key-id', AWS_SECRET_ACCESS_KEY: 'your-secret-key' };
 export const WRITER = { AWS_ACCESS_KEY_ID: 'writer', AWS_SECRET_ACCESS_KEY: 'secret-of-the-writer' };
+export const READER = { AWS_ACCESS_KEY_ID: 'reader', AWS_SECRET_ACCESS_KEY: 'secret-of-the-reader' };
 const DROPPER = { AWS_ACCESS_KEY_ID: 'dropper', AWS_SECRET_ACCESS_KEY: 'secret-of-the-dropper' };
 
 const identityOf = (name: string, key: Keys) => ({
@@ -27,6 +28,7 @@ const CONFIG = {
   identities: [
     { ...identityOf('owner', OWNER), actions: ['Admin', 'Read', 'Write', 'List'] },
     { ...identityOf('writer', WRITER), actions: ['Read', 'Write', 'List'] },
+    { ...identityOf('reader', READER), actions: ['Read', 'List'] },
     { ...identityOf('dropper', DROPPER), actions: ['Write'] },
   ],
 };
