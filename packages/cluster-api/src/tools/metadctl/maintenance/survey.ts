@@ -1,0 +1,135 @@
+import { randomUUID } from 'node:crypto';
+import { hostname } from 'node:os';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { reasonOf } from '../../../common/process/reason.ts';
+import { askEach, isStatus } from '../bootstrap/form-cluster.ts';
+import { LockedError } from '../bootstrap/machine.ts';
+import { addressIn, endpointOf, isSample, SETTINGS_FILE } from '../bootstrap/node-settings.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
+import { hideProgress, showProgress } from '../framework/progress.ts';
+import { InstalledNode } from './installed-node.ts';
+import type { KnownCluster } from './known-cluster.ts';
+import { addressesNamedBy, describeSurvey, isRelated, type NodeFacts, type Survey } from './plans/facts.ts';
+import { refuseReplaced } from './plans/plan.ts';
+import { BLANK, factsInStatus, readMachine } from './read-machine.ts';
+
+/** Names this command in the locks. Another operator is shown all but the first word. */
+const HOLDER = `${randomUUID()} process ${process.pid} on ${hostname().replace(/[^\w.-]/g, '')}`;
+const MAX_MACHINES = 2_000;
+/** A node may just have been restarted. */
+const QUORUM_PATIENCE_MS = 15_000;
+
+/** A survey, with the means to act on its machines. */
+export class Machines implements Survey {
+  readonly keys: string;
+  readonly addresses: string[] = [];
+  readonly nodes: NodeFacts[] = [];
+  readonly unreached = new Map<string, string>();
+  readonly installed = new Map<string, InstalledNode>();
+  readonly #cluster: KnownCluster;
+
+  private constructor(cluster: KnownCluster) {
+    this.#cluster = cluster;
+    this.keys = cluster.keys.shown();
+  }
+
+  /** Asks and locks the recorded members, these machines, and those that their nodes name. Changes none. */
+  static async survey(addresses: readonly string[], cluster: KnownCluster): Promise<Machines> {
+    const machines = new Machines(cluster);
+    await machines.include([...cluster.record.nodes.map(({ address }) => address), ...addresses]);
+    return machines;
+  }
+
+  /** Extends the survey to further machines. */
+  async include(addresses: readonly string[]): Promise<void> {
+    const further = [...new Set(addresses)].filter((one) => !this.addresses.includes(one)).sort();
+    if (further.length === 0) return;
+    if (this.addresses.length + further.length > MAX_MACHINES)
+      throw new CommandError(`the cluster names more than ${MAX_MACHINES} machines; see metadctl status`);
+    this.addresses.push(...further);
+    const found = new Map<string, NodeFacts | undefined>();
+    // One at a time, so that the questions of ssh don't mix. And in order, so that one of two commands gets all locks.
+    for (const address of further) found.set(address, await this.#askBySsh(address).finally(hideProgress));
+    this.nodes.push(...(await Promise.all(further.map((one) => this.#askPort(one, found.get(one))))).flat());
+    const related = this.nodes.filter((node) => isRelated(node, [this.#cluster.record.cluster]));
+    await this.include(related.flatMap(addressesNamedBy));
+  }
+
+  /** For a node that a plan has found. */
+  at(address: string): InstalledNode {
+    const node = this.installed.get(address);
+    if (node === undefined) throw new CommandError(`${address} has no node; run this command again`);
+    return node;
+  }
+
+  /** An invited learner gets no token, and no lock with which it could block a command. */
+  #isLearner(address: string): boolean {
+    const { keys, record } = this.#cluster;
+    return keys.has(`learner-${address}.key`) && !record.nodes.some((one) => one.address === address);
+  }
+
+  /** A machine on which anything fails is unreached. Only another command's lock ends the survey. */
+  async #askBySsh(address: string): Promise<NodeFacts | undefined> {
+    const cluster = this.#cluster;
+    const machine = await cluster.machineAt(address);
+    showProgress(`asking ${address}`);
+    try {
+      if (!this.#isLearner(address) && !cluster.flags.dry_run) await machine.lock(HOLDER);
+      const node = new InstalledNode(machine, await machine.read(SETTINGS_FILE));
+      if (!node.isBroken && isSample(node.settings)) return undefined;
+      const facts = await readMachine(node, cluster.keys);
+      this.installed.set(address, node);
+      return facts;
+    } catch (error) {
+      if (!(error instanceof CommandError) || error instanceof LockedError || cluster.signal.aborted)
+        throw error;
+      this.unreached.set(address, reasonOf(error));
+      return undefined;
+    }
+  }
+
+  /** Completes what SSH has found by the answer of the manage port. */
+  async #askPort(address: string, node: NodeFacts | undefined): Promise<NodeFacts | []> {
+    if (node?.isLearner ?? this.#isLearner(address)) return node ?? [];
+    const [answer = ''] = await askEach([endpointOf({ address })], this.#cluster);
+    if (node?.links) {
+      const shouldAnswer = !node.needsCertificate && addressIn(this.at(address).settings) === address;
+      return { ...node, portFault: shouldAnswer && !isStatus(answer) ? answer : null };
+    }
+    const told = factsInStatus(answer);
+    if (told === undefined) return node ?? [];
+    // A node that runs without its settings can't be changed, like one on a machine without SSH.
+    if (node === undefined && !this.unreached.has(address))
+      this.unreached.set(address, `${address}: a node runs there without ${SETTINGS_FILE}; stop it`);
+    return { ...BLANK, address, ...node, ...told };
+  }
+}
+
+/** The survey of a command that needs the cluster to work. `addresses` is called when the record has the present members. */
+export async function surveyWithQuorum(addresses: () => readonly string[], cluster: KnownCluster) {
+  const deadline = performance.now() + QUORUM_PATIENCE_MS;
+  await cluster.refresh();
+  const machines = await Machines.survey(addresses(), cluster);
+  refuseReplaced(machines, cluster.record.cluster);
+  const advice = [
+    ...describeSurvey(machines).map((line) => `  ${line}`),
+    'Start the stopped nodes with systemctl start metad, and check that no firewall blocks the ports 9611 and 21001',
+  ].join('\n');
+  // Once more, because another command may have changed the members until this one had the locks.
+  while ((await cluster.refresh()) === undefined) {
+    await sleep(500, undefined, { signal: cluster.signal });
+    if (performance.now() < deadline) continue;
+    const cause = cluster.record.nodes.length > 0 ? await cluster.view() : 'none is known';
+    throw new CommandError(
+      `no member of the cluster answers: ${typeof cause === 'string' ? cause : 'see metadctl status'}\n${advice}.`,
+      EXIT.unavailable,
+    );
+  }
+  await machines.include([...cluster.record.nodes.map(({ address }) => address), ...addresses()]);
+  const view = await cluster.waitFor(
+    ({ hasQuorum, leader }) => (hasQuorum && leader !== null ? null : 'the cluster has no quorum'),
+    QUORUM_PATIENCE_MS,
+    `\n${advice}`,
+  );
+  return { machines, view };
+}
