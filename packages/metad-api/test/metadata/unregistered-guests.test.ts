@@ -94,3 +94,34 @@ test('a stale node leaves out the mark, so that the guest asks another node', as
   node.clock.advance(1001);
   expect(await ask(node, '/openstack')).toBe(503);
 });
+
+test('the setting needs its level, is shown only if true, and survives a write that omits it', async () => {
+  const node = new TenantNode();
+  const put = (body: object) => node.manage('PUT', '/v1/networks/red', body);
+  const get = async () => (await node.manage('GET', '/v1/networks/red')).json();
+  const refused = await put({ holdUnregistered: true });
+  expect([refused.status, await refused.text()]).toEqual([409, expect.stringContaining('feature level 6')]);
+  await put({ holdUnregistered: false });
+  expect(await get()).not.toHaveProperty('holdUnregistered');
+  node.replica.applyAll([{ type: 'setFeatureLevel', level: HOLD_LEVEL }]);
+  await put({ holdUnregistered: true });
+  await put({ reports: true });
+  expect(await get()).toMatchObject({ holdUnregistered: true, reports: true });
+  await put({ holdUnregistered: false });
+  expect(await get()).toMatchObject({ reports: false });
+  expect(await get()).not.toHaveProperty('holdUnregistered');
+});
+
+test.each([true, false])('a write that omits the setting keeps a concurrent change to %s', async (holds) => {
+  const node = await holdingNode();
+  const path = '/v1/networks/red';
+  await node.write('PUT', path, { holdUnregistered: !holds });
+  const propose = node.replica.propose.bind(node.replica);
+  vi.spyOn(node.replica, 'propose').mockImplementationOnce(async (command) => {
+    await node.write('PUT', path, { holdUnregistered: holds });
+    return await propose(command);
+  });
+  await node.write('PUT', path, { reports: true });
+  const { reports, holdUnregistered = false } = Object(await (await node.manage('GET', path)).json());
+  expect([reports, holdUnregistered]).toEqual([true, holds]);
+});
