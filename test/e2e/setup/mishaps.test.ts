@@ -1,3 +1,4 @@
+import { X509Certificate } from 'node:crypto';
 import { symlinkSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { LONG_ONLY } from '../../skips.ts';
@@ -72,6 +73,26 @@ test(
   },
 );
 
+test('a node that a restore has not reached is not forgotten', SLOW, async () => {
+  const site = await Site.open(ONE);
+  const { lab } = site;
+  await takeBackup(site);
+  await site.ok('cp -a pki copy');
+  await lab.ok(ONE, 'systemctl kill; echo exit 255 > /etc/forced-command');
+  expect(await site.ok(`metadctl cluster restore first.backup 10.0.0.4 ${PACKAGE} --yes`)).toContain(
+    'not retired',
+  );
+  await lab.ok(ONE, 'rm /etc/forced-command');
+  await expectRefusal(site, `renew --yes ${COPY}`, /another cluster with the same keys is at 10\.0\.0\.4/);
+
+  await lab.ok('10.0.0.4', 'systemctl kill');
+  await lab.ok(ONE, 'systemctl enable metad');
+  await site.ok(
+    `metadctl status --wait --endpoints https://${ONE}:9611 --ca pki/ca.crt --token_file pki/manage-token`,
+  );
+  await expectRefusal(site, 'restore pki/backups --yes', /has a quorum.*10\.0\.0\.1: node 1 runs/s);
+});
+
 test('a fault is named before it replaces what works', SLOW, async () => {
   const site = await Site.open(ONE);
   const { lab } = site;
@@ -104,7 +125,13 @@ test('a fault is named before it replaces what works', SLOW, async () => {
   expect(await site.ok('metadctl cluster renew --dry-run')).toContain('1. give 10.0.0.1 a new certificate');
   await site.ok('kill -KILL $(cat pid)');
   expect(await site.files(ONE)).toBe(before);
+  await site.ok(`metadctl cert node --dir copy --id 1 --address ${ONE},lb.example --force`);
+  const [made, etc] = [lab.path(OPERATOR, 'home/copy'), lab.path(ONE, 'etc/metad')];
+  await site.ok(`cp ${made}/node-1.crt ${made}/node-1.key ${etc}`);
   await site.ok('metadctl cluster renew');
+  expect(new X509Certificate(lab.read(OPERATOR, 'home/pki/node-1.crt')).subjectAltName).toContain(
+    'lb.example',
+  );
 
   await lab.ok(ONE, `echo 'echo Log in as debian.; exit 142' > /etc/forced-command`);
   await expectRefusal(site, 'renew --ssh root', /10\.0\.0\.1: Log in as debian\.\n.*--ssh USER/, 5);

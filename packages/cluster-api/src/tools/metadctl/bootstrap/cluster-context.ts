@@ -1,9 +1,9 @@
-import { existsSync, realpathSync } from 'node:fs';
+import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { conflict } from '../framework/command-error.ts';
 import { type Context, ContextFile } from '../framework/context-file.ts';
-import type { RecordedNode } from '../setup/cluster-record.ts';
-import type { KeyDirectory } from './key-directory.ts';
+import { ADDRESS, type RecordedNode } from '../setup/cluster-record.ts';
+import { type KeyDirectory, unlessFailed } from './key-directory.ts';
 import { endpointOf } from './node-settings.ts';
 
 const DEFAULT_NAME = 'prod';
@@ -37,6 +37,17 @@ export class ClusterContext {
   /** Empty if the context does not exist. */
   get endpoints(): string[] {
     return endpointsOf(new ContextFile().contexts.get(this.name));
+  }
+
+  /** The hosts in all contexts with the same CA. If the keys are an old copy, the present cluster may be there. */
+  relatedHosts(): string[] {
+    const { authorityFile } = this.#keys;
+    const hasSameAuthority = ({ ca = '' }: Context): boolean =>
+      unlessFailed(() => readFileSync(ca).equals(readFileSync(authorityFile))) === true;
+    const endpoints = [...new ContextFile().contexts.values()].filter(hasSameAuthority).flatMap(endpointsOf);
+    return endpoints.flatMap(
+      (one) => ADDRESS.safeParse(URL.parse(one)?.hostname.replace(/^\[|\]$/g, '')).data ?? [],
+    );
   }
 
   /** Throws a CommandError if the context has outlived its keys. New keys in their place would fit no node. */

@@ -140,9 +140,13 @@ export class KeyDirectory {
 
   /**
    * Makes a new certificate if `renewal` is given, or if the present one does not fit the holder's address or ends soon. It
-   * keeps the names and the key, so a machine can swap it in one step.
+   * keeps the names and the key, so a machine can swap it in one step. It also keeps the names of `inUse`, the machine's
+   * own pair, if this CA has signed that.
    */
-  async certify(holder: Holder, renewal?: { readonly days?: number | undefined }): Promise<void> {
+  async certify(
+    holder: Holder,
+    renewal?: { readonly days?: number | undefined; readonly inUse?: Pair },
+  ): Promise<void> {
     const name = nameOf(holder);
     const [present, key] = [this.certificateOf(holder), this.#keyOf(name)];
     const isGood =
@@ -157,7 +161,12 @@ export class KeyDirectory {
           `${holder.address} needs a new certificate, but ${this.shown('ca.key')} is missing. Put it back. ` +
             'If it is lost, use only machines that have a node, and then follow "CA rotation" (docs/operations/certificates.md)',
         );
-      const names = present?.subjectAltName?.match(/(?<=(?:^|, )(?:DNS|IP Address):)[\w.:*-]+/g) ?? [];
+      const own =
+        renewal?.inUse && this.accepts(renewal.inUse)
+          ? new X509Certificate(renewal.inUse.certificate)
+          : undefined;
+      const listed = [present, own].map((one) => one?.subjectAltName).join(', ');
+      const names = [...new Set(listed.match(/(?<=(?:^|, )(?:DNS|IP Address):)[\w.:*-]+/g))];
       const addresses = [holder.address, ...names.map((one) => (isIP(one) === 6 ? hostAddress(one) : one))];
       const options = { addresses, key, days: renewal?.days };
       const made = await (isInvited(holder)
@@ -283,7 +292,7 @@ function nameOf(holder: Holder): string {
   return isInvited(holder) ? `learner-${holder.address}` : `node-${holder.id}`;
 }
 
-function unlessFailed<T>(read: () => T): T | undefined {
+export function unlessFailed<T>(read: () => T): T | undefined {
   try {
     return read();
   } catch {

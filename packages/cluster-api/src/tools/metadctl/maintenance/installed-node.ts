@@ -88,6 +88,11 @@ export class InstalledNode {
     await this.machine.write(this.pairFiles.certificate, certificate, ['metad:metad', '644']);
   }
 
+  async readPair(): Promise<{ readonly certificate: string; readonly key: string }> {
+    const { certificate, key } = this.pairFiles;
+    return { certificate: await this.machine.read(certificate), key: await this.machine.read(key) };
+  }
+
   /** Throws a CommandError unless the node would start with them. A node must not be able to change them. */
   async writeSettings(text: string): Promise<void> {
     await this.machine.write(SETTINGS_FILE, text, ['root:metad', '640']);
@@ -118,11 +123,7 @@ export async function planSetup(
       const present = installed.get(node.address);
       // A key directory that was made anew from a voter's files can't sign.
       if (present && !keys.has('ca.key')) {
-        const { machine, pairFiles } = present;
-        keys.adopt(node, {
-          certificate: await machine.read(pairFiles.certificate),
-          key: await machine.read(pairFiles.key),
-        });
+        keys.adopt(node, await present.readPair());
       }
       await keys.certify(node);
       const file = await keys.makeNodeFile(node, record);

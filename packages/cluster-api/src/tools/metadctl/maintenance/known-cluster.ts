@@ -173,6 +173,8 @@ export class KnownCluster {
   async save(changes: Partial<ClusterRecord> = {}): Promise<void> {
     this.record = { ...this.record, ...changes };
     const former = [...(readRecord(this.keys.path)?.nodes ?? []), ...(this.record.non_members ?? [])];
+    if (this.context.endpoints.length === 0)
+      this.print(`The new context ${this.context.name} is now the current one.`);
     await this.context.include(this.record.nodes, former);
     this.keys.save(this.record);
   }

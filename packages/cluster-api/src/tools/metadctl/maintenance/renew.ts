@@ -19,7 +19,8 @@ export async function renew(
   if (!(await cluster.agreesTo(plan, machines))) return;
   const found = plan.chosen.map(({ holder }) => ({ holder, node: machines.at(holder.address) }));
   await keys.tentatively(async () => {
-    for (const { holder } of found) await keys.certify(holder, { days });
+    for (const { holder, node } of found)
+      await keys.certify(holder, isInvited(holder) ? { days } : { days, inUse: await node.readPair() });
   });
   const members = found.flatMap(({ holder }) => (isInvited(holder) ? [] : [holder]));
   for (const { holder, node } of found) {

@@ -149,6 +149,8 @@ async function begin(backup: Backup, machines: Machines, job: Job): Promise<bool
     if (!process.stdin.isTTY && !cluster.flags.dry_run)
       throw new CommandError(`${advice}, and pass it with --checksum`, EXIT.usage);
     cluster.print(`Whoever can write there could plant a backup, so ${advice}.`);
+    if (cluster.flags.dry_run)
+      cluster.print('To also ask the members that the backup names, add --checksum or --yes.');
     const question = `Do you trust this backup, and want to make a new cluster from it on ${voters.join(', ')}?`;
     if (!(await agreesTo(planRestore(machines, request), machines, job, question))) return false;
   }

@@ -37,7 +37,26 @@ export class Machines implements Survey {
   static async survey(addresses: readonly string[], cluster: KnownCluster): Promise<Machines> {
     const machines = new Machines(cluster);
     await machines.include([...cluster.record.nodes.map(({ address }) => address), ...addresses]);
+    await machines.include(await machines.#findRivals());
     return machines;
+  }
+
+  /**
+   * Returns the machines at which another cluster answers to these keys: one that an earlier restore could not retire, or one
+   * that another context names. Most such addresses are gone for good, so a silent one is not worth a question each time.
+   */
+  async #findRivals(): Promise<string[]> {
+    const { record, context } = this.#cluster;
+    const hints = [...new Set([...(record.not_retired ?? []), ...context.relatedHosts()])].filter(
+      (one) => !this.addresses.includes(one) && !this.#isLearner(one),
+    );
+    const answers = await askEach(
+      hints.map((address) => endpointOf({ address })),
+      this.#cluster,
+    );
+    // A known cluster may only have another name there, as behind a load balancer.
+    const known = [undefined, ...this.nodes.flatMap(({ runs, data }) => (runs ? [data?.cluster] : []))];
+    return hints.filter((_, at) => !known.includes(factsInStatus(answers[at])?.data?.cluster));
   }
 
   /** Extends the survey to further machines. */

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Gives a node the data back that the restore of $CLUSTER has retired. Prints a line if there are any. Starts nothing.
+# Gives a node the data back that the restore of $CLUSTER has retired. Prints a line if it can start with them. Starts nothing.
 set -e
 [ -d "$DATA" ] || exit 0
 cd "$DATA"
@@ -17,4 +17,4 @@ grep -qsF "$CLUSTER" retired.json || exit 0
 if grep -qs ^retired: quarantined.txt; then rm quarantined.txt; fi
 rm retired.json
 sync .
-echo taken back
+[ -e quarantined.txt ] || echo taken back

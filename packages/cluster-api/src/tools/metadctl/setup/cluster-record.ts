@@ -52,6 +52,8 @@ const RECORD = z.object({
   founded_on: z.array(z.string()).optional(),
   /** The id of the cluster, once a node has reported it. */
   cluster: z.string().optional(),
+  /** The machines whose old nodes a restore could not retire. */
+  not_retired: z.array(ADDRESS).optional(),
   /** The last restore. `cluster` and `nodes` are those of its new cluster. */
   restore: z
     .object({
