@@ -162,6 +162,7 @@ export const CHAPTERS: readonly Chapter[] = [
     commands: [
       'metadctl cert ca --dir pki',
       'metadctl cert node --dir pki --id 1 --address 10.0.0.1',
+      'metadctl cert learner --dir pki --address 10.0.0.6',
       'metadctl cert client --dir pki --name ops',
       'metadctl context add prod --endpoints https://node1.example:9611,https://node2.example:9611 --ca pki/ca.crt --token_file token',
       'metadctl context use prod',
