@@ -58,7 +58,11 @@ components:
       - { name: path, in: path, required: true, schema: { type: string } }
     headers: &headers
       X-Metad-RequestID: { description: Names the request in the node's log, schema: { type: string } }
-      X-Metad-Version: { description: The version that the response shows. An error repeats the one that the request names, schema: { type: string } }
+      X-Metad-Version:
+        {
+          description: The version that the response shows. An error repeats the one that the request names,
+          schema: { type: string },
+        }
       X-Metad-Stale:
         { description: '"true" if the node is out of touch with the leader', schema: { type: string } }
       X-Metad-Last-State:
