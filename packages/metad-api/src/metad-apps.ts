@@ -148,7 +148,7 @@ export interface MetadDependencies extends DeliveryOptions {
   /** Returns more JSON fields for the answer to a gateway's probe. `gateways` is how many gateways this node knows. */
   readonly describeNode?: (gateways: number) => object;
   /**
-   * Minimum time between two read barriers of boots and unknown clients.
+   * Minimum time between two read barriers of boots and unknown clients. Default: it grows with their number.
    * @internal
    */
   readonly barrierSpacingMs?: number;

@@ -7,23 +7,26 @@ import { setTimeout as sleep } from 'node:timers/promises';
 const SPACING_MS = 10;
 
 /**
- * Wraps `passBarrier`, so that calls share read barriers. The barriers begin at least `spacingMs` apart. Each caller
- * gets the outcome of a barrier that began after its call.
+ * Wraps `passBarrier`, so that calls share read barriers. Each caller gets the outcome of a barrier that began after its
+ * call. `spacingAfter` gives the time from a barrier with so many callers to the next one.
  */
 export function spacedBarriers<Outcome>(
   passBarrier: () => Promise<Outcome>,
-  spacingMs = SPACING_MS,
+  spacingAfter: (callers: number) => number = () => SPACING_MS,
 ): () => Promise<Outcome> {
-  let begunAt = Number.NEGATIVE_INFINITY;
+  let dueAt = Number.NEGATIVE_INFINITY;
+  let callers = 0;
   let next: Promise<Outcome> | null = null;
   const begin = (): Promise<Outcome> => {
     next = null;
-    begunAt = performance.now();
+    dueAt = performance.now() + spacingAfter(callers);
+    callers = 0;
     return passBarrier();
   };
   return () => {
+    callers += 1;
     if (next !== null) return next;
-    const waitMs = begunAt + spacingMs - performance.now();
+    const waitMs = dueAt - performance.now();
     if (waitMs <= 0) return begin();
     next = sleep(waitMs).then(begin);
     return next;

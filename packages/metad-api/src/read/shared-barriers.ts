@@ -6,6 +6,14 @@ import { BARRIER_PATIENCE_MS, type Staleness } from './staleness.ts';
 const CHECK_INTERVAL_MS = 100;
 const FAILED = Promise.resolve(false);
 
+/**
+ * A barrier costs the cluster as much as several boot files. So the pause between two grows from 10 to 50 ms once a node
+ * gets more than 200 of these requests a second. A single boot stays quick, and a storm stays cheap.
+ */
+function spacingAfter(callers: number): number {
+  return Math.min(Math.max(5 * callers, 10), 50);
+}
+
 interface BarrierParts {
   readonly freshness: Freshness;
   readonly staleness: Staleness;
@@ -23,7 +31,10 @@ export class SharedBarriers {
 
   constructor(parts: BarrierParts) {
     this.#parts = parts;
-    this.#join = spacedBarriers(() => this.#begin(), parts.barrierSpacingMs);
+    this.#join = spacedBarriers(
+      () => this.#begin(),
+      (callers) => parts.barrierSpacingMs ?? spacingAfter(callers),
+    );
   }
 
   /**
