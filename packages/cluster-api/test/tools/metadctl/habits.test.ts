@@ -91,7 +91,7 @@ test.each([
   ['backup list /srv/backups', 2, /^metadctl: unknown command 'backup list'; .* metadctl backups PLACE\n$/],
   ['backup verify now.backup', 2, /metadctl verify FILE\n$/],
   ['add-learner 4', 2, /metadctl member add ID ADDRESS --learner\n$/],
-  ['rule list', 2, /metadctl host show ADDRESS\n$/],
+  ['rule list', 2, /metadctl host show ADDRESS; .* host edit NAME with --path, --allow or --forbid\n$/],
   ['lease grant 5', 2, /values do not expire/],
   ['delete host web-1', 2, /metadctl host remove NAME\n$/],
   ['get /a --prefix', 2, /^metadctl: unknown option '--prefix'; .* all that is below it\n$/],
