@@ -17,6 +17,7 @@ type Example = (typeof EXAMPLES)[number] | typeof NETWORKS_EXAMPLE;
 export interface ExampleProxy {
   /** The port of its first listener. */
   readonly port: number;
+  log(): string;
   stop(): Promise<void>;
 }
 
@@ -72,6 +73,7 @@ export async function startProxy(
   if (child.exitCode !== null) throw new Error(`${program} has ended: ${log}`);
   return {
     port,
+    log: () => log,
     async stop() {
       process.off('exit', kill);
       kill();

@@ -1,7 +1,8 @@
 import { setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { VERSION_STEP } from '@metad/kv-store/internal';
 import { Random } from '@metad/raft-core/simulation';
-import { EXAMPLES, startProxy } from '../../e2e/proxies/example-proxy.ts';
+import { EXAMPLES, type ExampleProxy, startProxy } from '../../e2e/proxies/example-proxy.ts';
 import { type GuestFleet, macOf } from '../../harness/guest-fleet.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { type Address, type History, type Route, showsState } from './checker.ts';
@@ -22,12 +23,9 @@ export async function play(site: Site, faults: readonly Fault[], seed: number): 
   const { cluster } = site;
   await using cleanUp = new AsyncDisposableStack();
   const behindProxies = [1, PREFERRED, LEARNER].map((id) => cluster.node(id).ports.metadata);
-  const proxies = { nginx: 0, haproxy: 0 };
-  for (const example of EXAMPLES.slice(0, 2)) {
-    const proxy = await startProxy(example, cluster, behindProxies);
-    cleanUp.defer(proxy.stop);
-    proxies[example.program] = proxy.port;
-  }
+  const start = async (example: (typeof EXAMPLES)[number]) =>
+    cleanUp.adopt(await startProxy(example, cluster, behindProxies), ({ stop }) => stop());
+  const proxies = { nginx: await start(EXAMPLES[0]), haproxy: await start(EXAMPLES[1]) };
   const relay = await site.startRelay(cluster.ids, [PREFERRED, LEARNER]);
   const story = new Story({ site, relay, proxies }, seed);
   cleanUp.defer(() => story.end());
@@ -39,7 +37,7 @@ export async function play(site: Site, faults: readonly Fault[], seed: number): 
 interface Stage {
   readonly site: Site;
   readonly relay: GuestFleet;
-  readonly proxies: Readonly<Record<'nginx' | 'haproxy', number>>;
+  readonly proxies: Readonly<Record<'nginx' | 'haproxy', ExampleProxy>>;
 }
 
 class Story {
@@ -100,7 +98,7 @@ class Story {
 
   /** The learner is cut off, and misses new owners. Then one voter is left beside it, and at last none. */
   async #loseQuorum(): Promise<void> {
-    const { site, relay } = this.#stage;
+    const { site, relay, proxies } = this.#stage;
     const { cluster } = site;
     const sleepers = [];
     for (let n = 0; n < FURTHER_NICS; n += 1) sleepers.push(await this.#addGuest('gateway'));
@@ -114,8 +112,9 @@ class Story {
     await cluster.kill9(1, 2);
     await waitUntil(async () => (await relay.report()).states.stale === 2, 'two stale nodes');
     // HAProxy closes open requests when it notices.
-    for (const guest of this.#residents)
-      await waitUntil(async () => (await guest.ask('read')).some(showsState), 'a read');
+    const currentNodes = () =>
+      [...proxies.haproxy.log().matchAll(/Server current\/.* (\d) active/g)].at(-1)?.[1];
+    await waitUntil(() => currentNodes() === '0', 'HAProxy to notice the outage');
     const from = performance.now();
     await this.#askAll([...sleepers, ...this.#residents]);
     this.history.outages.push({ from, until: performance.now(), newest });
@@ -131,7 +130,7 @@ class Story {
     const { site } = this.#stage;
     const backup = await site.backUp();
     const saved = this.history.addresses.map(({ writes }) => ({ writes, text: writes.at(-1)?.text ?? '' }));
-    const version = (await this.#write(this.#residents, 0.5)) + 1;
+    const version = Math.ceil((await this.#write(this.#residents, 0.5)) / VERSION_STEP) * VERSION_STEP;
     await this.#mayLose(() => site.restore(backup));
     for (const { writes, text } of saved) writes.push({ text, version, ackedAt: performance.now() });
     // The new cluster has higher versions, so its owners must count as later ones.
@@ -196,7 +195,7 @@ class Story {
     const address = { name, route, writes: [], sightings: [] };
     this.history.addresses.push(address);
     const port =
-      route === 'gateway' ? await relay.listen(mac, tenant) : route === 'direct' ? null : proxies[route];
+      route === 'gateway' ? await relay.listen(mac, tenant) : route === 'direct' ? null : proxies[route].port;
     const nodes = () => (cluster.runningIds.length > 0 ? cluster.runningIds : cluster.ids);
     const ports = () => (port === null ? nodes().map((id) => cluster.node(id).ports.metadata) : [port]);
     return new Guest(address, {
