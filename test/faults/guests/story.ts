@@ -148,7 +148,8 @@ class Story {
     for (let turn = 0; turn < ms / WRITE_PAUSE_MS; turn += 1) {
       const newcomer = await this.#addGuest(ROUTES[turn % ROUTES.length] ?? 'direct');
       await this.#write([newcomer, ...this.#residents], 0.1);
-      this.#running.push(this.#askAll([newcomer]));
+      // Several reads, so that one of them meets the node that lags.
+      this.#running.push(newcomer.ask('boot'), ...Array.from({ length: 6 }, () => newcomer.ask('read')));
       await sleep(WRITE_PAUSE_MS);
     }
   }
