@@ -99,7 +99,8 @@ test('the waiter index finds waiters by visible path and by host, and removes th
   interface Named extends Indexed<Named> {
     readonly name: string;
   }
-  const index = new WaiterIndex<Named>();
+  const clock = new ManualClock();
+  const index = new WaiterIndex<Named>(clock);
   const entitlement = (id: number, ...paths: string[]): Entitlement => {
     const access = Access.ofRules(paths.map((path) => ({ path, mode: path === '/c/x' ? 0 : 1 })));
     return { id, access, mapping: null, hasRules: true };
@@ -131,6 +132,20 @@ test('the waiter index finds waiters by visible path and by host, and removes th
   expect(at('/a/b')).toEqual(['alike', 'root']);
   for (const waiter of waiters) index.delete(waiter);
   expect([at('/a/b'), index.ofClient('h1'), index.ofClient('h2'), index.all()]).toEqual([[], [], [], []]);
+
+  const root = waiters[0] ?? expect.fail();
+  const groupAfter = (ms: number) => {
+    index.delete(root);
+    clock.advance(ms);
+    index.add(root);
+    return root.group;
+  };
+  const kept = groupAfter(0);
+  expect(groupAfter(1000)).toBe(kept);
+  clock.advance(30_000);
+  expect(at('/a/b')).toEqual(['root']);
+  expect(groupAfter(30_000)).not.toBe(kept);
+  expect([at('/a/b'), clock.timerCount]).toEqual([['root'], 0]);
 });
 
 test('request IDs are unique, also between processes', () => {

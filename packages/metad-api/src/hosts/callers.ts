@@ -218,8 +218,8 @@ export class Callers {
     if (named.type === 'problem')
       return { client: null, via: 'gateway', refusal: named.problem, fault: named.problem.message };
     return isOtherVm(gateways.holders.get(named.value.client), named.value.uuid)
-      ? { via: 'gateway', ...named.value, refusal: OTHER_VM }
-      : { via: 'gateway', ...named.value };
+      ? { ...named.value, refusal: OTHER_VM }
+      : named.value;
   }
 
   #identifyInstance(request: Sender): Caller {

@@ -1,5 +1,5 @@
 import type { StateView, Version } from '@metad/kv-store';
-import { type EnrollHost, PROFILE_NAME } from '@metad/kv-store/internal';
+import { type EnrollHost, networkNameOf, PROFILE_NAME } from '@metad/kv-store/internal';
 import {
   type GatewayKey,
   gatewayKeyAt,
@@ -37,12 +37,25 @@ export const MAX_FACTS = 64;
 
 /** What a gateway says about the guest that sent a request. See `Caller`. */
 interface NamedNic {
+  readonly via: 'gateway';
   readonly client: string;
   readonly gateway: string;
   readonly guestAddress?: string;
   readonly vm?: string;
   readonly uuid?: string;
 }
+
+/** The result of `findNic`, with the headers that it was read from. */
+interface KnownNic {
+  readonly address: string | undefined;
+  readonly vm: string | undefined;
+  readonly uuid: string | undefined;
+  readonly network: string;
+  readonly result: { readonly type: 'ok'; readonly value: NamedNic };
+}
+
+/** Valid headers of a `KnownNic` are shorter. */
+const MAX_KEPT_CHARACTERS = 512;
 
 /** The gateways in the state of this node. A gateway runs on a hypervisor, and names each guest by its NIC. */
 export class Gateways {
@@ -56,12 +69,16 @@ export class Gateways {
   /** The last result of `findNic`, which is called several times for one request. */
   #last: { readonly request: Sender; readonly key: GatewayKey; readonly nic: Checked<NamedNic> } | null =
     null;
+  /** By the header with the NIC. A guest's requests all name it alike. */
+  readonly #nics = new Map<string, KnownNic>();
+  readonly #maxNics: number;
 
   /** `now` returns the cluster's time. */
   constructor(feed: Feed, now: () => number, maxEntries: number) {
     this.holders = new RecordCache({ feed, maxEntries, changedBy: ['owner'], load: readHolder });
     this.#feed = feed;
     this.#now = now;
+    this.#maxNics = maxEntries / 4;
     feed.listen((changes) => {
       // A repair replaces the rows without a new version.
       if (changes.some(({ type }) => type === 'reset')) this.#found.clear();
@@ -92,17 +109,15 @@ export class Gateways {
   }
 
   #readNic(request: Sender, key: GatewayKey): Checked<NamedNic> {
-    const client = readNic(request.header(NIC_HEADER) ?? '', key);
+    const nic = request.header(NIC_HEADER) ?? '';
+    const known = this.#nics.get(nic);
+    if (known !== undefined && isRepeat(known, request, key)) return known.result;
+    const client = readNic(nic, key);
     if (client.type === 'problem') return client;
-    const guestAddress = canonicalAddress(request.header(GUEST_ADDRESS_HEADER) ?? '');
-    const vm = readVmName(request.header(VM_HEADER) ?? '');
-    const uuid = request.header(UUID_HEADER) ?? '';
-    const notes = {
-      ...(guestAddress !== null && { guestAddress }),
-      ...(vm !== '' && { vm }),
-      ...(UUID.test(uuid) && { uuid }),
-    };
-    return ok({ client: client.value, gateway: key.name, ...notes });
+    const read = readGuest(request, client.value, key);
+    if (this.#nics.size >= this.#maxNics) this.#nics.clear();
+    if (`${read.address}${read.vm}${read.uuid}`.length <= MAX_KEPT_CHARACTERS) this.#nics.set(nic, read);
+    return read.result;
   }
 
   /** Returns the NICs of a request's VM that the key allows, beginning with `nic`, and the tags that could name a profile. */
@@ -133,6 +148,32 @@ export class Gateways {
     if (key !== null) this.#found.set(fingerprint, key);
     return key;
   }
+}
+
+function isRepeat(known: KnownNic, request: Sender, { name, networks }: GatewayKey): boolean {
+  return (
+    known.result.value.gateway === name &&
+    networks.includes(known.network) &&
+    known.address === request.header(GUEST_ADDRESS_HEADER) &&
+    known.vm === request.header(VM_HEADER) &&
+    known.uuid === request.header(UUID_HEADER)
+  );
+}
+
+function readGuest(request: Sender, client: string, key: GatewayKey): KnownNic {
+  const [address, vm, uuid] = [GUEST_ADDRESS_HEADER, VM_HEADER, UUID_HEADER].map((name) =>
+    request.header(name),
+  );
+  const [guestAddress, name] = [canonicalAddress(address ?? ''), readVmName(vm ?? '')];
+  const value: NamedNic = {
+    via: 'gateway',
+    client,
+    gateway: key.name,
+    ...(guestAddress !== null && { guestAddress }),
+    ...(name !== '' && { vm: name }),
+    ...(uuid !== undefined && UUID.test(uuid) && { uuid }),
+  };
+  return { address, vm, uuid, network: networkNameOf(client), result: { type: 'ok', value } };
 }
 
 /** Returns the name of the client for a gateway's `MAC@NETWORK`, if its key allows that network. */

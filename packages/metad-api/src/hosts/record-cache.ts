@@ -1,5 +1,5 @@
 import type { Change, StateView, Version } from '@metad/kv-store';
-import { BoundedCache } from '../bounded-cache.ts';
+import { type Cached, SecondChanceCache } from '../second-chance-cache.ts';
 
 /** The parts of `ChangeFeed` that this folder uses. They are declared again, because `wait/` imports this folder. */
 export interface Feed {
@@ -26,11 +26,11 @@ interface CacheOptions<V> {
  */
 export class RecordCache<V> {
   readonly #options: CacheOptions<V>;
-  readonly #entries: BoundedCache<{ readonly value: V; readonly readAt: Version }>;
+  readonly #entries: SecondChanceCache<string, Cached & { readonly value: V; readonly readAt: Version }>;
 
   constructor(options: CacheOptions<V>) {
     this.#options = options;
-    this.#entries = new BoundedCache({ maxWeight: options.maxEntries });
+    this.#entries = new SecondChanceCache(options.maxEntries);
     options.feed.listen((changes) => {
       for (const change of changes) {
         if (change.type === 'reset') this.#entries.clear();
@@ -44,10 +44,17 @@ export class RecordCache<V> {
   get(name: string): V {
     const { feed, load } = this.#options;
     const cached = this.#entries.get(name);
-    if (cached !== undefined && feed.version <= Math.max(cached.readAt, feed.publishedVersion))
+    if (cached !== undefined && feed.version <= Math.max(cached.readAt, feed.publishedVersion)) {
+      cached.isUsed = true;
       return cached.value;
-    const entry = feed.read((view, readAt) => ({ value: load(view, name), readAt }));
-    this.#entries.set(name, entry);
+    }
+    const entry = feed.read((view, readAt) => ({
+      value: load(view, name),
+      readAt,
+      isUsed: false,
+      weight: 1,
+    }));
+    this.#entries.set(name, entry, 1);
     return entry.value;
   }
 }

@@ -108,7 +108,7 @@ export function shareable({ body, length }: Pick<Answer, 'body' | 'length'>): Bo
 export function withFields(answer: Answer, more: readonly string[]): Answer {
   if (more.length === 0 || answer === CONNECTION_RESET) return answer;
   const { fields, body } = wireFormOf(answer);
-  return { ...answer, wire: { fields: [...fields, ...more], body } };
+  return { ...answer, wire: { fields: fields.concat(more), body } };
 }
 
 /** 304: the client already has the current answer. It gets only the headers. */

@@ -355,6 +355,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
         namedBy,
         form,
         guestAddress: read.guestAddress,
+        gatewayKey: request.gatewayKey,
         hasEnvelope,
         reply,
         etagVersion,

@@ -1,6 +1,7 @@
 import { randomInt } from 'node:crypto';
 import type { Version } from '@metad/kv-store';
 import type { Answer, Body } from '../http/answer.ts';
+import { type Cached, SecondChanceCache } from '../second-chance-cache.ts';
 import { RecentSeeds } from '../view/boot-files.ts';
 import type { Entitlement } from '../view/entitlements.ts';
 import { sharedSourceAt } from '../view/scope.ts';
@@ -8,7 +9,6 @@ import type { ChangeFeed } from '../wait/change-feed.ts';
 import { isEmbedded, type RequestedResource } from './answer-keys.ts';
 import type { Bookmark } from './cache-notes.ts';
 import { type ChangeStamps, hashOf, type Slots, slotOf, slotsOfPaths } from './change-stamps.ts';
-import { type Cached, SecondChanceCache } from './second-chance-cache.ts';
 
 /** Rendered content: a whole answer without its version, or the text of one top-level field of a document. */
 export type Content = Pick<Answer, 'status' | 'contentType' | 'body' | 'length'>;

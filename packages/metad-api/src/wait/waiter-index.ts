@@ -2,6 +2,14 @@ import { parentOf } from '@metad/kv-store';
 import { type CompactSet, Groups, itemsOf, withItem, withoutItem } from '../compact-set.ts';
 import type { Entitlement } from '../view/entitlements.ts';
 import { type QueryScope, scopeKey, scopeOf, sharedSourceAt } from '../view/scope.ts';
+import type { Clock } from './deadlines.ts';
+
+/** A group without waiters is kept for up to this long, because a client that was woken soon waits again. */
+const KEEP_EMPTY_MS = 30_000;
+/** Together, these limit the memory of such groups. */
+const MAX_EMPTY_GROUPS = 20_000;
+const MAX_KEPT_PATH = 128;
+const MAX_KEPT_INTERESTS = 16;
 
 /** The fields of a waiter (a long poll or a stream that waits for a change) that the index needs. */
 export interface Indexed<W extends object> {
@@ -34,11 +42,19 @@ export class WaiterIndex<W extends Indexed<W>> {
   readonly #byClient = new Groups<string, W>();
   /** By the network whose ranges may apply to the waiter, or by `PROFILES`: see `sharedSourceAt`. */
   readonly #byNetwork = new Groups<string, W>();
+  readonly #clock: Clock;
+  #emptyGroups = 0;
+  #stopTimer: (() => void) | null = null;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
 
   add(waiter: W): void {
     const { client, path, entitlement } = waiter;
     const key = scopeKey(entitlement, path);
     const group = this.#groups.get(path)?.get(key) ?? this.#createGroup(key, waiter);
+    if (group.waiters === null) this.#emptyGroups -= 1;
     group.waiters = withItem(group.waiters, waiter);
     waiter.group = group;
     if (client === null) return;
@@ -52,7 +68,7 @@ export class WaiterIndex<W extends Indexed<W>> {
     if (group === null) return;
     waiter.group = null;
     group.waiters = withoutItem(group.waiters, waiter);
-    if (group.waiters === null) this.#deleteGroup(group);
+    if (group.waiters === null) this.#leaveEmpty(group);
     if (client === null) return;
     this.#byClient.delete(client, waiter);
     const source = sharedSourceAt(client, waiter.entitlement, waiter.path);
@@ -68,6 +84,7 @@ export class WaiterIndex<W extends Indexed<W>> {
     if (this.#byInterest.isEmpty) return;
     for (let ancestor: string | null = path; ancestor !== null; ancestor = parentOf(ancestor)) {
       for (const { scope, waiters } of this.#byInterest.get(ancestor)) {
+        if (waiters === null) continue;
         const isShown = scope.shows(path);
         if (isShown || scope.merges(path)) for (const waiter of itemsOf(waiters)) visit(waiter, !isShown);
       }
@@ -91,18 +108,35 @@ export class WaiterIndex<W extends Indexed<W>> {
     return [...this.#byNetwork.get(network)];
   }
 
+  dropEmptyGroups(): void {
+    this.#stopTimer?.();
+    this.#stopTimer = null;
+    for (const atPath of this.#emptyGroups > 0 ? this.#groups.values() : [])
+      for (const group of atPath.values()) if (group.waiters === null) this.#deleteGroup(group);
+  }
+
   #createGroup(key: object | string, { entitlement, path }: W): WaiterGroup<W> {
     const group: WaiterGroup<W> = { path, key, scope: scopeOf(entitlement, path), waiters: null };
     const atPath = this.#groups.get(path);
     if (atPath === undefined) this.#groups.set(path, new Map([[key, group]]));
     else atPath.set(key, group);
     for (const interest of group.scope.interests) this.#byInterest.add(interest, group);
+    this.#emptyGroups += 1;
     return group;
+  }
+
+  #leaveEmpty(group: WaiterGroup<W>): void {
+    this.#emptyGroups += 1;
+    const isSmall = group.path.length <= MAX_KEPT_PATH && group.scope.interests.length <= MAX_KEPT_INTERESTS;
+    if (isSmall && this.#emptyGroups <= MAX_EMPTY_GROUPS)
+      this.#stopTimer ??= this.#clock.every(KEEP_EMPTY_MS, () => this.dropEmptyGroups());
+    else this.#deleteGroup(group);
   }
 
   #deleteGroup(group: WaiterGroup<W>): void {
     const { path, key, scope } = group;
     const atPath = this.#groups.get(path);
+    this.#emptyGroups -= 1;
     atPath?.delete(key);
     if (atPath?.size === 0) this.#groups.delete(path);
     for (const interest of scope.interests) this.#byInterest.delete(interest, group);

@@ -21,6 +21,8 @@ export interface WaitQuery {
   readonly namedBy?: Caller['namedBy'];
   /** An envelope shows the client's access (see `guestAccessOf`), so a change of the access is a change of the answer. */
   readonly hasEnvelope?: boolean;
+  /** Set for a long poll behind a gateway: see `Notifications`. */
+  readonly gatewayKey?: string | undefined;
 }
 
 export interface WaitOptions {
@@ -93,6 +95,10 @@ export class Waiter implements Indexed<Waiter>, Timed {
 
   get hasEnvelope(): boolean {
     return this.#query.hasEnvelope === true;
+  }
+
+  get gatewayKey(): string | undefined {
+    return this.#query.gatewayKey;
   }
 
   notify(end: WaitEnd): void {

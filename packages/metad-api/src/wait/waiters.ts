@@ -14,6 +14,7 @@ import type { NamedChange } from './change-window.ts';
 import { type Clock, Deadlines } from './deadlines.ts';
 import { type ComparisonResult, EntitlementComparison, publishedChanges } from './entitlement-comparison.ts';
 import { mayFollowHandover } from './handover.ts';
+import { Notifications } from './notifications.ts';
 import { type WaitEnd, Waiter, type WaitListener, type WaitOptions, type WaitQuery } from './waiter.ts';
 import { WaiterIndex } from './waiter-index.ts';
 
@@ -45,11 +46,6 @@ const LEAVES_PER_COMPARISON = 4 * QUERY_COST;
 const MAX_UNDECIDED_MS = 1000;
 
 /**
- * Maximum number of waiters that are notified in one turn of the event loop. Each of them reads and renders an answer.
- */
-const MAX_NOTIFIED_PER_TURN = 64;
-
-/**
  * Holds long polls and streams until their answer may have changed. A "wait" is one long poll, or the time between two
  * events of a stream. A client's "entitlement" is its rules, its mapping and its boot files.
  *
@@ -69,7 +65,7 @@ export class Waiters {
   readonly #clock: Clock;
   readonly #random: () => number;
   /** The waiters in state `waiting`. */
-  readonly #index = new WaiterIndex<Waiter>();
+  readonly #index: WaiterIndex<Waiter>;
   /** The waiters in state `undecided`, with the last version before their entitlement or a layer changed. */
   readonly #undecided = new Map<Waiter, Version>();
   #isDeciding = false;
@@ -78,9 +74,7 @@ export class Waiters {
   /** The waiters in state `delayed`. */
   readonly #delayed = new Set<Waiter>();
   readonly #deadlines: Deadlines<Waiter>;
-  /** Ended waiters whose listeners are not notified yet. One batch is notified in each turn. */
-  readonly #batches: [waiter: Waiter, end: WaitEnd][][] = [];
-  #isNotifying = false;
+  readonly #notifications = new Notifications();
   #isStopped = false;
 
   constructor(options: {
@@ -93,6 +87,7 @@ export class Waiters {
     this.#feed = options.feed;
     this.#entitlements = options.entitlements;
     this.#clock = options.clock;
+    this.#index = new WaiterIndex(options.clock);
     this.#random = options.random;
     this.#deadlines = new Deadlines(options.clock, (waiter) => {
       this.end(waiter, waiter.state === 'delayed' ? 'changed' : 'timedOut');
@@ -142,6 +137,7 @@ export class Waiters {
     this.#isStopped = true;
     const all = [...this.#index.all(), ...this.#undecided.keys(), ...this.#delayed];
     for (const waiter of all) this.end(waiter, 'stopped');
+    this.#index.dropEmptyGroups();
   }
 
   #check(query: WaitQuery, since: Version | null): InitialCheck {
@@ -343,7 +339,7 @@ export class Waiters {
     this.#remove(waiter);
     waiter.state = 'ended';
     this.#deadlines.delete(waiter);
-    this.#notifyLater(waiter, end);
+    this.#notifications.add(waiter, end);
   }
 
   /** Removes the waiter from the collection of its state. */
@@ -351,21 +347,6 @@ export class Waiters {
     if (waiter.state === 'waiting') this.#index.delete(waiter);
     else if (waiter.state === 'undecided') this.#undecided.delete(waiter);
     else this.#delayed.delete(waiter);
-  }
-
-  #notifyLater(waiter: Waiter, end: WaitEnd): void {
-    const last = this.#batches.at(-1);
-    if (last === undefined || last.length === MAX_NOTIFIED_PER_TURN) this.#batches.push([[waiter, end]]);
-    else last.push([waiter, end]);
-    if (this.#isNotifying) return;
-    this.#isNotifying = true;
-    queueMicrotask(() => this.#notifyBatch());
-  }
-
-  #notifyBatch(): void {
-    for (const [waiter, end] of this.#batches.shift() ?? []) waiter.notify(end);
-    this.#isNotifying = this.#batches.length > 0;
-    if (this.#isNotifying) setImmediate(() => this.#notifyBatch());
   }
 }
 

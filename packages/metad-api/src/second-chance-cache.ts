@@ -22,7 +22,7 @@ export class SecondChanceCache<K, V extends Cached> {
   #weight = 0;
 
   /** `onDrop` is called for each entry that is evicted or too heavy. */
-  constructor(maxWeight: number, onDrop: (entry: V) => void) {
+  constructor(maxWeight: number, onDrop: (entry: V) => void = () => undefined) {
     this.#maxWeight = maxWeight;
     this.#onDrop = onDrop;
   }
@@ -47,6 +47,19 @@ export class SecondChanceCache<K, V extends Cached> {
     this.#weight += weight;
     this.#entries.set(key, entry);
     while (this.#weight > this.#maxWeight) this.#evict();
+  }
+
+  delete(key: K): void {
+    this.#weight -= this.#entries.get(key)?.weight ?? 0;
+    this.#entries.delete(key);
+    // An iterator that does not advance keeps each outgrown table of its map alive.
+    this.#oldest = null;
+  }
+
+  clear(): void {
+    this.#entries.clear();
+    this.#weight = 0;
+    this.#oldest = null;
   }
 
   #evict(): void {
