@@ -39,6 +39,7 @@ export {
   GATEWAY_PROTOCOL,
   gatewayKeyOf,
   MULTIPLEXED_PROTOCOL,
+  QUERY_HEADER,
 } from './http/gateway-protocol.ts';
 export { isAddressRange } from './http/ip-address.ts';
 export { NodeExchange, resetConnection } from './http/node-http.ts';

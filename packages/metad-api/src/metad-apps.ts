@@ -30,6 +30,7 @@ import { type BudgetAccounts, createBudgetAccounts } from './metadata/budget-acc
 import { Enroller } from './metadata/enroller.ts';
 import { EventStreams } from './metadata/event-stream.ts';
 import { GatewayConnections } from './metadata/gateway-connections.ts';
+import { GatewayHeartbeats } from './metadata/gateway-heartbeats.ts';
 import { GatewayRequests } from './metadata/gateway-requests.ts';
 import { GuestConsistency } from './metadata/guest-consistency.ts';
 import { GuestReports } from './metadata/guest-reports.ts';
@@ -253,6 +254,8 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     onIgnoredWait: dependencies.onIgnoredWait,
   });
   const { recorder } = deliveryTracker;
+  const { describeNode } = dependencies;
+  const heartbeats = new GatewayHeartbeats({ ...heard, freshness, inventories, describeNode });
   const relayed = new GatewayRequests({
     ...parts,
     metadata,
@@ -262,7 +265,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     recorder,
     heardGateways,
     inventories,
-    describeNode: dependencies.describeNode,
+    heartbeats,
   });
   const manage = createManageApp({
     parts: {
@@ -324,7 +327,10 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     claimants,
     observations: {
       answer: (query) => deliveryTracker.answer(query),
-      followStatus: () => deliveryTracker.followStatus(),
+      followStatus() {
+        deliveryTracker.followStatus();
+        heartbeats.followStatus();
+      },
       countGuests: () => guestCounter.countGuests(),
     },
     gatewayStatus: () =>
@@ -339,6 +345,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
       staleness.stop();
       permits.stop();
       gatewayConnections.stop();
+      heartbeats.stop();
       gatewayWatch.stop();
       waiters.stop();
       streams.stop();

@@ -23,7 +23,7 @@ export const TAGS_HEADER = 'x-metad-gateway-tags';
 export const REPORT_HEADER = 'x-metad-gateway-vms';
 /** Present if the guest sent `X-Forwarded-For`. */
 export const GUEST_FORWARDED_HEADER = 'x-metad-gateway-forwarded';
-/** Marks a gateway's own request: `status` for a probe, or `vms` or `inventory` for the POST of that list. */
+/** Marks a gateway's own request: `status` for a probe, `heartbeats` for their stream, or `vms` or `inventory` for that list. */
 export const QUERY_HEADER = 'x-metad-gateway-query';
 /** In an answer: the name of the host that has the NIC, percent-encoded. */
 export const HOST_HEADER = 'x-metad-gateway-host';

@@ -1,11 +1,13 @@
 import type { IncomingHttpHeaders, OutgoingHttpHeaders, ServerHttp2Stream } from 'node:http2';
 import type { Socket } from 'node:net';
+import type { Writable } from 'node:stream';
 import { type Answer, CONNECTION_RESET, wireFormOf } from './answer.ts';
 import type { ApiRequest, BodySource, BudgetAccountOf, EventSink, ResponseWriter } from './api-request.ts';
 import type { BudgetAccount } from './budget.ts';
-import { DRAINING_HEADER, gatewayKeyOf } from './gateway-protocol.ts';
+import { DRAINING_HEADER, gatewayKeyOf, NIC_HEADER } from './gateway-protocol.ts';
 import { REQUEST_ID_HEADER } from './headers.ts';
 import { NodeSink, sendBody } from './node-http.ts';
+import { paced, UNPACED_BYTES } from './paced-stream.ts';
 
 /** One request on the HTTP/2 connection of a gateway. */
 export interface GatewayStream {
@@ -96,12 +98,19 @@ export class StreamExchange implements ApiRequest, ResponseWriter {
     const { fields, body } = wireFormOf(answer);
     this.#respond(answer.status, fields, requestId);
     // Node.js has ended the response to a HEAD request, and one with the status 304.
-    if (!stream.writableEnded) sendBody(stream, body, answer.length);
+    if (!stream.writableEnded)
+      sendBody(answer.length > UNPACED_BYTES ? this.#paced() : stream, body, answer.length);
   }
 
   open(fields: readonly string[], requestId: string): EventSink {
     if (!this.#stream.destroyed && !this.#stream.closed) this.#respond(200, fields, requestId);
-    return new NodeSink(this.#stream);
+    return new NodeSink(this.#paced());
+  }
+
+  /** The gateway's own streams are not paced. */
+  #paced(): Writable {
+    const nic = this.header(NIC_HEADER);
+    return nic === undefined ? this.#stream : paced(this.#stream, this.socket, nic);
   }
 
   #respond(status: number, fields: readonly string[], requestId: string): void {

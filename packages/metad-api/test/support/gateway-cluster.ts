@@ -157,8 +157,8 @@ export class GatewayCluster {
     await this.send(hypervisor, hypervisor.nodes[0] ?? 1, { [NIC_HEADER]: nic }).ended;
   }
 
-  /** Begins a request. `answer` grows until it has ended. */
-  send({ key, address }: Hypervisor, node: number, headers: object, body = '') {
+  /** Begins a request. `answer` grows until it has ended. With null, the body comes from `push`. */
+  send({ key, address }: Hypervisor, node: number, headers: object, body: string | null = '') {
     const answer: RelayedAnswer = { status: 0, headers: new Headers(), text: '' };
     const stream = new Duplex({
       read: () => undefined,
@@ -167,8 +167,7 @@ export class GatewayCluster {
         done();
       },
     });
-    stream.push(body);
-    stream.push(null);
+    if (body !== null) for (const chunk of [body, null]) stream.push(chunk);
     const respond = ([, status, ...fields]: [string, number, ...string[]]) => {
       answer.status = status;
       for (let i = 0; i < fields.length; i += 2) answer.headers.append(fields[i] ?? '', fields[i + 1] ?? '');
@@ -184,7 +183,12 @@ export class GatewayCluster {
     stream.once('finish', () => stream.destroy());
     const ended = once(stream, 'close').then(() => answer);
     this.apps(node).serveStream(request);
-    return { answer, ended, leave: () => void stream.destroy() };
+    return {
+      answer,
+      ended,
+      push: (text: string | null) => stream.push(text),
+      leave: () => void stream.destroy(),
+    };
   }
 
   async list(at = 1): Promise<GatewayStatusList> {

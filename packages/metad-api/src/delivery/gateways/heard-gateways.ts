@@ -8,7 +8,7 @@ import { type GatewayReport, type ServedNic, shortened } from './gateway-report.
 // A gateway is the metadata proxy on a hypervisor. It probes the nodes, and reports its running VMs to them. This file
 // keeps those reports, indexed by gateway and by NIC. A NIC is identified by its client name.
 
-/** A gateway probes each node that it uses at least this often. */
+/** A gateway probes each node that it uses, or acknowledges its heartbeats, at least this often. */
 export const PROBE_INTERVAL_MS = 5000;
 /** A gateway that no node has heard for this long is silent. */
 export const SILENCE_MS = 4 * PROBE_INTERVAL_MS;
@@ -107,7 +107,7 @@ export class HeardGateways {
     return sender;
   }
 
-  /** Notes a probe with a valid key. Returns whether this node wants the report with that digest. This is a hot path. */
+  /** Notes a probe or an acknowledgement with a valid key. Returns whether this node wants the report with that digest. */
   noteProbe(key: GatewayKey, address: string, digest: string | undefined): boolean {
     const sender = this.admitTrusted(key.name, address);
     if (sender === null) return false;

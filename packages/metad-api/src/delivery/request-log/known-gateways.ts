@@ -2,7 +2,7 @@ import type { Caller } from '../../hosts/callers.ts';
 import { type ClientRecord, isSamePlace } from './client-record.ts';
 import { GRACE_MS, NEVER, RECENT_MS } from './refusal.ts';
 
-/** A gateway probes each node every second. After this long without a refusal, it has a new key, or has stopped. */
+/** A refused gateway probes each node every second. After this long without a refusal, it has a new key, or has stopped. */
 const SILENCE_MS = 30_000;
 
 /**

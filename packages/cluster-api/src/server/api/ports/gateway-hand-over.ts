@@ -4,6 +4,7 @@ import type { GatewayReceiver } from '../../tls/gateway-handshakes.ts';
 import type { Connections } from './connections.ts';
 import { refuseSession, serveSession } from './gateway-sessions.ts';
 import type { ServerPort } from './server-port.ts';
+import { inTurns } from './stream-turns.ts';
 
 export interface HandOver {
   readonly connections: Readonly<Record<'metadata' | 'manage', Connections>>;
@@ -27,6 +28,7 @@ export function handOverGateways({
   serveStream,
 }: HandOver): GatewayReceiver {
   const { metadata, manage } = connections;
+  const serveInTurns = inTurns(serveStream);
   return {
     begin(socket) {
       if (!metadataPort.isAccepting) return false;
@@ -51,7 +53,7 @@ export function handOverGateways({
       metadata.keepOpen(secure);
       const problem = metadata.refusalOf(secure);
       metadataPort.adoptSession(
-        problem === null ? serveSession(secure, metadataPort, serveStream) : refuseSession(secure, problem),
+        problem === null ? serveSession(secure, metadataPort, serveInTurns) : refuseSession(secure, problem),
       );
     },
   };

@@ -2,12 +2,11 @@ import type { ServerHttp2Session, ServerOptions } from 'node:http2';
 import type { Socket } from 'node:net';
 import { type Problem, STATUS_OF } from '@metad/metad-api';
 import type { GatewayStream } from '@metad/metad-api/internal';
-import { runStreamInScope } from './request-scope.ts';
 
 // The HTTP/2 connections of gateways.
 
-/** A gateway that has not answered one ping by the next is gone, and so are its requests. */
-const PING_EVERY_MS = 15_000;
+/** A gateway that is silent from one check to the next gets a ping. If it stays silent, it is gone, and so are its requests. */
+const CHECK_EVERY_MS = 10_000;
 /** After its last bytes, a connection waits this long for the gateway to close it. */
 const LINGER_MS = 1000;
 /** A refused connection lasts this long, so that the requests that have waited for it all get the reason. */
@@ -44,6 +43,30 @@ function openSession(socket: Socket, options: ServerOptions): ServerHttp2Session
   return session.on('error', ignore);
 }
 
+/** All connections share one timer, because waking up costs more than a check. */
+const checks = new Set<() => void>();
+let checkTimer: NodeJS.Timeout | undefined;
+
+function closeWhenSilent(socket: Socket, session: ServerHttp2Session): void {
+  let [bytesRead, awaitsPong] = [-1, false];
+  const check = (): void => {
+    const isSilent = socket.bytesRead === bytesRead;
+    if (isSilent && awaitsPong) socket.destroy();
+    // A session that is closing takes no ping.
+    else if (isSilent && !session.destroyed && !session.closed) session.ping(ignore);
+    [bytesRead, awaitsPong] = [socket.bytesRead, isSilent];
+  };
+  if (checks.size === 0)
+    checkTimer = setInterval(() => {
+      for (const one of checks) one();
+    }, CHECK_EVERY_MS);
+  checks.add(check);
+  socket.once('close', () => {
+    checks.delete(check);
+    if (checks.size === 0) clearInterval(checkTimer);
+  });
+}
+
 /** Passes on each request of a connection. */
 export function serveSession(
   socket: Socket,
@@ -51,20 +74,11 @@ export function serveSession(
   handler: (request: GatewayStream) => void,
 ): ServerHttp2Session {
   const session = openSession(socket, ADMITTED);
-  let awaitsPong = false;
-  const pings = setInterval(() => {
-    if (awaitsPong) socket.destroy();
-    // A session that is closing takes no ping.
-    else if (!session.destroyed && !session.closed) {
-      awaitsPong = true;
-      session.ping(() => (awaitsPong = false));
-    }
-  }, PING_EVERY_MS);
-  socket.once('close', () => clearInterval(pings));
+  closeWhenSilent(socket, session);
   socket.once('finish', () => setTimeout(() => socket.destroy(), LINGER_MS).unref());
   return session.on('stream', (stream, headers) => {
     stream.on('error', ignore);
-    runStreamInScope(handler, { stream, headers, socket, port });
+    handler({ stream, headers, socket, port });
   });
 }
 

@@ -218,6 +218,7 @@ function serveNode(
     onStatus: () => followStatus(),
     onDrain: () => {
       for (const port of Object.values(ports.open).flat()) port.drain();
+      apps.observations.followStatus();
     },
     onStop: () => {
       demand.stop();

@@ -38,8 +38,8 @@ interface Entry {
 
 /**
  * Tells gateways which node this is, and where the trusted members (all but invited learners) have their manage ports.
- * A gateway learns this from the answers to its probes, which are its regular health checks of each node. The addresses
- * are not replicated: each member knows its own, and this node asks for them while gateways probe it. The other side is
+ * A gateway learns this from each node's heartbeats, or from the answers to its probes. The addresses
+ * are not replicated: each member knows its own, and this node asks for them while gateways use it. The other side is
  * integrations/gateway/relay/members.go.
  */
 export class MemberDirectory {

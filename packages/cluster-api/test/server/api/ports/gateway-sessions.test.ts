@@ -10,8 +10,10 @@ async function openSession() {
   await once(server, 'listening');
   const gateway = connect((server.address() as AddressInfo).port, '127.0.0.1').on('error', () => undefined);
   const [socket] = (await once(server, 'connection')) as [Socket];
-  onTestFinished(() => {
+  const closed = new Promise((done) => socket.once('close', done));
+  onTestFinished(async () => {
     gateway.destroy();
+    await closed;
     server.close();
     vi.useRealTimers();
   });
@@ -21,9 +23,9 @@ async function openSession() {
 
 test('closes the connection of a gateway that does not answer a ping', async () => {
   const { socket } = await openSession();
-  vi.advanceTimersToNextTimer();
+  vi.advanceTimersByTime(20_000);
   expect(socket.destroyed).toBe(false);
-  vi.advanceTimersToNextTimer();
+  vi.advanceTimersByTime(10_000);
   expect(socket.destroyed).toBe(true);
 });
 
@@ -34,7 +36,7 @@ test('keeps that of a gateway that does', async () => {
     .on('error', () => undefined);
   await once(client, 'remoteSettings');
   for (let round = 0; round < 3; round += 1) {
-    vi.advanceTimersToNextTimer();
+    vi.advanceTimersByTime(20_000);
     await once(client, 'ping');
     // The node reads the pong before this request.
     await once(client.request(), 'response');

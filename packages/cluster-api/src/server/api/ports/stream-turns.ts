@@ -1,0 +1,31 @@
+import { type GatewayStream, QUERY_HEADER } from '@metad/metad-api/internal';
+import { runStreamInScope } from './request-scope.ts';
+
+/** With empty caches, so many requests take about a tenth of a second. */
+const MAX_PER_TURN = 128;
+
+/**
+ * Passes on the requests of guests in their order, but only some in each turn of the event loop. When a node fails, its
+ * gateways move thousands of long polls at once. In one turn, these would stop this node's heartbeats and read barriers for
+ * seconds, and the gateways would leave it too.
+ */
+export function inTurns(handler: (request: GatewayStream) => void): (request: GatewayStream) => void {
+  const queue: GatewayStream[] = [];
+  let handled = 0;
+  const handle = (request: GatewayStream): void => {
+    if (handled === 0) setImmediate(nextTurn);
+    handled += 1;
+    runStreamInScope(handler, request);
+  };
+  const nextTurn = (): void => {
+    handled = 0;
+    while (handled < MAX_PER_TURN && queue.length > 0)
+      for (const request of queue.splice(0, MAX_PER_TURN - handled))
+        if (!request.stream.destroyed) handle(request);
+  };
+  return (request) => {
+    if (request.headers[QUERY_HEADER] !== undefined) runStreamInScope(handler, request);
+    else if (handled < MAX_PER_TURN) handle(request);
+    else queue.push(request);
+  };
+}

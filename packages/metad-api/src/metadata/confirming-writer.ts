@@ -1,0 +1,67 @@
+import { networkNameOf } from '@metad/kv-store/internal';
+import type { Caller } from '../hosts/callers.ts';
+import { type Holder, isOtherVm } from '../hosts/enrollment.ts';
+import type { Gateways } from '../hosts/gateways.ts';
+import { type Answer, CONNECTION_RESET, withFields } from '../http/answer.ts';
+import type { EventSink, ResponseWriter, Sender } from '../http/api-request.ts';
+import { HOST_HEADER, NIC_HEADER, SINCE_HEADER } from '../http/gateway-protocol.ts';
+import { STATUS_OF } from '../http/problem.ts';
+
+/** Returns the header fields that tell a gateway for which NIC and host an answer is. */
+export function confirmationOf(request: Sender, holder: Holder | null): string[] {
+  const nic = request.header(NIC_HEADER) ?? '';
+  if (holder === null) return [NIC_HEADER, nic];
+  return [NIC_HEADER, nic, HOST_HEADER, encodeURIComponent(holder.host), SINCE_HEADER, String(holder.since)];
+}
+
+/**
+ * Writes the response to a guest behind a gateway. It confirms the NIC, and sends nothing once the key no longer allows
+ * that NIC. It sends no data once the NIC is enrolled for another VM, which can happen while a request is open.
+ */
+export class ConfirmingWriter implements ResponseWriter {
+  readonly #gateways: Gateways;
+  readonly #writer: ResponseWriter;
+  readonly #request: Sender;
+  readonly #client: string;
+  readonly #uuid: string | undefined;
+
+  constructor(gateways: Gateways, writer: ResponseWriter, request: Sender, { client, uuid }: Caller) {
+    this.#gateways = gateways;
+    this.#writer = writer;
+    this.#request = request;
+    this.#client = client ?? '';
+    this.#uuid = uuid;
+  }
+
+  answer(answer: Answer, requestId: string): void {
+    // A reset and a 500 show no data, so they need no check of the key. That check reads the state, which may be
+    // unreadable now.
+    const isFault = answer === CONNECTION_RESET || answer.status === STATUS_OF.internal;
+    const fields = isFault ? confirmationOf(this.#request, null) : this.#confirm(answer.status);
+    this.#writer.answer(fields === null ? CONNECTION_RESET : withFields(answer, fields), requestId);
+  }
+
+  open(fields: readonly string[], requestId: string): EventSink {
+    const confirmation = this.#confirm(200) ?? confirmationOf(this.#request, null);
+    const sink = this.#writer.open([...fields, ...confirmation], requestId);
+    return {
+      write: (chunk) => {
+        if (this.#confirm(200) !== null) return sink.write(chunk);
+        sink.destroy();
+        return false;
+      },
+      onceWritable: (listener) => sink.onceWritable(listener),
+      end: () => sink.end(),
+      destroy: () => sink.destroy(),
+    };
+  }
+
+  /** Returns the confirmation, or null if the guest may not get a response with this status now. */
+  #confirm(status: number): string[] | null {
+    const key = this.#gateways.check(this.#request.gatewayKey ?? '');
+    if (key.type === 'problem' || !key.value.networks.includes(networkNameOf(this.#client))) return null;
+    const holder = this.#gateways.holders.get(this.#client);
+    if (!isOtherVm(holder, this.#uuid)) return confirmationOf(this.#request, holder);
+    return status < STATUS_OF.badRequest ? null : confirmationOf(this.#request, null);
+  }
+}

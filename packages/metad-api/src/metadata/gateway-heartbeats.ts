@@ -1,0 +1,147 @@
+import type { GatewayKey } from '../credentials/gateway-keys.ts';
+import type { HeardGateways } from '../delivery/gateways/heard-gateways.ts';
+import type { Inventories } from '../delivery/gateways/inventories.ts';
+import type { Gateways } from '../hosts/gateways.ts';
+import type { ApiRequest, EventSink } from '../http/api-request.ts';
+import type { Freshness } from '../read/freshness.ts';
+import type { ChangeFeed } from '../wait/change-feed.ts';
+import type { Clock } from '../wait/deadlines.ts';
+
+const BEAT_EVERY_MS = 1000;
+/** A line of the gateway, or the start of one: the digest of its report, if it has one. */
+const ACK = /^[\da-f]{0,64}$/;
+
+interface HeartbeatParts {
+  readonly feed: ChangeFeed;
+  readonly gateways: Gateways;
+  readonly freshness: Freshness;
+  readonly heardGateways: HeardGateways;
+  readonly inventories: Inventories;
+  readonly clock: Clock;
+  readonly describeNode: ((gateways: number) => object) | undefined;
+}
+
+/** One gateway's stream. */
+interface Listener {
+  readonly sink: EventSink;
+  readonly fingerprint: string;
+  readonly address: string;
+}
+
+/** The part of the status that is the same for all gateways. */
+interface Condition {
+  readonly current: boolean;
+  readonly heartbeats?: true;
+  readonly version?: number;
+  readonly restMs?: number;
+}
+
+/**
+ * Tells gateways that this node lives, so that they need not probe it: see docs/gateway-protocol.md#heartbeats. One timer
+ * writes to all streams, which is far cheaper than as many requests at scattered moments. It runs in the thread that
+ * serves guests, so the heartbeats stop when that hangs. The other side is integrations/gateway/relay/heartbeats.go.
+ */
+export class GatewayHeartbeats {
+  readonly #parts: HeartbeatParts;
+  /** By connection. */
+  readonly #listeners = new Map<unknown, Listener>();
+  /** The condition that all listeners have, as JSON without the version. */
+  #announced = '';
+  #stopTimer: (() => void) | null = null;
+
+  constructor(parts: HeartbeatParts) {
+    this.#parts = parts;
+  }
+
+  get condition(): Condition {
+    const { freshness, describeNode, heardGateways } = this.#parts;
+    return {
+      current: !freshness.isStale && !freshness.isLastState && !freshness.isStopping,
+      ...(this.#isServing && { heartbeats: true }),
+      ...describeNode?.(heardGateways.senders.size),
+    };
+  }
+
+  get #isServing(): boolean {
+    const { feed, freshness } = this.#parts;
+    return feed.isLive && !freshness.isStopping && freshness.findProblem() === null;
+  }
+
+  /** Begins a stream, which replaces an earlier one on the same connection. */
+  open(request: ApiRequest, listener: Listener): void {
+    const { socket } = request;
+    this.#listeners.get(socket)?.sink.destroy();
+    this.#listeners.set(socket, listener);
+    this.#stopTimer ??= this.#parts.clock.every(BEAT_EVERY_MS, () => this.#announce({ isBeat: true }));
+    request.onGone(() => {
+      if (this.#listeners.get(socket) === listener) this.#listeners.delete(socket);
+      if (this.#listeners.size === 0) this.stop();
+    });
+    this.#announce({ urgent: listener });
+    let rest = '';
+    request.body.read({
+      take: (chunk) => {
+        const lines = (rest + Buffer.from(chunk).toString('latin1')).split('\n');
+        if (!lines.every((line) => ACK.test(line))) return false;
+        rest = lines.pop() ?? '';
+        if (lines.length > 0) this.#takeAck(listener, lines.at(-1) || undefined);
+        return true;
+      },
+      end: () => listener.sink.destroy(),
+    });
+  }
+
+  /** Call this when the node's status changes. */
+  followStatus(): void {
+    if (this.#listeners.size > 0) this.#announce({});
+  }
+
+  /** Ends all streams. Their gateways then probe this node, and so learn why. */
+  stop(): void {
+    this.#stopTimer?.();
+    this.#stopTimer = null;
+    for (const { sink } of this.#listeners.values()) sink.destroy();
+    this.#listeners.clear();
+  }
+
+  #takeAck(listener: Listener, digest: string | undefined): void {
+    const key = this.#isServing ? this.#keyOf(listener) : null;
+    if (key !== null && this.#parts.heardGateways.noteProbe(key, listener.address, digest))
+      this.#announce({ urgent: listener, wantsVms: true });
+  }
+
+  /** Sends the status to all if it has changed, and to `urgent` in any case. With `isBeat`, the others get the version. */
+  #announce({ isBeat, urgent, wantsVms }: { isBeat?: true; urgent?: Listener; wantsVms?: true }): void {
+    if (!this.#isServing) {
+      this.stop();
+      return;
+    }
+    const { condition } = this;
+    // `restMs` grows with each new gateway. Telling all others each time would make the start of a fleet quadratic.
+    const text = JSON.stringify({ ...condition, version: undefined, restMs: condition.restMs !== undefined });
+    const hasChanged = text !== this.#announced;
+    this.#announced = text;
+    const beat = Buffer.from(`${condition.version ?? 0}\n`);
+    for (const listener of hasChanged || isBeat ? this.#listeners.values() : urgent ? [urgent] : []) {
+      const key = this.#keyOf(listener);
+      if (key === null) continue;
+      const { name, networks } = key;
+      const wantsInventory = this.#parts.inventories.wantedFrom(name, listener.address);
+      const isUrgent = listener === urgent;
+      const line =
+        hasChanged || isUrgent || wantsInventory !== undefined
+          ? `${JSON.stringify({ name, networks, ...condition, ...(isUrgent && { wantsVms }), wantsInventory })}\n`
+          : beat;
+      // A gateway that does not read must not fill this node's memory.
+      if (!listener.sink.write(line)) listener.sink.destroy();
+    }
+  }
+
+  /** Ends the stream if its key is no longer valid. */
+  #keyOf({ fingerprint, sink }: Listener): GatewayKey | null {
+    const key = this.#parts.gateways.check(fingerprint);
+    if (key.type === 'ok') return key.value;
+    sink.destroy();
+    return null;
+  }
+}
