@@ -44,8 +44,12 @@ func findSource(sources []*source, path string) *source {
 // wait if anyAnswer is set, or if another agent process has replaced a file. It also returns when requests begin or
 // cease to fail, because that changes which claims the other paths may send.
 func (s *source) wait(ctx context.Context, claim client.Claim, until time.Time, anyAnswer bool) {
+	next := s.watch.NextIdle
+	if anyAnswer {
+		next = s.watch.Next
+	}
 	for {
-		state, err := s.watch.Next(ctx, claim, time.Until(until))
+		state, err := next(ctx, claim, time.Until(until))
 		if err != nil && ctx.Err() != nil {
 			return
 		}

@@ -102,6 +102,8 @@ type request struct {
 	body   []byte
 	// How long the node may hold the request.
 	hold time.Duration
+	// Whether it is a long poll that a gateway will keep open.
+	isIdle bool
 	// The longest pause within the body of the answer. 0 allows any.
 	maxPause time.Duration
 }

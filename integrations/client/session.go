@@ -15,8 +15,10 @@ const (
 	// The longest lifetime that a node allows.
 	tokenLifetime = 6 * time.Hour
 	// How long to send requests without a token when the nodes give out none.
-	tokenPause    = 5 * time.Minute
-	maxTokenBytes = 4096
+	tokenPause = 5 * time.Minute
+	// The same for a client whose long polls a gateway keeps open. Asking more often would double its cost for the nodes.
+	idleTokenPause = time.Hour
+	maxTokenBytes  = 4096
 )
 
 var tokenPattern = regexp.MustCompile(`^[!-~]+$`)
@@ -28,10 +30,17 @@ type session struct {
 	renewAt time.Time
 }
 
+func (s *session) isDueFor(r request) bool {
+	if s.token == "" && r.isIdle {
+		return time.Since(s.renewAt) > idleTokenPause-tokenPause
+	}
+	return time.Now().After(s.renewAt)
+}
+
 // send sends the request with a session token. It gets a token even while the nodes don't require one, because operators wait
 // until all clients send tokens before they require them.
 func (c *Client) send(ctx context.Context, node *url.URL, r request) (response, error) {
-	if last := c.session.Load(); last == nil || time.Now().After(last.renewAt) {
+	if last := c.session.Load(); last == nil || last.isDueFor(r) {
 		if _, err := c.renew(ctx, node); err != nil {
 			return response{}, err
 		}

@@ -13,20 +13,23 @@ import (
 // While no node is current, a watch looks for one this often.
 const staleWait = 5 * time.Second
 
+// Lets a gateway answer a long poll with 204, which means that nothing has changed so far.
+const renewHeader = "X-Metad-Renew"
+
 // Watch follows one path through the nodes of a cluster. Its versions never decrease, unless the cluster is founded anew.
 // It is not safe for concurrent use.
 type Watch struct {
 	client *Client
 	path   string
 	node   int
-	// The version of the last state, and whether that state was stale.
-	version uint64
-	isStale bool
+	last   State
 	// Whether a linearizable read has succeeded. Until then, a state may be older than one that an earlier process has seen.
 	isProven bool
 	// Whether the next request may be a long poll. After a failure it must be a plain read, because a long poll would miss
 	// that a new cluster has reached the same version with other data.
 	canWait bool
+	// Whether a gateway has ever kept a long poll open for its renewal.
+	wasRenewed bool
 	// Failures in a row. Only a successful long poll resets the count. If a plain read did, a node that refuses only long
 	// polls would make the watch spin.
 	failures int
@@ -70,10 +73,10 @@ func (w *Watch) Read(ctx context.Context, claim Claim) (State, error) {
 	if best == nil {
 		return State{}, errors.Join(problems...)
 	}
-	if best.Stale && !w.isStale {
+	if best.Stale && !w.last.Stale {
 		w.client.options.Log.Warn("no node is current", "path", w.path, "version", best.Version)
 	}
-	w.version, w.isStale = best.Version, best.Stale
+	w.last = *best
 	return *best, nil
 }
 
@@ -82,22 +85,22 @@ func (w *Watch) readFrom(ctx context.Context, node *url.URL, claim Claim) (State
 	if err != nil {
 		return State{}, err
 	}
-	if !state.Stale && (!w.isProven || state.Version < w.version) {
+	if !state.Stale && (!w.isProven || state.Version < w.last.Version) {
 		// A linearizable read returns at least every version that this cluster has ever shown. If it is still older than our
 		// version, the cluster is a new one.
 		r := w.request(Claim{})
 		r.query.Set("consistency", "linearizable")
 		if proven, err := w.ask(ctx, node, r); err == nil {
-			if proven.Version < w.version {
-				w.client.options.Log.Warn("following a new cluster", "path", w.path, "version", proven.Version, "before", w.version)
+			if proven.Version < w.last.Version {
+				w.client.options.Log.Warn("following a new cluster", "path", w.path, "version", proven.Version, "before", w.last.Version)
 			}
 			w.isProven, proven.Stale = true, false
 			return proven, nil
 		}
 		state.Stale = true
 	}
-	if state.Version < w.version {
-		return State{}, fmt.Errorf("is behind: it has version %d, but the client has seen version %d", state.Version, w.version)
+	if state.Version < w.last.Version {
+		return State{}, fmt.Errorf("is behind: it has version %d, but the client has seen version %d", state.Version, w.last.Version)
 	}
 	return state, nil
 }
@@ -105,8 +108,18 @@ func (w *Watch) readFrom(ctx context.Context, node *url.URL, claim Claim) (State
 // Next returns the state after a change, or after a time-out of at most `atMost`. The first call returns at once.
 // After an error, call it again: it pauses as long as necessary.
 func (w *Watch) Next(ctx context.Context, claim Claim, atMost time.Duration) (State, error) {
+	return w.next(ctx, claim, atMost, false)
+}
+
+// NextIdle is like Next, for a caller that needs no newer version while its value stays the same. After a time-out it may return
+// the last state again. A gateway then keeps the long poll open at its node, if the next call follows at once.
+func (w *Watch) NextIdle(ctx context.Context, claim Claim, atMost time.Duration) (State, error) {
+	return w.next(ctx, claim, atMost, !w.last.Stale && atMost >= w.client.options.Wait)
+}
+
+func (w *Watch) next(ctx context.Context, claim Claim, atMost time.Duration, renews bool) (State, error) {
 	if w.canWait {
-		state, err := w.wait(ctx, claim, atMost)
+		state, err := w.wait(ctx, claim, atMost, renews)
 		if ctx.Err() != nil {
 			return State{}, ctx.Err()
 		}
@@ -117,7 +130,7 @@ func (w *Watch) Next(ctx context.Context, claim Claim, atMost time.Duration) (St
 			w.node = (w.node + 1) % len(w.client.nodes)
 			w.failures++
 		} else if !state.Stale && w.isProven {
-			w.version, w.isStale = state.Version, false
+			w.last = state
 			return state, nil
 		}
 	}
@@ -131,27 +144,31 @@ func (w *Watch) Next(ctx context.Context, claim Claim, atMost time.Duration) (St
 	return state, err
 }
 
-func (w *Watch) wait(ctx context.Context, claim Claim, atMost time.Duration) (State, error) {
+func (w *Watch) wait(ctx context.Context, claim Claim, atMost time.Duration, renews bool) (State, error) {
 	r := w.request(claim)
 	r.hold = max(min(w.client.options.Wait, atMost), time.Millisecond)
-	if w.isStale {
+	if w.last.Stale {
 		r.hold = min(r.hold, staleWait)
 	} else {
 		// The node then ends the long poll as soon as it is stale.
 		r.header.Set("X-Metad-Stale", "refuse")
 	}
+	if renews {
+		r.header.Set(renewHeader, "true")
+		r.isIdle = w.wasRenewed
+	}
 	r.query.Set("wait", "true")
-	r.query.Set("prev_version", strconv.FormatUint(w.version, 10))
+	r.query.Set("prev_version", strconv.FormatUint(w.last.Version, 10))
 	r.query.Set("timeout", strconv.FormatFloat(r.hold.Seconds(), 'f', 3, 64))
 	asked := time.Now()
 	state, err := w.ask(ctx, w.client.nodes[w.node], r)
 	if err != nil {
 		return State{}, err
 	}
-	if state.Version < w.version {
+	if state.Version < w.last.Version {
 		return State{}, fmt.Errorf("the node has only version %d", state.Version)
 	}
-	if state.Version == w.version {
+	if state.Version == w.last.Version {
 		// A proxy or a stopping node may answer a long poll at once. Pause, so that the watch does not spin.
 		Sleep(ctx, min(r.hold, w.client.options.Backoff.First)-time.Since(asked))
 	}
@@ -169,6 +186,10 @@ func (w *Watch) ask(ctx context.Context, node *url.URL, r request) (State, error
 	answer, err := w.client.send(ctx, node, r)
 	if err != nil {
 		return State{}, err
+	}
+	if answer.status == http.StatusNoContent && r.header[renewHeader] != nil {
+		w.wasRenewed = true
+		return w.last, nil
 	}
 	return answer.state()
 }

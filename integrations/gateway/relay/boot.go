@@ -44,6 +44,8 @@ func (p *Port) forwardWithDeadline(ctx context.Context, incoming *http.Request, 
 	source := bootSource(incoming)
 	needsRetry := func(resp *response, err error) bool { return err == nil && r.isRetryable && resp.couldNotEnroll() }
 	switch {
+	case r.lease > 0:
+		return p.forwardRenewable(ctx, r)
 	case source == "" || r.isLongLived:
 		return p.forward(ctx, r)
 	case source == "nocloud" && r.isRetryable:

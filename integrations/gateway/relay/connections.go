@@ -50,6 +50,7 @@ type pool struct {
 
 type nodeConn struct {
 	*http.ClientConn
+	socket  syscall.RawConn
 	isHTTP2 bool
 	usedAt  time.Time
 	// A retired connection gets no new requests, and is closed when its last request ends.
@@ -195,6 +196,7 @@ func (p *pool) dial(ctx context.Context, l *limits) (*nodeConn, error) {
 		return nil, err
 	}
 	conn := &nodeConn{ClientConn: opened, isHTTP2: chosen == protocol, usedAt: time.Now()}
+	conn.socket, _ = tlsConn.NetConn().(syscall.Conn).SyscallConn()
 	conn.trace.GotFirstResponseByte = func() { conn.lostResponses.Add(1) }
 	return conn, nil
 }
@@ -203,6 +205,29 @@ func (p *pool) dial(ctx context.Context, l *limits) (*nodeConn, error) {
 type abruptConn struct{ *tls.Conn }
 
 func (c abruptConn) Close() error { return c.NetConn().Close() }
+
+// silence returns the time since the node's last bytes, but at most `limit`. It asks the kernel, because a gateway on an
+// overloaded machine may not have read them yet.
+func (p *pool) silence(limit time.Duration) time.Duration {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	for _, conn := range p.conns {
+		conn.socket.Control(func(fd uintptr) {
+			if unread, _ := unix.IoctlGetInt(int(fd), unix.SIOCINQ); unread > 0 {
+				limit = 0
+			} else if info, err := unix.GetsockoptTCPInfo(int(fd), unix.IPPROTO_TCP, unix.TCP_INFO); err == nil {
+				limit = min(limit, time.Duration(info.Last_data_recv)*time.Millisecond)
+			}
+		})
+	}
+	return limit
+}
+
+func (p *pool) hasRetired(conn *nodeConn) bool {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	return conn.isRetired
+}
 
 // retireAll makes the next request open a new connection.
 func (p *pool) retireAll() {
@@ -214,7 +239,7 @@ func (p *pool) retireAll() {
 }
 
 // closeIdle closes the connections that are broken, or that have no open request and are retired or unused for `age`. It
-// returns how many remain. Probes keep one connection in use.
+// returns how many remain. Heartbeats or probes keep one connection in use.
 func (p *pool) closeIdle(age time.Duration) int {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()

@@ -162,12 +162,12 @@ func TestASlowNodeIsLeftOnlyForAFasterOne(t *testing.T) {
 	poll := openGuest(t, r, web).send(get(longPoll))
 	a.untilOpen(t, 1)
 	// The probe of b has begun earlier, and is still open.
-	r.configured[1].probeLatency.begin()
+	r.configured[1].latency.dueAt.Store(new(time.Now()))
 	go r.probeLoop(t.Context(), r.configured[0])
-	until(t, "a late probe", func() bool { return r.configured[0].probeLatency.delay() > 10*r.limits.probeTimeout })
+	until(t, "a late probe", func() bool { return r.configured[0].latency.delay() > 10*r.limits.probeTimeout })
 	untilStates(t, r, "current", "current")
 	equal(t, len(b.requests()), 0)
-	r.configured[1].probeLatency.sentAt.Store(nil)
+	r.configured[1].latency.dueAt.Store(nil)
 	poll.expect(200, "b")
 	equal(t, r.Nodes()[0], NodeState{a.URL, "down", "does not answer"})
 }

@@ -132,8 +132,9 @@ func (p *Port) askWithBarrier(ctx context.Context, r *request, c *choice) {
 			c.problems = append(c.problems, failure{old.node.url, err.Error()})
 			continue
 		}
-		// A node before 0.8.0 refuses an unregistered guest before its barrier. So a 503 proves nothing.
-		if state.isTrusted && resp.isTooOld() && !resp.isMarkedStale() && !resp.isUnregistered() {
+		// A node before 0.8.0 may refuse a guest without a host before its barrier. So that refusal proves nothing.
+		mayLackBarrier := resp.StatusCode >= http.StatusBadRequest && resp.host() == ""
+		if state.isTrusted && resp.isTooOld() && !resp.isMarkedStale() && !mayLackBarrier {
 			if resp.grade = good; resp.version() < before.version {
 				p.floors.refute(before)
 			}

@@ -210,3 +210,14 @@ func TestAnEventRaisesTheFloor(t *testing.T) {
 	a.onGuest(staleAt(11))
 	g.send(get("/")).expect(503, unavailable)
 }
+
+func TestAnAnswerWithoutABarrierLowersNoFloor(t *testing.T) {
+	for target, headers := range map[string][]string{"//favicon%2Eico": {hostHeader, "web"}, "/of-another-vm": nil} {
+		a, b, g := guestAt8(t, hostHeader, "web")
+		b.crash()
+		a.onGuest(confirmed(404, "", append(headers, versionHeader, "3")...))
+		g.send(get(target)).head()
+		a.onGuest(withBarrier(at(3, hostHeader, "web"), at(8, hostHeader, "web")))
+		g.send(get("/")).expectMark("v8.", "")
+	}
+}

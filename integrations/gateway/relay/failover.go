@@ -35,6 +35,10 @@ func (p *Port) forward(ctx context.Context, r *request) (*response, error) {
 		}
 		if tried != nil {
 			p.relay.metrics.failovers.Add(1)
+			// The guest would give up if each node took the whole timeout.
+			if !r.waitsUntil.IsZero() {
+				try = try.withTimeout(time.Until(r.waitsUntil))
+			}
 		}
 		tried = append(tried, n)
 		began := time.Now()
@@ -54,7 +58,7 @@ func (p *Port) forward(ctx context.Context, r *request) (*response, error) {
 			isSpent = isSpent || r.isLongPoll && !r.isRetryable
 		} else if r.isLongPoll && resp.isTooOld() {
 			// The wait is over. Only its answer must come from another node.
-			r, isSpent = r.withParameter("timeout=0"), false
+			r, isSpent = r.withTimeout(0), false
 			r.isRetryable = true
 		} else if r.isLongPoll || !r.isRetryable {
 			// A long poll has already waited, and a POST has already taken effect.

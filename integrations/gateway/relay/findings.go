@@ -100,9 +100,9 @@ func (r *Relay) tryNewConnections(ctx context.Context, n *node) {
 		r.mutex.Lock()
 		lastStatus := *cmp.Or(n.lastStatus, new(Status))
 		r.mutex.Unlock()
-		// A busy node asks for fewer probes with RestMs. Skip one trial for each second of it, up to three. Skip none after a
-		// failure, or if the node has reloaded its certificates.
-		if skipped++; skipped <= min(int(lastStatus.RestMs/1000), 3) && !hasFailed && lastStatus.Reloads == reloads {
+		// Handshakes are most of what idle gateways cost. So skip three trials in four at a node with many, which sets RestMs.
+		// Skip none after a failure, or if the node has reloaded its certificates.
+		if skipped++; skipped <= 3 && lastStatus.RestMs > 0 && !hasFailed && lastStatus.Reloads == reloads {
 			continue
 		}
 		reloads, skipped = lastStatus.Reloads, 0

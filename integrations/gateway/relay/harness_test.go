@@ -84,11 +84,11 @@ func (n *fakeNode) update(change func()) {
 }
 
 func (n *fakeNode) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	body, _ := io.ReadAll(r.Body)
 	var handler http.HandlerFunc
-	if r.Header.Get(queryHeader) == "status" {
+	if query := r.Header.Get(queryHeader); query == "status" || query == "heartbeats" {
 		n.update(func() { handler = n.probe })
 	} else {
+		body, _ := io.ReadAll(r.Body)
 		n.update(func() { handler, n.seen, n.open = n.guest, append(n.seen, seenRequest{r, string(body)}), n.open+1 })
 		defer n.update(func() { n.open-- })
 	}

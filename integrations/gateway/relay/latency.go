@@ -5,41 +5,67 @@ import (
 	"time"
 )
 
+// This file decides when a node that is late counts as down.
+
 // The gateway leaves a slow node only if another answers this many times faster. If load makes all nodes slow, moving requests
 // would only add to that load.
 const slowNodeFactor = 4
 
-// probeLatency measures how long a node takes to answer probes, the gateway's health checks.
-type probeLatency struct {
-	// When the running probe was sent. Nil between two probes.
-	sentAt atomic.Pointer[time.Time]
-	// The duration of the last probe, in nanoseconds.
+// latency measures how late a node's heartbeats are, or its answers to probes.
+type latency struct {
+	// When the awaited one was due. Nil between two probes.
+	dueAt atomic.Pointer[time.Time]
+	// How late the last one was, in nanoseconds.
 	last atomic.Int64
 }
 
-func (p *probeLatency) begin() {
-	p.sentAt.Store(new(time.Now()))
-}
-
-func (p *probeLatency) end() {
-	p.last.Store(int64(time.Since(*p.sentAt.Load())))
-	p.sentAt.Store(nil)
-}
-
-// delay is the duration of the last probe, or the age of the running probe if that is longer.
-func (p *probeLatency) delay() time.Duration {
-	if sentAt := p.sentAt.Load(); sentAt != nil {
-		return max(time.Since(*sentAt), time.Duration(p.last.Load()))
+// delay is how late the last one was, or the awaited one if that is later.
+func (l *latency) delay() time.Duration {
+	if dueAt := l.dueAt.Load(); dueAt != nil {
+		return max(time.Since(*dueAt), time.Duration(l.last.Load()))
 	}
-	return time.Duration(p.last.Load())
+	return time.Duration(l.last.Load())
+}
+
+// awaitHealth waits for a result that is due after `pause`. Once the node has been silent for probeTimeout, it keeps waiting
+// only while no other node is much faster.
+func (r *Relay) awaitHealth(n *node, results <-chan probeResult, pause time.Duration) (result probeResult, isOpen bool) {
+	dueAt := time.Now().Add(pause)
+	n.latency.dueAt.Store(&dueAt)
+	defer func() {
+		// Heartbeats that were held up arrive together. Only the first shows the delay.
+		if late := time.Since(dueAt); late > -pause/2 {
+			n.latency.last.Store(int64(late))
+		}
+		n.latency.dueAt.Store(nil)
+	}()
+	silent := probeResult{health: down, problem: errSilent.Error()}
+	for wait := pause + r.limits.probeTimeout; ; wait = r.limits.probeInterval {
+		select {
+		case result, isOpen = <-results:
+			return result, isOpen
+		case <-time.After(wait):
+		}
+		silence := n.silence(time.Since(dueAt))
+		switch hasOthers, areFaster := r.compareLatency(n, silence); {
+		case silence >= r.limits.slowProbeTimeout || time.Since(dueAt) >= r.limits.responseTimeout:
+			return silent, true
+		case silence < r.limits.probeTimeout:
+			// The link or the gateway is busy: the result is queued behind other data.
+		case areFaster:
+			return silent, true
+		case !hasOthers:
+			// No other node is usable, so marking this one as down evicts no request. A late result still counts.
+			r.setState(n, silent)
+		}
+	}
 }
 
 // compareLatency tells whether other nodes are usable, and whether one of them is much faster than this one.
-func (r *Relay) compareLatency(n *node) (hasOthers, areFaster bool) {
-	delay := n.probeLatency.delay()
+func (r *Relay) compareLatency(n *node, delay time.Duration) (hasOthers, areFaster bool) {
 	for _, other := range r.nodes() {
 		if other != n && other.state.Load().health >= stale {
-			hasOthers, areFaster = true, areFaster || other.probeLatency.delay()*slowNodeFactor < delay
+			hasOthers, areFaster = true, areFaster || other.latency.delay()*slowNodeFactor < delay
 		}
 	}
 	return hasOthers, areFaster

@@ -43,6 +43,8 @@ type limits struct {
 	bootTimeout, noCloudTimeout time.Duration
 	// How long the gateway waits for a better response, while it has an old one.
 	giveWayTimeout time.Duration
+	// How often the long poll of an idle guest ends at its node; see renewal.go.
+	idlePeriod time.Duration
 	// How long the hypervisor's files may take for an inventory. A node waits 15 seconds, including the time until the next probe.
 	inventoryTimeout time.Duration
 }
@@ -54,7 +56,7 @@ var defaultLimits = limits{
 	dialTimeout: 5 * time.Second, responseTimeout: 30 * time.Second, holdTimeout: 62 * time.Minute,
 	probeInterval: time.Second, probeTimeout: 3 * time.Second, slowProbeTimeout: 15 * time.Second, pingTimeout: 10 * time.Second,
 	downGrace: 20 * time.Second, clusterGrace: 30 * time.Second, trialInterval: 45 * time.Second, startTimeout: time.Second,
-	maxExtraPause: 4 * time.Second, maxLostResponses: 2048, giveWayTimeout: 4 * time.Second,
+	maxExtraPause: 4 * time.Second, maxLostResponses: 2048, giveWayTimeout: 4 * time.Second, idlePeriod: 5 * time.Minute,
 	bootTimeout: 8 * time.Second, noCloudTimeout: 30 * time.Second, inventoryTimeout: 8 * time.Second,
 }
 

@@ -37,10 +37,12 @@ type node struct {
 	hash uint64
 	pool
 	// The state by which requests choose a node. Only `updateStates` changes it.
-	state        atomic.Pointer[nodeState]
-	probeLatency probeLatency
+	state   atomic.Pointer[nodeState]
+	latency latency
 	// `wake` asks for a probe at once. `endPause` only ends the extra pause that the node has asked for; see extraPause.
 	wake, endPause chan struct{}
+	// Asks for an acknowledgement of the node's heartbeats.
+	ackDue chan struct{}
 	// Whether a report is being sent to the node.
 	isReporting atomic.Bool
 	// Whether an inventory is being read or sent. Only the goroutine that has set it may use `inventory`, the latest one.
@@ -87,7 +89,7 @@ func nodeURL(text string) (string, bool) {
 
 // newNode returns a node of unknown health. `text` must be a result of nodeURL.
 func newNode(text string, tlsConfig *tls.Config, handshakes *atomic.Int64) *node {
-	n := &node{url: text, hash: hashOf(text), wake: make(chan struct{}, 1), endPause: make(chan struct{}, 1)}
+	n := &node{url: text, hash: hashOf(text), wake: make(chan struct{}, 1), endPause: make(chan struct{}, 1), ackDue: make(chan struct{}, 1)}
 	u := url.URL{Host: strings.TrimPrefix(text, "https://")}
 	n.address, n.tlsConfig, n.handshakes = net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), "443")), tlsConfig, handshakes
 	n.lastProbe.health, n.stop = unknown, func() {}
@@ -142,6 +144,7 @@ func (n *node) send(ctx context.Context, r *request, resp *response, guestLimit 
 		if err != nil {
 			return unprocessedError{normalizeError(ctx, err)}
 		}
+		resp.conn = conn
 		if resp.Response, err = conn.roundTrip(ctx, r); err == nil {
 			err = resp.readIfSmall()
 		}

@@ -3,6 +3,7 @@ package relay
 import (
 	"context"
 	"log/slog"
+	"math/rand/v2"
 	"net"
 	"net/http"
 	"sync"
@@ -31,11 +32,17 @@ type Port struct {
 	releaseFloors     func()
 	// When the guest last got OpenStack's meta_data.json, or nil.
 	bootBeganAt atomic.Pointer[time.Time]
+	// When the guest last made a read without a lease, or nil.
+	readAt atomic.Pointer[time.Time]
+	// The moment in each limits.idlePeriod at which the guest's standing polls end.
+	idlePhase time.Duration
 
 	mutex       sync.Mutex
 	connections int64
 	last        Answer
 	loggedAt    time.Time
+	// The standing polls that wait for their renewal.
+	parked map[string]*standingPoll
 }
 
 // Answer describes a response to a guest. Its Time is zero before the first one.
@@ -61,7 +68,8 @@ func (r *Relay) OpenWithFacts(nic NIC, facts Facts, listeners ...net.Listener) *
 }
 
 func (r *Relay) open(nic NIC, facts Facts, rank ranking, listeners ...net.Listener) *Port {
-	p := &Port{relay: r, nic: nic, rank: rank, listeners: listeners}
+	p := &Port{relay: r, nic: nic, rank: rank, listeners: listeners, parked: map[string]*standingPoll{}}
+	p.idlePhase = rand.N(r.limits.idlePeriod).Truncate(time.Second)
 	p.SetFacts(facts)
 	p.floors, p.releaseFloors = r.floors.acquire(nic.String())
 	p.ctx, p.cancel = context.WithCancel(context.Background())
@@ -109,6 +117,9 @@ func (p *Port) serve(w http.ResponseWriter, incoming *http.Request) {
 		p.refuse(w, incoming, *refused)
 		return
 	}
+	if request.method == http.MethodGet && request.lease == 0 {
+		p.readAt.Store(new(time.Now()))
+	}
 	p.relay.awaitStart()
 	ctx, cancel := context.WithCancel(p.ctx)
 	defer cancel()
@@ -118,6 +129,12 @@ func (p *Port) serve(w http.ResponseWriter, incoming *http.Request) {
 		defer context.AfterFunc(incoming.Context(), cancel)()
 	}
 	response, err := p.forwardWithDeadline(ctx, incoming, request)
+	if err == errRenew {
+		request.named.keepIn(w.Header())
+		w.WriteHeader(http.StatusNoContent)
+		p.relay.metrics.countResponse(http.StatusNoContent, "")
+		return
+	}
 	if err != nil {
 		if ctx.Err() != nil || err == errDropped {
 			panic(http.ErrAbortHandler)

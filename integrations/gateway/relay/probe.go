@@ -11,7 +11,8 @@ import (
 	"time"
 )
 
-// This file has the health checks. The gateway sends each node a status request, called a probe, about once a second.
+// This file has the health checks. The gateway sends each node a status request, called a probe. If the node offers heartbeats
+// (heartbeats.go), the next probe follows when they stop, and otherwise after about a second.
 
 // Failed requests bring a probe forward, but not closer to the last one than this.
 const minProbeGap = 100 * time.Millisecond
@@ -87,6 +88,8 @@ type Status struct {
 	RestMs uint16 `json:"restMs"`
 	// How many times the node has reloaded its certificates.
 	Reloads int `json:"reloads"`
+	// Whether the node offers heartbeats on this connection.
+	HasHeartbeats bool `json:"heartbeats"`
 }
 
 // Nodes returns the nodes of the configuration file in its order, and then those learned from the answers to probes.
@@ -162,22 +165,32 @@ func (r *Relay) queryStatus(ctx context.Context, n *node, query *request, timeou
 	if resp.StatusCode != http.StatusOK {
 		return Status{}, false, resp.rejection()
 	}
-	if json.Unmarshal(resp.bodyPrefix(), &status) != nil || status.Name == "" {
-		return Status{}, false, errNoGateways
-	}
-	status.Name, status.Host = printable(status.Name), printable(status.Host)
-	return status, resp.isDraining(), nil
+	status, err = parseStatus(resp.bodyPrefix())
+	status.HasHeartbeats = status.HasHeartbeats && resp.conn.isHTTP2 && !resp.isDraining()
+	return status, resp.isDraining(), err
 }
 
-func (r *Relay) probe(ctx context.Context, n *node, timeout time.Duration) probeResult {
-	report := r.report.Load()
-	status, isDraining, err := r.queryStatus(ctx, n, statusRequest(nil, report), timeout)
-	if status.WantsVMs && report != nil {
+func parseStatus(text []byte) (status Status, err error) {
+	if json.Unmarshal(text, &status) != nil || status.Name == "" {
+		return Status{}, errNoGateways
+	}
+	status.Name, status.Host = printable(status.Name), printable(status.Host)
+	return status, nil
+}
+
+// sendWanted sends the documents that the node asks for.
+func (r *Relay) sendWanted(ctx context.Context, n *node, status Status) {
+	if report := r.report.Load(); status.WantsVMs && report != nil {
 		r.sendReport(ctx, n, report)
 	}
 	if status.WantsInventory != "" && r.listVMs != nil {
 		r.sendInventory(ctx, n, status.WantsInventory)
 	}
+}
+
+func (r *Relay) probe(ctx context.Context, n *node, timeout time.Duration) probeResult {
+	status, isDraining, err := r.queryStatus(ctx, n, statusRequest(nil, r.report.Load()), timeout)
+	r.sendWanted(ctx, n, status)
 	switch {
 	case errors.As(err, new(deniedError)) || errors.Is(err, errNoGateways):
 		return probeResult{health: refusing, problem: err.Error()}
@@ -185,7 +198,12 @@ func (r *Relay) probe(ctx context.Context, n *node, timeout time.Duration) probe
 		return probeResult{health: down, problem: err.Error()}
 	case isDraining:
 		return probeResult{health: draining, status: &status}
-	case !status.Current:
+	}
+	return resultOf(status)
+}
+
+func resultOf(status Status) probeResult {
+	if !status.Current {
 		return probeResult{health: stale, status: &status}
 	}
 	return probeResult{health: current, status: &status}
@@ -207,7 +225,11 @@ func (r *Relay) probeLoop(ctx context.Context, n *node) {
 		r.setState(n, result)
 		n.closeIdle(maxIdleTime)
 		gap := min(minProbeGap, r.limits.probeInterval)
-		time.Sleep(gap)
+		gapEnd := time.Now().Add(gap)
+		if result.status != nil && result.status.HasHeartbeats {
+			r.followHeartbeats(ctx, n)
+		}
+		time.Sleep(time.Until(gapEnd))
 		select {
 		case <-ctx.Done():
 		case <-n.wake:
@@ -237,36 +259,21 @@ func signal(channel chan<- struct{}) {
 	}
 }
 
-// awaitProbe runs one probe. After probeTimeout, it keeps waiting only while no other node is much faster.
 func (r *Relay) awaitProbe(ctx context.Context, n *node) probeResult {
-	n.probeLatency.begin()
-	defer n.probeLatency.end()
-	ctx, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
-	result := make(chan probeResult, 1)
-	go func() { result <- r.probe(ctx, n, r.limits.slowProbeTimeout) }()
-	for wait := r.limits.probeTimeout; ; wait = r.limits.probeInterval {
-		select {
-		case state := <-result:
-			return state
-		case <-time.After(wait):
-			if hasOthers, areFaster := r.compareLatency(n); areFaster {
-				cancel(errSilent)
-			} else if !hasOthers {
-				// No other node is usable, so marking this one as down evicts no request. The probe continues, and its answer
-				// still counts.
-				r.setState(n, probeResult{health: down, problem: errSilent.Error()})
-			}
-		}
-	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	results := make(chan probeResult, 1)
+	go func() { results <- r.probe(ctx, n, r.limits.slowProbeTimeout) }()
+	result, _ := r.awaitHealth(n, results, 0)
+	return result
 }
 
 func (r *Relay) setState(n *node, result probeResult) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
-	// Evict requests from a stale node only after its second stale probe in a row. After an election, all nodes become
-	// current at almost the same time, so a single stale probe may only have come a moment too early.
-	staysStale := result.health == stale && n.lastProbe.health == stale
+	// Evict requests from a stale node only if it is still stale a moment later. After an election, all nodes become
+	// current at almost the same time, so a single stale result may only have come a moment too early.
+	staysStale := result.health == stale && n.lastProbe.health == stale && time.Since(n.state.Load().since) > r.limits.probeInterval/2
 	health, ident := n.lastProbe.health, n.identity
 	if n.lastProbe = result; result.status != nil {
 		n.lastStatus, n.lastStatusAt, n.identity = result.status, time.Now(), result.status.Node

@@ -2,14 +2,14 @@
 //
 // A request takes this way:
 //
-//	limits.go → port.go → request.go → boot.go → failover.go → node.go → connections.go → response.go → consistency.go
+//	limits.go → port.go → request.go → boot.go → renewal.go → failover.go → node.go → connections.go → response.go → consistency.go
 //
 // Four rules span these files:
 //   - The listener decides who a guest is. No byte of a request reaches a node unparsed, because guests share the
 //     connections to the nodes.
 //   - A guest gets only responses in which a node confirms the guest's NIC.
 //   - A guest gets no older data than its NIC got before, unless no node has them. The response is then marked as stale.
-//   - Only probes decide the health of a node. A guest can make its own requests fail, but not those of others.
+//   - Only probes and heartbeats decide the health of a node. A guest can make its own requests fail, but not those of others.
 package relay
 
 import (

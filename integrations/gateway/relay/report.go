@@ -46,7 +46,7 @@ type Unserved struct {
 	Tap, State, Reason string
 }
 
-// conditionReport tells the nodes about all VMs, including those that send no requests. Each probe carries the report's
+// conditionReport tells the nodes about all VMs, including those that send no requests. Each probe or acknowledgement carries its
 // digest, and a node that does not know the digest asks for the whole report. So a report should hold only facts that rarely
 // change.
 type conditionReport struct {
@@ -56,7 +56,7 @@ type conditionReport struct {
 	request  *request
 }
 
-// SetCondition replaces the condition. The nodes have it after their next probe.
+// SetCondition replaces the condition. The nodes have it within a second.
 func (r *Relay) SetCondition(c Condition) {
 	c.VMs = firstN(c.VMs, maxReportedNICs)
 	c.Unserved = firstN(c.Unserved, maxReportedNICs-len(c.VMs))
@@ -80,6 +80,7 @@ func (r *Relay) SetCondition(c Condition) {
 	r.report.Store(&conditionReport{c, found, digest, post})
 	for _, n := range r.nodes() {
 		signal(n.endPause)
+		signal(n.ackDue)
 	}
 }
 
@@ -126,7 +127,13 @@ func (r *Relay) sendReport(ctx context.Context, n *node, report *conditionReport
 		return
 	}
 	go func() {
-		defer n.isReporting.Store(false)
+		defer func() {
+			n.isReporting.Store(false)
+			// The node may have asked for a newer report meanwhile.
+			if r.report.Load() != report {
+				signal(n.ackDue)
+			}
+		}()
 		if resp, err := n.exchange(context.WithoutCancel(ctx), report.request, &r.limits, nil); err == nil {
 			resp.close()
 		}

@@ -7,6 +7,9 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
+	"path"
+	"regexp"
+	"strconv"
 	"strings"
 	"time"
 )
@@ -41,9 +44,17 @@ type request struct {
 	method, target string
 	header         http.Header
 	body           []byte
+	// Takes the place of `body`, and is sent while the response arrives.
+	endlessBody io.ReadCloser
 	// Whether the request is a long poll or a stream, which a node holds open, and whether it is the former.
 	isLongLived, isLongPoll bool
 	named                   namedVersions
+	// When a long poll times out. Zero if it leaves that to the node.
+	waitsUntil time.Time
+	// The timeout of a long poll that its guest offers to renew, or 0; see renewal.go.
+	lease time.Duration
+	// Whether it asks for the path of health checks, which nodes answer without a look at their state.
+	isHealthCheck bool
 	// Whether the gateway has made it linearizable.
 	hasBarrier bool
 	// Whether the request may be sent to a second node, even if the first may have acted on it.
@@ -71,6 +82,12 @@ func (r request) withParameter(parameter string) *request {
 	path, query, _ := strings.Cut(r.target, "?")
 	r.target = strings.TrimSuffix(path+"?"+parameter+"&"+query, "&")
 	return &r
+}
+
+func (r *request) withTimeout(timeout time.Duration) *request {
+	r = r.withParameter("timeout=" + strconv.FormatFloat(float64(max(timeout, 0).Milliseconds())/1000, 'f', -1, 64))
+	r.waitsUntil = time.Now().Add(timeout)
+	return r
 }
 
 func (r *request) isPastDeadline() bool {
@@ -153,7 +170,7 @@ func readBody(incoming *http.Request) ([]byte, *refusal) {
 // classify notes whether a request is a long poll or a stream, and whether it may be repeated. Two kinds must not be repeated.
 // A POST may already have been stored. A long poll without a version would silently miss a change between the two attempts.
 func (r *request) classify(incoming *http.Request) {
-	r.named = readNamedVersions(incoming)
+	r.named, r.isHealthCheck = readNamedVersions(incoming), path.Clean(incoming.URL.Path) == "/favicon.ico"
 	switch {
 	case r.method != http.MethodGet && r.method != http.MethodHead:
 		r.isRetryable = r.method != http.MethodPost
@@ -161,6 +178,20 @@ func (r *request) classify(incoming *http.Request) {
 		r.isLongLived = true
 	case incoming.URL.RawQuery != "" && strings.EqualFold(incoming.URL.Query().Get("wait"), "true"):
 		r.isLongLived, r.isLongPoll, r.isRetryable = true, true, r.named.hasStart
+		r.readTimeout(incoming)
+	}
+}
+
+// A node may accept more forms. The gateway passes those on unread.
+var plainSeconds = regexp.MustCompile(`^\d{1,6}(?:\.\d{1,9})?$`)
+
+func (r *request) readTimeout(incoming *http.Request) {
+	if text := incoming.URL.Query().Get("timeout"); plainSeconds.MatchString(text) {
+		timeout, _ := time.ParseDuration(text + "s")
+		r.waitsUntil = time.Now().Add(timeout)
+		if r.isRetryable && incoming.Header.Get(renewHeader) == "true" && timeout >= minLease && timeout <= maxLease {
+			r.lease = timeout
+		}
 	}
 }
 
@@ -168,7 +199,7 @@ func (r *request) classify(incoming *http.Request) {
 // any header.
 func isHopByHop(name string) bool {
 	switch name {
-	case "Connection", "Content-Length", "Expect", "Host", "Http2-Settings", "Keep-Alive", "Te", "Trailer", "Transfer-Encoding", "Upgrade":
+	case "Connection", "Content-Length", "Expect", "Host", "Http2-Settings", "Keep-Alive", "Te", "Trailer", "Transfer-Encoding", "Upgrade", renewHeader:
 		return true
 	}
 	return strings.HasPrefix(name, "Proxy-")
@@ -223,7 +254,7 @@ func (r *request) outgoing(ctx context.Context) *http.Request {
 	if strings.HasPrefix(r.target, "//") {
 		target.Opaque = "//" + authority + r.target
 	}
-	outgoing := http.Request{Method: r.method, URL: target, Header: r.header, ContentLength: int64(len(r.body))}
+	outgoing := http.Request{Method: r.method, URL: target, Header: r.header, Body: r.endlessBody, ContentLength: int64(len(r.body))}
 	if len(r.body) > 0 {
 		outgoing.Body = io.NopCloser(bytes.NewReader(r.body))
 	}

@@ -24,6 +24,7 @@ type response struct {
 	body       []byte
 	isBuffered bool
 	node       *node
+	conn       *nodeConn
 	limits     *limits
 	// Only for a guest's request: the state of the node when it was chosen, and the verdict on the response.
 	source *nodeState

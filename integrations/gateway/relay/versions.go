@@ -81,7 +81,7 @@ func (r *response) version() uint64 {
 func (r *response) showsState(req *request) bool {
 	switch r.StatusCode {
 	case http.StatusOK, http.StatusNotModified, http.StatusNotFound, http.StatusRequestEntityTooLarge:
-		return r.Header[versionHeader] != nil && (req.method == http.MethodGet || req.method == http.MethodHead)
+		return r.Header[versionHeader] != nil && !req.isHealthCheck && (req.method == http.MethodGet || req.method == http.MethodHead)
 	}
 	return r.isUnregistered() && r.Header[versionHeader] != nil && req.named.kept == ""
 }

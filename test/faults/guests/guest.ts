@@ -31,6 +31,16 @@ const NAMING: Record<'poll' | 'stream', readonly ((version: number) => Request)[
   ],
 };
 
+const RENEWING: typeof NAMING = {
+  poll: [
+    (version) => ({
+      path: `${VALUE}?wait=true&timeout=1&prev_version=${version}`,
+      headers: { 'X-Metad-Renew': 'true' },
+    }),
+  ],
+  stream: [],
+};
+
 interface Surroundings {
   readonly random: Random;
   readonly signal: AbortSignal;
@@ -58,10 +68,19 @@ export class Guest {
     await Promise.all([loop('poll'), loop('read'), loop('stream'), loop('boot')]);
   }
 
-  async ask(kind: Sighting['kind'], version = 0): Promise<Sighting[]> {
+  /** Only waits, like an idle agent. Its gateway keeps its long polls open at a node. */
+  async idle(): Promise<void> {
+    for (let version = 0; !this.#around.signal.aborted; ) {
+      const [seen] = await this.ask(version === 0 ? 'read' : 'poll', version, RENEWING);
+      if (seen !== undefined && showsState(seen)) version = seen.version ?? version;
+      else if (seen?.status !== 204) await sleep(PAUSE_MS);
+    }
+  }
+
+  async ask(kind: Sighting['kind'], version = 0, ways = NAMING): Promise<Sighting[]> {
     const { random } = this.#around;
     const naming =
-      version > 0 && (kind === 'poll' || kind === 'stream') ? random.pick(NAMING[kind]) : undefined;
+      version > 0 && (kind === 'poll' || kind === 'stream') ? random.pick(ways[kind]) : undefined;
     const request = naming?.(version) ?? { path: kind === 'boot' ? random.pick(BOOT_FILES) : VALUE };
     const sightings: Sighting[] = [];
     const asked = { kind, named: naming ? version : 0, sentAt: performance.now() };

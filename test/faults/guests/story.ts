@@ -60,8 +60,12 @@ class Story {
   async begin(): Promise<void> {
     for (const route of [...ROUTES, 'direct', ...Array(FURTHER_NICS).fill('gateway')])
       this.#residents.push(await this.#addGuest(route));
+    const idlers = [await this.#addGuest('gateway'), await this.#addGuest('gateway')];
+    this.#residents.push(...idlers);
     await this.#write(this.#residents);
-    this.#running.push(...this.#residents.map((guest) => guest.live()));
+    this.#running.push(
+      ...this.#residents.map((guest) => (idlers.includes(guest) ? guest.idle() : guest.live())),
+    );
   }
 
   async end(): Promise<void> {

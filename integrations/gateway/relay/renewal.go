@@ -1,0 +1,135 @@
+package relay
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+)
+
+// This file makes an idle guest cheap for the nodes. Its long poll stays open at a node for minutes, while the guest keeps
+// renewing it at the gateway. So guest and gateway still notice each other's loss within the guest's own timeout.
+
+const (
+	renewHeader = "X-Metad-Renew"
+	// The most polls of one guest that wait for their renewal.
+	maxParkedPolls = 32
+	// A long poll with a timeout outside of this range is an ordinary one.
+	minLease, maxLease = time.Second, time.Minute
+)
+
+var errRenew = errors.New("nothing has changed so far")
+
+// standingPoll is a long poll at a node that outlives the guest's request.
+type standingPoll struct {
+	cancel context.CancelFunc
+	// Has no buffer, so a response that no request takes stays with the poll, which closes it.
+	outcome chan pollOutcome
+	// Closed once the node has answered.
+	answered chan struct{}
+	// Runs while the poll waits for its renewal.
+	expiry *time.Timer
+}
+
+type pollOutcome struct {
+	resp *response
+	err  error
+}
+
+// forwardRenewable forwards a long poll with a lease, or renews an equal one. After three quarters of the lease it returns
+// errRenew. The guest has the last quarter to repeat its request.
+func (p *Port) forwardRenewable(ctx context.Context, r *request) (*response, error) {
+	preferred, isIdle := p.mayIdle(r.lease)
+	if !isIdle {
+		return p.forward(ctx, r)
+	}
+	// So a guest moves to a preferred node at its next renewal. Among equal nodes, it moves only when its poll ends.
+	key := fmt.Sprintf("%s %s %s %q", preferred, r.method, r.target, r.header)
+	poll := p.unpark(key)
+	if poll == nil {
+		poll = p.startPoll(r)
+	}
+	stopCancel := context.AfterFunc(ctx, poll.cancel)
+	select {
+	case outcome := <-poll.outcome:
+		return outcome.resp, outcome.err
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	case <-time.After(r.lease * 3 / 4):
+	}
+	if _, isIdle = p.mayIdle(r.lease); !isIdle || !stopCancel() || !p.park(key, poll, r.lease/4) {
+		poll.cancel()
+		return p.forward(ctx, r.withTimeout(time.Until(r.waitsUntil)))
+	}
+	return nil, errRenew
+}
+
+// mayIdle tells whether the guest may have a standing poll, and returns the URL of its preferred node, if any. A node must be
+// current, or silence would prove nothing. And the guest must have made no other read lately, because a rollout needs a claim
+// that is newer than such a read.
+func (p *Port) mayIdle(lease time.Duration) (preferred string, isIdle bool) {
+	n, state := p.relay.healthiest(p.rank, nil)
+	if readAt := p.readAt.Load(); n == nil || state.health != current || readAt != nil && time.Since(*readAt) < lease {
+		return "", false
+	}
+	if state.isPreferred {
+		return n.url, true
+	}
+	return "", true
+}
+
+// startPoll opens a poll that ends at the port's own second of idlePeriod. So guests that began together don't return together.
+func (p *Port) startPoll(r *request) *standingPoll {
+	period := p.relay.limits.idlePeriod
+	end := time.Now().Add(r.lease - p.idlePhase).Truncate(period).Add(period + p.idlePhase)
+	ctx, cancel := context.WithCancel(p.ctx)
+	poll := &standingPoll{cancel: cancel, outcome: make(chan pollOutcome), answered: make(chan struct{})}
+	go func() {
+		resp, err := p.forward(ctx, r.withTimeout(time.Until(end)))
+		close(poll.answered)
+		select {
+		case poll.outcome <- pollOutcome{resp, err}:
+		case <-ctx.Done():
+			if err == nil {
+				resp.close()
+			}
+		}
+	}()
+	return poll
+}
+
+// park keeps the poll open for its renewal. It returns false if there is no room.
+func (p *Port) park(key string, poll *standingPoll, limit time.Duration) bool {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	if len(p.parked) == maxParkedPolls || p.parked[key] != nil {
+		return false
+	}
+	p.parked[key] = poll
+	poll.expiry = time.AfterFunc(limit, func() {
+		poll.cancel()
+		p.mutex.Lock()
+		defer p.mutex.Unlock()
+		delete(p.parked, key)
+	})
+	return true
+}
+
+// unpark returns the poll that a request renews, or nil.
+func (p *Port) unpark(key string) *standingPoll {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	poll := p.parked[key]
+	if poll == nil || !poll.expiry.Stop() {
+		return nil
+	}
+	delete(p.parked, key)
+	select {
+	case <-poll.answered:
+		// The guest may have lost its access since, or have got newer data. A new poll finds the same change.
+		poll.cancel()
+		return nil
+	default:
+		return poll
+	}
+}

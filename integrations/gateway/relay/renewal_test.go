@@ -1,0 +1,121 @@
+package relay
+
+import (
+	"fmt"
+	"net/http"
+	"strconv"
+	"testing"
+	"time"
+
+	"metad/integrations/client"
+)
+
+var renewable = get("/?wait=true&prev_version=8&timeout=4", renewHeader+": true")
+
+// idleGuest returns a guest of two current nodes. The first holds each request until `change` is closed.
+func idleGuest(t *testing.T) (a, b *fakeNode, g guest, change chan struct{}) {
+	t.Parallel()
+	a, b, r := twoNodes(t)
+	g, change = openGuest(t, r, web), make(chan struct{})
+	g.sees(nodeState{health: current}, nodeState{health: current})
+	a.onGuest(func(w http.ResponseWriter, r *http.Request) {
+		select {
+		case <-change:
+			at(9)(w, r)
+		case <-r.Context().Done():
+		}
+	})
+	b.onGuest(at(8))
+	return a, b, g, change
+}
+
+func lastTimeout(n *fakeNode) float64 {
+	all := n.requests()
+	seconds, _ := strconv.ParseFloat(all[len(all)-1].URL.Query().Get("timeout"), 64)
+	return seconds
+}
+
+func TestAWatchRenewsItsPollWithoutANewRequest(t *testing.T) {
+	a, _, g, change := idleGuest(t)
+	c, _ := client.New(client.Options{Nodes: []string{"http://" + g.address}, Wait: 4 * time.Second})
+	watch := c.Watch("/")
+	next := func() client.State {
+		state, err := watch.NextIdle(t.Context(), client.Claim{Version: 8}, never)
+		equal(t, err, nil)
+		return state
+	}
+	g.sees(nodeState{health: down})
+	first := next()
+	g.sees(nodeState{health: current})
+	g.readAt.Store(nil)
+	equal(t, next(), first)
+	equal(t, next(), first)
+	equal(t, len(a.requests()), 1)
+	close(change)
+	equal(t, next(), client.State{Version: 9, Value: "v9."})
+}
+
+func TestAPollEndsWithoutItsRenewalOrItsGuest(t *testing.T) {
+	a, _, g, _ := idleGuest(t)
+	equal(t, g.send(renewable).expect(204, "").Header.Get(versionHeader), "8")
+	a.untilOpen(t, 0)
+	poll := g.send(renewable)
+	a.untilOpen(t, 1)
+	poll.Close()
+	a.untilOpen(t, 0)
+}
+
+func TestAnAnswerBetweenTwoRenewalsIsNotKept(t *testing.T) {
+	a, _, g, change := idleGuest(t)
+	g.send(renewable).expect(204, "")
+	close(change)
+	g.mutex.Lock()
+	for _, poll := range g.parked {
+		<-poll.answered
+	}
+	g.mutex.Unlock()
+	a.onGuest(confirmed(401, "a token"))
+	g.send(renewable).expect(401, "a token")
+}
+
+func TestARenewalMovesToAPreferredNode(t *testing.T) {
+	_, _, g, _ := idleGuest(t)
+	g.send(renewable).expect(204, "")
+	g.sees(nodeState{health: current}, nodeState{health: current, isPreferred: true})
+	g.send(renewable).expect(200, "v8.")
+}
+
+func TestWithoutACurrentNodeNoPollIsRenewed(t *testing.T) {
+	a, b, g, _ := idleGuest(t)
+	poll := g.send(renewable)
+	a.untilOpen(t, 1)
+	b.onGuest(staleAt(8))
+	g.sees(nodeState{health: down}, nodeState{health: stale})
+	poll.expectMark("v8.", "true")
+	equal(t, lastTimeout(b) <= 1, true)
+}
+
+func TestOnlyIdleGuestsWaitLongerAndEachUntilItsOwnMoment(t *testing.T) {
+	a, _, g, change := idleGuest(t)
+	close(change)
+	minutes := map[int]bool{}
+	for i := range 200 {
+		openGuest(t, g.relay, NIC{MAC: web.MAC, Network: fmt.Sprint(i)}).send(renewable).expect(200, "v9.")
+		minutes[int(lastTimeout(a)-4)/60] = true
+	}
+	equal(t, fmt.Sprint(minutes), "map[0:true 1:true 2:true 3:true 4:true]")
+	for _, sent := range []string{get("/?wait=true&timeout=60", renewHeader+": true"), get("/?wait=true&prev_version=8&timeout=60"),
+		get("/?wait=true&prev_version=8&timeout=60", renewHeader+": true")} {
+		g.send(sent).expect(200, "v9.")
+		equal(t, lastTimeout(a), 60)
+	}
+}
+
+func TestAFailOverDoesNotStartTheTimeoutAgain(t *testing.T) {
+	a, b, g, _ := idleGuest(t)
+	poll := g.send(get("/?wait=true&prev_version=8&timeout=600"))
+	a.untilOpen(t, 1)
+	a.crash()
+	poll.expect(200, "v8.")
+	equal(t, lastTimeout(b) < 600 && lastTimeout(b) > 500, true)
+}
