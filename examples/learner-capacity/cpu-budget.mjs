@@ -55,7 +55,7 @@ function ownCores(nodes, cores) {
 }
 
 /** Returns null if no cgroup can be created. */
-function cgroupShares(nodes, share) {
+export function cgroupShares(nodes, share) {
   const groups = Array.from({ length: nodes }, (_, i) => `metad-learner-capacity-${process.pid}-${i + 1}`);
   const made = [];
   const release = () => {
@@ -79,6 +79,7 @@ function cgroupShares(nodes, share) {
     kind: 'share',
     cores: share,
     words: `each node may use ${share} of a core, the clients have the rest`,
+    adopt: (node, pid) => writeFileSync(join(folders[node - 1], 'cgroup.procs'), `${pid}`),
     // The shell joins the group before it starts the program.
     command: (node, command) => [
       'sh',

@@ -10,6 +10,7 @@ import { parseArgs } from 'node:util';
 import { killAll, makeDataDir } from './processes.mjs';
 import { describeMachine, loadAverage } from './report.mjs';
 import { measureAgent } from './suites/agent.ts';
+import { measureAgentFleet } from './suites/agent-fleet.ts';
 import { measureApply } from './suites/apply.ts';
 import { measureBackups } from './suites/backup.ts';
 import { measureBootStorm } from './suites/boot-storm.ts';
@@ -21,6 +22,7 @@ import { measureFailover } from './suites/failover.ts';
 import { measureFirstReads } from './suites/first-reads.ts';
 import { measureFleet } from './suites/fleet.ts';
 import { measureGateway } from './suites/gateway.ts';
+import { measureGatewayLearners } from './suites/gateway-learners.ts';
 import { measureGateways, measureOldGateways } from './suites/gateways.ts';
 import { measureIdentity } from './suites/identity.ts';
 import { measureIdleGateways } from './suites/idle-gateways.ts';
@@ -48,6 +50,8 @@ const SUITES = {
   agent: measureAgent,
   gateway: measureGateway,
   gateways: measureGateways,
+  'agent-fleet': measureAgentFleet,
+  'gateway-learners': measureGatewayLearners,
   'old-gateways': measureOldGateways,
   'idle-gateways': measureIdleGateways,
   first: measureFirstReads,
@@ -86,8 +90,10 @@ suites (default: ${DEFAULT_SUITES.join(', ')})
   gateway     metad-gateway with 250 ports: time until a new one is served, memory, a read compared with the HAProxy
               recipe, and what other traffic loses; needs Go, root, nft and haproxy
   gateways    10,000 waiting guests behind 100 gateways while nodes crash, hang and restart, compared with the same on
-              the metadata port, and with 30,000; needs Go, and a quarter of an hour
+              the metadata port
   old-gateways  the same with 2,000 guests, and with gateways or nodes of release 0.6.0
+  agent-fleet  30,000 agents behind 300 gateways: idle, woken, and while nodes fail, compared with release 0.7.0
+  gateway-learners  reads through gateways with and without three learners, each node with a tenth of a core
   idle-gateways  the CPU that 1,000 gateways with 100 NICs cost each node while nothing changes
   first       each host's first read, on kept and new connections, compared with a minimal server on SQLite, and
               with yunify-metad (if it is on the PATH)

@@ -32,6 +32,8 @@ const TABLES = {
   ...(missingGo === null &&
     whyNoReleases() === null && {
       'old-gateways': ['2 waiting guests', 'restart of all'],
+      'agent-fleet': ['30 agents', 'idle, cores', 'rolling restart, errors', 'comparison'],
+      'gateway-learners': ['reads through gateways'],
       'boot-storm': ['10 boots', 'plain port', 'gateways'],
     }),
   ...(!isShortPass &&

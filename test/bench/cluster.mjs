@@ -23,9 +23,9 @@ export async function startCluster(dir, options) {
   return {
     nodes,
     leader: () => findLeader(nodes),
-    addLearner: async () => {
-      const learner = await makeNode(nodes.length + 1, dir);
-      startNode(learner, ['--standby']);
+    addLearner: async (flags = []) => {
+      const learner = { ...(await makeNode(nodes.length + 1, dir)), options };
+      startNode(learner, ['--standby', ...flags]);
       nodes.push(learner);
       await untilAnswered(learner, '/health');
       const added = await post(nodes[0].cluster, '/add-learner', [

@@ -26,7 +26,7 @@ export async function buildFleet(release?: Release): Promise<string> {
   const module = join(dirname(buildRelease(release)), 'integrations');
   cpSync(join(go.MODULE, PACKAGE), join(module, PACKAGE), {
     recursive: true,
-    filter: (path) => !path.endsWith('recent.go'),
+    filter: (path) => release !== '0.6.0' || !path.endsWith('recent.go'),
   });
   const file = join(module, 'testfleet');
   execFileSync(go.pathOf('go'), go.programBuild(PACKAGE, file), { cwd: module, env: go.GO_ENV });
@@ -136,6 +136,16 @@ export class GuestFleet implements Disposable {
   /** From now on, each guest follows the value of `publish` with long polls. */
   wait(): Promise<FleetReport> {
     return this.#ask({ do: 'wait' });
+  }
+
+  /** Like `wait`, with the client of metad-agent. Only behind gateways. A failure counts even if the client recovers. */
+  runAgents(): Promise<FleetReport> {
+    return this.#ask({ do: 'runAgents' });
+  }
+
+  /** All guests read `/self` again and again for so long. */
+  read(ms: number): Promise<FleetReport & { readonly reads: number }> {
+    return this.#ask({ do: 'read', count: Math.ceil(ms) });
   }
 
   /** Resolves when all guests have the value. */

@@ -15,7 +15,7 @@ import (
 	"metad/integrations/gateway/relay"
 )
 
-const bootsAtOnce = 100
+const guestsAtOnce = 100
 
 // What cloud-init's OpenStack source asks for, each on a new connection.
 var bootPaths = []string{
@@ -29,6 +29,8 @@ type fleet struct {
 	// Each increase of `spreads` makes the guests that have failed over return to their first node.
 	errors, spreads atomic.Int64
 	lastError       atomic.Value
+	// See giveTurns.
+	turn chan struct{}
 }
 
 // wait makes every guest start its long polls.
@@ -47,21 +49,48 @@ func (f *fleet) until(value string) {
 	}
 }
 
-func (f *fleet) boot() {
+func (f *fleet) noteError(text string) {
+	f.errors.Add(1)
+	f.lastError.Store(text)
+}
+
+// inTurns does the work for each guest, for guestsAtOnce at a time.
+func (f *fleet) inTurns(work func(*guest)) {
 	var next atomic.Int64
 	var group sync.WaitGroup
-	for range bootsAtOnce {
+	for range guestsAtOnce {
 		group.Go(func() {
 			for i := next.Add(1); i <= int64(len(f.guests)); i = next.Add(1) {
-				g := f.guests[i-1]
-				for _, path := range bootPaths {
-					g.get("/openstack" + path)
-					g.hangUp()
-				}
+				work(f.guests[i-1])
 			}
 		})
 	}
 	group.Wait()
+}
+
+func (f *fleet) boot() {
+	f.inTurns(func(g *guest) {
+		for _, path := range bootPaths {
+			g.get("/openstack" + path)
+			g.hangUp()
+		}
+	})
+}
+
+// read makes all guests read /self again and again, and returns the number of reads that have ended in that time.
+func (f *fleet) read(duration time.Duration) int64 {
+	var reads atomic.Int64
+	var group sync.WaitGroup
+	end := time.Now().Add(duration)
+	for _, g := range f.guests {
+		group.Go(func() {
+			for g.get("/self"); time.Now().Before(end); g.get("/self") {
+				reads.Add(1)
+			}
+		})
+	}
+	group.Wait()
+	return reads.Load()
 }
 
 // answer is a response. Without one, Status is 0 and Body has the error.
@@ -140,8 +169,7 @@ func (g *guest) get(target string) (version, body string) {
 		}
 		g.hangUp()
 		g.failures++
-		g.fleet.errors.Add(1)
-		g.fleet.lastError.Store(err.Error())
+		g.fleet.noteError(err.Error())
 		time.Sleep(500*time.Millisecond + rand.N(500*time.Millisecond))
 	}
 }

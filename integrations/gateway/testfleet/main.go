@@ -12,6 +12,7 @@ import (
 	"net"
 	"os"
 	"strings"
+	"time"
 
 	"metad/integrations/gateway/relay"
 )
@@ -75,6 +76,10 @@ func main() {
 		switch next.Do {
 		case "wait":
 			all.wait()
+		case "runAgents":
+			all.runAgents()
+		case "read":
+			answer["reads"] = all.read(time.Duration(next.Count) * time.Millisecond)
 		case "until":
 			all.until(next.Value)
 		case "boot":

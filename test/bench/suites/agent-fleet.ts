@@ -1,0 +1,69 @@
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Release } from '../../e2e/upgrades/earlier-releases.ts';
+import type { SuiteOptions } from '../fleet/comparison.ts';
+import { GUESTS_PER_GATEWAY, type Site, startSite } from '../fleet/gateway-site.ts';
+import { type Figures, printFigures, WaitingFleet } from '../fleet/waiting-fleet.ts';
+import { printRatios } from '../report.mjs';
+import { COMPARED_RELEASE } from './last-release.ts';
+
+const THIRD_OF_GUESTS = 10_000;
+/** No long poll times out in the first 20 seconds after a wake. */
+const SETTLE_MS = 30_000;
+/** Three of the agent's waits. */
+const IDLE_MS = 60_000;
+
+const ROWS = {
+  smallWake: 'with a third of the guests, a wake and the next poll, CPU ms',
+  wake: 'a wake and the next poll, CPU ms',
+  idle: 'idle, cores of each voter',
+};
+
+/** Measures guests with the client of metad-agent behind gateways: first this release, then the last one. */
+export async function measureAgentFleet(options: SuiteOptions): Promise<void> {
+  const guests = 3 * Math.ceil(THIRD_OF_GUESTS * options.scale);
+  const own = await measure(options, guests);
+  const earlier = await measure(options, guests, COMPARED_RELEASE);
+  printFigures(`${guests} agents`, new Map(Object.entries({ metad: own, [COMPARED_RELEASE]: earlier })));
+  const ratio = (of = 0, to = 0): number => of / (to || 1);
+  printRatios([
+    ...Object.values(ROWS).map((row) => ({
+      name: `${row}: metad / ${COMPARED_RELEASE}`,
+      ratio: ratio(own.get(row), earlier.get(row)),
+    })),
+    { name: 'a wake: all guests / a third', ratio: ratio(own.get(ROWS.wake), own.get(ROWS.smallWake)) },
+  ]);
+}
+
+async function measure(
+  { dir, passes, scale }: SuiteOptions,
+  guests: number,
+  release?: Release,
+): Promise<Figures> {
+  const options = { guests, nodeRelease: release, gatewayRelease: release };
+  await using site = await startSite(join(dir, release ?? 'own'), options);
+  // Without the garbage of the registrations.
+  await site.restart();
+  const smallWake = await wakeThird(site, guests, passes);
+  using fleet = await site.openFleet();
+  await fleet.runVms(GUESTS_PER_GATEWAY);
+  await fleet.runAgents();
+  const waiting = new WaitingFleet(site, fleet, guests);
+  const { seconds, cpuMs } = await waiting.measureWakes(passes);
+  await sleep(SETTLE_MS * scale);
+  const idle = (await site.cpuOf(() => sleep(IDLE_MS * scale))) / (IDLE_MS * scale) / site.nodes.length;
+  const { figures } = waiting;
+  figures.set(ROWS.idle, idle).set(ROWS.smallWake, smallWake).set(ROWS.wake, cpuMs);
+  figures.set('one write wakes all, s', seconds).set('errors so far', (await fleet.report()).errors);
+  await site.addLearner();
+  await site.addLearner();
+  await waiting.crash('the leader');
+  await waiting.restartInTurns();
+  return figures;
+}
+
+async function wakeThird(site: Site, guests: number, passes: number): Promise<number> {
+  using fleet = await site.openFleet(1 / 3);
+  await fleet.runAgents();
+  return (await new WaitingFleet(site, fleet, guests / 3).measureWakes(passes)).cpuMs;
+}
