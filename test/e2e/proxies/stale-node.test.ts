@@ -12,7 +12,7 @@ const cluster = useCluster();
 const ALL = [...EXAMPLES, NETWORKS_EXAMPLE];
 const GUEST = '127.0.1.1';
 const LEARNER = 2;
-const USER_DATA = '/latest/user-data';
+const USER_DATA = '/openstack/latest/user_data';
 
 async function write(method: string, path: string, body?: object): Promise<void> {
   await waitUntil(
@@ -100,6 +100,8 @@ test(
 
     await cluster.kill9(1);
     for (const guest of guests) await guest.readsOnly('old, stale');
+    for (const guest of guests)
+      expect(await text(await guest.get({ 'User-Agent': 'Cloud-Init/22.4.2' }))).toBe('old');
     for (const guest of guests)
       expect((await guest.get({ 'X-Metad-Stale': 'refuse' })).statusCode).toBeGreaterThan(501);
   },
