@@ -133,19 +133,19 @@ test('the waiter index finds waiters by visible path and by host, and removes th
   for (const waiter of waiters) index.delete(waiter);
   expect([at('/a/b'), index.ofClient('h1'), index.ofClient('h2'), index.all()]).toEqual([[], [], [], []]);
 
-  const root = waiters[0] ?? expect.fail();
+  const [root = expect.fail(), other = expect.fail()] = waiters;
   const groupAfter = (ms: number) => {
     index.delete(root);
     clock.advance(ms);
+    index.add(other);
+    index.delete(other);
     index.add(root);
     return root.group;
   };
   const kept = groupAfter(0);
   expect(groupAfter(1000)).toBe(kept);
-  clock.advance(30_000);
-  expect(at('/a/b')).toEqual(['root']);
   expect(groupAfter(30_000)).not.toBe(kept);
-  expect([at('/a/b'), clock.timerCount]).toEqual([['root'], 0]);
+  expect(at('/a/b')).toEqual(['root']);
 });
 
 test('request IDs are unique, also between processes', () => {

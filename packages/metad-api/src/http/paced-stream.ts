@@ -1,38 +1,48 @@
-import type { Socket } from 'node:net';
+import type { Http2Session, Http2Stream } from 'node:http2';
 import { Writable } from 'node:stream';
 
 /** A body up to this size needs no pacing. */
 export const UNPACED_BYTES = 16 * 1024;
-/** What all paced streams of a connection have queued at one time. A link of 20 Mbit/s sends it in 50 ms. */
+/** What all paced streams of a connection queue at one time. A link of 20 Mbit/s sends it in 50 ms. */
 const ROUND_BYTES = 128 * 1024;
 const MIN_SLICE_BYTES = 1024;
 
-/** By connection, then by guest: the number of its streams that are sending. */
-const senders = new WeakMap<Socket, Map<string, number>>();
+interface Link {
+  /** By guest: the number of its streams that are sending. */
+  readonly guests: Map<string, number>;
+  /** The streams that wait for the answer to a ping. */
+  readonly waiting: (() => void)[];
+}
+
+const links = new WeakMap<Http2Session, Link>();
 
 /**
  * Writes to an HTTP/2 stream in slices, each after the socket has taken the last. Node.js would otherwise queue the whole
  * flow control window of every stream, and on a slow link all other answers would wait behind those megabytes. Each
  * guest gets an equal share, however many streams it has.
  */
-export function paced(stream: Writable, socket: Socket, guest: string): Writable {
-  const guests = senders.get(socket) ?? new Map<string, number>();
-  senders.set(socket, guests);
+export function paced(stream: Http2Stream, guest: string): Writable {
+  const { session } = stream;
+  if (session === undefined) return stream;
+  const link: Link = links.get(session) ?? { guests: new Map(), waiting: [] };
+  links.set(session, link);
+  const { guests } = link;
   let isSending = false;
-  const setSending = (is: boolean): void => {
+  /** Returns the number of the guest's streams that are sending. */
+  const setSending = (is: boolean): number => {
     const streams = (guests.get(guest) ?? 0) + Number(is) - Number(isSending);
     isSending = is;
     if (streams === 0) guests.delete(guest);
     else guests.set(guest, streams);
+    return streams;
   };
   const send = (rest: Buffer, done: () => void): void => {
-    setSending(rest.length > 0 && !stream.destroyed);
+    const streams = setSending(rest.length > 0 && !stream.destroyed);
     if (isSending) {
-      const size = Math.max(
-        Math.floor(ROUND_BYTES / guests.size / (guests.get(guest) ?? 1)),
-        MIN_SLICE_BYTES,
-      );
-      stream.write(rest.subarray(0, size), () => send(rest.subarray(size), done));
+      const size = Math.max(Math.floor(ROUND_BYTES / guests.size / streams), MIN_SLICE_BYTES);
+      const next = (): void => send(rest.subarray(size), done);
+      // The socket takes megabytes too. Its window keeps one stream from filling it, but several must wait for delivery.
+      stream.write(rest.subarray(0, size), streams === 1 ? next : () => afterPing(session, link, next));
     } else if (!stream.destroyed) done();
   };
   stream.once('close', () => setSending(false));
@@ -42,4 +52,12 @@ export function paced(stream: Writable, socket: Socket, guest: string): Writable
     final: () => stream.end(),
     destroy: () => stream.destroy(),
   });
+}
+
+function afterPing(session: Http2Session, { waiting }: Link, next: () => void): void {
+  if (session.destroyed || session.closed) next();
+  else if (waiting.push(next) === 1)
+    session.ping(() => {
+      for (const resume of waiting.splice(0)) resume();
+    });
 }

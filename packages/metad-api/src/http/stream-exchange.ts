@@ -110,7 +110,7 @@ export class StreamExchange implements ApiRequest, ResponseWriter {
   /** The gateway's own streams are not paced. */
   #paced(): Writable {
     const nic = this.header(NIC_HEADER);
-    return nic === undefined ? this.#stream : paced(this.#stream, this.socket, nic);
+    return nic === undefined ? this.#stream : paced(this.#stream, nic);
   }
 
   #respond(status: number, fields: readonly string[], requestId: string): void {

@@ -4,8 +4,8 @@ import type { Entitlement } from '../view/entitlements.ts';
 import { type QueryScope, scopeKey, scopeOf, sharedSourceAt } from '../view/scope.ts';
 import type { Clock } from './deadlines.ts';
 
-/** A group without waiters is kept for up to this long, because a client that was woken soon waits again. */
-const KEEP_EMPTY_MS = 30_000;
+/** A group without waiters is kept until the next sweep, because a client that was woken soon waits again. */
+const SWEEP_AFTER_MS = 30_000;
 /** Together, these limit the memory of such groups. */
 const MAX_EMPTY_GROUPS = 20_000;
 const MAX_KEPT_PATH = 128;
@@ -44,7 +44,7 @@ export class WaiterIndex<W extends Indexed<W>> {
   readonly #byNetwork = new Groups<string, W>();
   readonly #clock: Clock;
   #emptyGroups = 0;
-  #stopTimer: (() => void) | null = null;
+  #sweptAt = Number.NEGATIVE_INFINITY;
 
   constructor(clock: Clock) {
     this.#clock = clock;
@@ -66,6 +66,7 @@ export class WaiterIndex<W extends Indexed<W>> {
   delete(waiter: W): void {
     const { client, group } = waiter;
     if (group === null) return;
+    if (this.#clock.now() - this.#sweptAt >= SWEEP_AFTER_MS) this.#dropEmptyGroups();
     waiter.group = null;
     group.waiters = withoutItem(group.waiters, waiter);
     if (group.waiters === null) this.#leaveEmpty(group);
@@ -108,9 +109,8 @@ export class WaiterIndex<W extends Indexed<W>> {
     return [...this.#byNetwork.get(network)];
   }
 
-  dropEmptyGroups(): void {
-    this.#stopTimer?.();
-    this.#stopTimer = null;
+  #dropEmptyGroups(): void {
+    this.#sweptAt = this.#clock.now();
     for (const atPath of this.#emptyGroups > 0 ? this.#groups.values() : [])
       for (const group of atPath.values()) if (group.waiters === null) this.#deleteGroup(group);
   }
@@ -128,9 +128,7 @@ export class WaiterIndex<W extends Indexed<W>> {
   #leaveEmpty(group: WaiterGroup<W>): void {
     this.#emptyGroups += 1;
     const isSmall = group.path.length <= MAX_KEPT_PATH && group.scope.interests.length <= MAX_KEPT_INTERESTS;
-    if (isSmall && this.#emptyGroups <= MAX_EMPTY_GROUPS)
-      this.#stopTimer ??= this.#clock.every(KEEP_EMPTY_MS, () => this.dropEmptyGroups());
-    else this.#deleteGroup(group);
+    if (!isSmall || this.#emptyGroups > MAX_EMPTY_GROUPS) this.#deleteGroup(group);
   }
 
   #deleteGroup(group: WaiterGroup<W>): void {

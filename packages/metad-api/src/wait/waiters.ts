@@ -137,7 +137,6 @@ export class Waiters {
     this.#isStopped = true;
     const all = [...this.#index.all(), ...this.#undecided.keys(), ...this.#delayed];
     for (const waiter of all) this.end(waiter, 'stopped');
-    this.#index.dropEmptyGroups();
   }
 
   #check(query: WaitQuery, since: Version | null): InitialCheck {
