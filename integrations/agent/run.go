@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"slices"
 	"time"
@@ -134,7 +135,8 @@ func (a *Agent) runWatching(ctx context.Context) {
 				a.retries = 0
 			}
 		}
-		a.poll(ctx, cmp.Or(retryAt, time.Now().Add(time.Hour)))
+		// The end of this time costs the nodes some requests, so agents that one change has woken must not reach it together.
+		a.poll(ctx, cmp.Or(retryAt, time.Now().Add(12*time.Hour+rand.N(12*time.Hour))))
 		if a.handleSourceUpdates() {
 			a.retries = 0
 			if soon := time.Now().Add(a.timing.backoff.After(1)); soon.Before(retryAt) {

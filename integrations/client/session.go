@@ -28,10 +28,12 @@ type session struct {
 	// Empty if the node gave out none.
 	token   string
 	renewAt time.Time
+	// Whether the node has said that sessions are not set up.
+	isOff bool
 }
 
 func (s *session) isDueFor(r request) bool {
-	if s.token == "" && r.isIdle {
+	if s.isOff && r.isIdle {
 		return time.Since(s.renewAt) > idleTokenPause-tokenPause
 	}
 	return time.Now().After(s.renewAt)
@@ -70,7 +72,7 @@ func (c *Client) renew(ctx context.Context, node *url.URL) (response, error) {
 	}
 	next := session{token: answer.token(), renewAt: time.Now().Add(tokenLifetime * 9 / 10)}
 	if next.token == "" {
-		next.renewAt = time.Now().Add(tokenPause)
+		next.renewAt, next.isOff = time.Now().Add(tokenPause), answer.status == http.StatusMethodNotAllowed
 	}
 	c.session.Store(&next)
 	return answer, nil

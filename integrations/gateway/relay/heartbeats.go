@@ -5,12 +5,13 @@ import (
 	"context"
 	"io"
 	"net/http"
+	"time"
 )
 
 // This file follows a node's heartbeats, which take the place of probes. The node's side is gateway-heartbeats.ts.
 
-// The nodes take a gateway for silent after 20 seconds, and may need 10 of them to tell each other of a contact.
-const heartbeatsPerAck = 5
+// The most lines that the gateway reads, so that a node can't keep it busy.
+var heartbeatRate = limits{ratePerSecond: 10, burst: 30}
 
 // followHeartbeats sets the node's health from its heartbeats, until they stop. The next probe then finds out why.
 func (r *Relay) followHeartbeats(ctx context.Context, n *node) {
@@ -21,7 +22,11 @@ func (r *Relay) followHeartbeats(ctx context.Context, n *node) {
 		defer close(beats)
 		r.readHeartbeats(ctx, n, beats)
 	}()
-	for count := 1; ; count++ {
+	// The kernel notices a lost connection only when it has something to send.
+	overdue := r.limits.ackInterval / 3
+	knock := time.AfterFunc(overdue, func() { signal(n.ackDue) })
+	defer knock.Stop()
+	for ackedAt := time.Now(); ; knock.Reset(overdue) {
 		result, isOpen := r.awaitHealth(n, beats, r.limits.probeInterval)
 		if !isOpen || ctx.Err() != nil {
 			return
@@ -33,7 +38,9 @@ func (r *Relay) followHeartbeats(ctx context.Context, n *node) {
 			return
 		}
 		n.closeIdle(maxIdleTime)
-		if count%heartbeatsPerAck == 0 {
+		// Right after a heartbeat, the node gets the acknowledgements of many gateways together.
+		if time.Since(ackedAt) >= r.limits.ackInterval {
+			ackedAt = time.Now()
 			signal(n.ackDue)
 		}
 	}
@@ -52,8 +59,12 @@ func (r *Relay) readHeartbeats(ctx context.Context, n *node, beats chan<- probeR
 	}
 	defer resp.close()
 	var last Status
+	var rate bucket
 	// The heartbeats must test the connection that new requests take, and must not keep a retired one open.
 	for lines := bufio.NewScanner(resp.Body); resp.StatusCode == http.StatusOK && lines.Scan() && !n.hasRetired(resp.conn); {
+		for !rate.take(&heartbeatRate) {
+			time.Sleep(minProbeGap)
+		}
 		if version := parseVersion(lines.Text()); last.Name != "" && (version > 0 || lines.Text() == "0") {
 			last.Version = version
 		} else if last, err = parseStatus(lines.Bytes()); err == nil {

@@ -49,11 +49,8 @@ func TestHeartbeatsReplaceProbes(t *testing.T) {
 	h, r := giveHeart(n), newRelay(t, n)
 	run(t, r)
 	h.lines <- `{"name":"hv1","current":false}`
-	for version := range heartbeatsPerAck {
-		h.lines <- fmt.Sprint(version)
-	}
-	equal(t, <-h.acks, "")
-	until(t, "the version", func() bool { return r.configured[0].state.Load().version == heartbeatsPerAck-1 })
+	h.lines <- "7"
+	until(t, "the version", func() bool { return r.configured[0].state.Load().version == 7 })
 	untilStates(t, r, "stale")
 
 	r.SetCondition(Condition{Release: "new"})
@@ -68,6 +65,18 @@ func TestHeartbeatsReplaceProbes(t *testing.T) {
 		h.lines <- line
 		until(t, "a probe", func() bool { return h.probes.Load() == int64(2+i) })
 	}
+}
+
+func TestHeartbeatsAreAcknowledgedAndSoIsTheirEnd(t *testing.T) {
+	n := startNode(t, "a", protocol)
+	h, r := giveHeart(n), newRelay(t, n)
+	r.limits.ackInterval = 600 * time.Millisecond
+	run(t, r)
+	equal(t, <-h.acks, "")
+	until(t, "acknowledgements", func() bool {
+		h.lines <- "7"
+		return len(h.acks) >= 2
+	})
 }
 
 func TestHeartbeatsLeaveARetiredConnection(t *testing.T) {

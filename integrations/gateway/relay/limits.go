@@ -23,6 +23,9 @@ type limits struct {
 	// How long a node may be silent in a long poll or a stream. This must exceed the highest max_wait_timeout.
 	holdTimeout                 time.Duration
 	probeInterval, probeTimeout time.Duration
+	// The least time between two regular acknowledgements of heartbeats. The nodes take a gateway for silent after 20 seconds, and
+	// may need 10 of them to tell each other of a contact.
+	ackInterval time.Duration
 	// The most that a node may add to probeInterval.
 	maxExtraPause time.Duration
 	// How long a probe may take while no other node is much faster.
@@ -56,7 +59,8 @@ var defaultLimits = limits{
 	dialTimeout: 5 * time.Second, responseTimeout: 30 * time.Second, holdTimeout: 62 * time.Minute,
 	probeInterval: time.Second, probeTimeout: 3 * time.Second, slowProbeTimeout: 15 * time.Second, pingTimeout: 10 * time.Second,
 	downGrace: 20 * time.Second, clusterGrace: 30 * time.Second, trialInterval: 45 * time.Second, startTimeout: time.Second,
-	maxExtraPause: 4 * time.Second, maxLostResponses: 2048, giveWayTimeout: 4 * time.Second, idlePeriod: 5 * time.Minute,
+	maxExtraPause: 4 * time.Second, maxLostResponses: 2048, giveWayTimeout: 4 * time.Second,
+	ackInterval: 4500 * time.Millisecond, idlePeriod: 5 * time.Minute,
 	bootTimeout: 8 * time.Second, noCloudTimeout: 30 * time.Second, inventoryTimeout: 8 * time.Second,
 }
 

@@ -32,7 +32,7 @@ type Port struct {
 	releaseFloors     func()
 	// When the guest last got OpenStack's meta_data.json, or nil.
 	bootBeganAt atomic.Pointer[time.Time]
-	// When the guest last made a read without a lease, or nil.
+	// When the guest last made a read without a lease or let a lease expire, or nil.
 	readAt atomic.Pointer[time.Time]
 	// The moment in each limits.idlePeriod at which the guest's standing polls end.
 	idlePhase time.Duration
@@ -117,7 +117,7 @@ func (p *Port) serve(w http.ResponseWriter, incoming *http.Request) {
 		p.refuse(w, incoming, *refused)
 		return
 	}
-	if request.method == http.MethodGet && request.lease == 0 {
+	if request.method == http.MethodGet && request.lease == 0 && !request.isHealthCheck {
 		p.readAt.Store(new(time.Now()))
 	}
 	p.relay.awaitStart()

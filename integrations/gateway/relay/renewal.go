@@ -107,6 +107,7 @@ func (p *Port) park(key string, poll *standingPoll, limit time.Duration) bool {
 	}
 	p.parked[key] = poll
 	poll.expiry = time.AfterFunc(limit, func() {
+		p.readAt.Store(new(time.Now()))
 		poll.cancel()
 		p.mutex.Lock()
 		defer p.mutex.Unlock()

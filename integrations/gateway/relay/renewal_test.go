@@ -59,6 +59,7 @@ func TestAPollEndsWithoutItsRenewalOrItsGuest(t *testing.T) {
 	a, _, g, _ := idleGuest(t)
 	equal(t, g.send(renewable).expect(204, "").Header.Get(versionHeader), "8")
 	a.untilOpen(t, 0)
+	g.readAt.Store(nil)
 	poll := g.send(renewable)
 	a.untilOpen(t, 1)
 	poll.Close()

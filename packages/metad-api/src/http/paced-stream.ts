@@ -51,7 +51,7 @@ export function paced(stream: Http2Stream, guest: string): Writable {
     write: (chunk: Buffer, _, done) => send(chunk, done),
     final: () => stream.end(),
     destroy: () => stream.destroy(),
-  });
+  }).on('error', () => stream.destroy());
 }
 
 function afterPing(session: Http2Session, { waiting }: Link, next: () => void): void {
