@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"metad/integrations/gateway/config"
 	"metad/integrations/gateway/discovery"
@@ -16,10 +17,13 @@ import (
 
 // NewRelay makes a relay from the gateway's file. It fails if the node URLs, the CA or the key are invalid.
 func NewRelay(c *config.Config, log *slog.Logger) (*relay.Relay, error) {
-	// systemd sets STATE_DIRECTORY.
-	memory := filepath.Join(cmp.Or(os.Getenv("STATE_DIRECTORY"), "/var/lib/metad-gateway"), "members.json")
-	return relay.New(relay.Config{Nodes: c.Nodes, Prefer: c.Prefer, HasFixedNodes: c.FixedNodes, MemoryFile: memory,
+	return relay.New(relay.Config{Nodes: c.Nodes, Prefer: c.Prefer, HasFixedNodes: c.FixedNodes, MemoryFile: stateFile("members.json"),
 		CA: []byte(c.CA), Key: []byte(c.Key), Log: log})
+}
+
+func stateFile(name string) string {
+	// systemd sets STATE_DIRECTORY.
+	return filepath.Join(cmp.Or(os.Getenv("STATE_DIRECTORY"), "/var/lib/metad-gateway"), name)
 }
 
 // report gives the relay the current VMs and warnings, which it sends to the nodes.
@@ -33,10 +37,12 @@ func (g *gateway) report() {
 	for _, nic := range g.ports.nics {
 		if nic.State == discovery.Served {
 			vm := relay.VM{NIC: relayNIC(nic), HasSMBIOS: nic.IsKnown, Product: nic.Product, AssetTag: nic.AssetTag, NoCloud: nic.NoCloud}
+			vm.Key, vm.Proof, vm.Tags = nic.VMKey, nic.Proof, strings.Join(nic.SplitTags(), ",")
 			condition.VMs = append(condition.VMs, vm)
 		} else {
 			condition.Unserved = append(condition.Unserved, relay.Unserved{NIC: relayNIC(nic), Tap: nic.Tap, State: string(nic.State), Reason: nic.Reason})
 		}
 	}
+	condition.Stopped = g.stopped.besides(condition.VMs)
 	g.relay.SetCondition(condition)
 }

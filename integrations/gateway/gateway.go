@@ -48,6 +48,7 @@ type gateway struct {
 	guard     *guard
 	discovery *discovery.Discovery
 	ports     *ports
+	stopped   *stoppedVMs
 	topology  *topology.Topology
 	// When a device last changed.
 	changedAt time.Time
@@ -81,7 +82,9 @@ func Run(ctx context.Context, c *config.Config, nodes *relay.Relay, options Opti
 		return err
 	}
 	defer stopServers()
-	nodes.SetInventory(options.Folders.Inventory)
+	inventory := &discovery.Inventory{Folders: options.Folders, MemoryFile: stateFile("transient.json")}
+	g.stopped = watchStopped(ctx, inventory)
+	nodes.SetInventory(func() ([]relay.ListedVM, error) { return forRelay(inventory.All()) })
 	go nodes.Run(ctx)
 	if err := g.sync(); err != nil {
 		return err

@@ -49,16 +49,16 @@ func newPorts(wires *datapath.Wires, nodes *relay.Relay, log *slog.Logger) *port
 	return &ports{wires: wires, relay: nodes, log: log, open: map[int]*port{}}
 }
 
-// serve opens and closes ports to match the list. Any change of a NIC, except of its tags, gives it a new wire, and ends its
+// serve opens and closes ports to match the list. Any change of a NIC, except of its tags or proof, gives it a new wire, and ends its
 // requests.
 func (p *ports) serve(nics []discovery.NIC) error {
 	wanted := make(map[discovery.NIC]bool, len(nics))
 	for _, nic := range nics {
-		wanted[withoutTags(nic)] = true
+		wanted[withoutFacts(nic)] = true
 	}
 	facts := factsOf(nics)
 	for _, open := range p.open {
-		if !wanted[withoutTags(open.nic)] {
+		if !wanted[withoutFacts(open.nic)] {
 			p.close(open)
 		} else {
 			open.SetFacts(facts[open.nic.VMKey])
@@ -83,8 +83,8 @@ func (p *ports) serve(nics []discovery.NIC) error {
 	return p.wires.Sweep()
 }
 
-func withoutTags(nic discovery.NIC) discovery.NIC {
-	nic.Tags = ""
+func withoutFacts(nic discovery.NIC) discovery.NIC {
+	nic.Tags, nic.Proof = "", ""
 	return nic
 }
 
@@ -93,7 +93,7 @@ func factsOf(nics []discovery.NIC) map[string]relay.Facts {
 	facts := map[string]relay.Facts{}
 	for _, nic := range nics {
 		if nic.State == discovery.Served && nic.VMKey != "" {
-			facts[nic.VMKey] = relay.Facts{NICs: append(facts[nic.VMKey].NICs, nic.Name()), Tags: nic.SplitTags()}
+			facts[nic.VMKey] = relay.Facts{NICs: append(facts[nic.VMKey].NICs, nic.Name()), Tags: nic.SplitTags(), Proof: nic.Proof}
 		}
 	}
 	return facts

@@ -42,6 +42,14 @@ var networkKind = kind{
 				Optional: true, ElementType: types.StringType,
 				Description: "Further profiles that a new VM may choose by its tags. Later ones win. Without this attribute, the setting is left to others",
 			},
+			"enroll_fqdn": schema.BoolAttribute{
+				Optional:    true,
+				Description: "Whether a new VM named web1.example.com gets that FQDN, and the host name web1. Without this attribute, the setting is left to others",
+			},
+			"tenant": schema.StringAttribute{
+				Optional:    true,
+				Description: "The owner of the network, which each newly enrolled host gets. Without this attribute, the setting is left to others",
+			},
 			"enroll_limit": schema.NumberAttribute{
 				Optional:    true,
 				Description: "How many enrolled hosts the network may have; 1000 unless it is set. Without this attribute, the setting is left to others",
@@ -73,6 +81,8 @@ var optionalSettings = []struct {
 	{"enroll", "enroll", []any{}, "[]"},
 	{"enroll_choices", "enrollChoices", []any{}, "[]"},
 	{"enroll_limit", "enrollLimit", nil, "1000"},
+	{"enroll_fqdn", "enrollFqdn", false, "false"},
+	{"tenant", "tenant", "", `""`},
 }
 
 var networkName = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,62}$`)
@@ -115,7 +125,7 @@ func importedNetwork(id string) object {
 // planNetwork warns of each setting whose attribute was removed from the configuration. The plan shows it as removed, but it stays.
 func planNetwork(config, prior object, _ adopted) (computed object, warnings []string, err error) {
 	for _, s := range optionalSettings {
-		if kept := prior[s.attribute]; config[s.attribute] == nil && kept != nil && fmt.Sprint(kept) != s.reset {
+		if kept := prior[s.attribute]; config[s.attribute] == nil && kept != nil && kept != "" && fmt.Sprint(kept) != s.reset {
 			warnings = append(warnings, fmt.Sprintf("the network %q keeps its setting %s; to reset it, set %[2]s = %s", prior["name"], s.attribute, s.reset))
 		}
 	}

@@ -34,6 +34,8 @@ func TestANetworkManagesEnrollmentOnlyWithTheAttributes(t *testing.T) {
 		"another order":       {object{"enroll": list("base web")}, object{"enroll": list("web base")}, `{"enroll":["web","base"],"maxLag"`, ""},
 		"drift of a list":     {object{"enroll_choices": list("")}, object{"enroll_choices": list("")}, `{"enrollChoices":[],"maxLag"`, ""},
 		"drift of the limit":  {object{"enroll_limit": json.Number("7")}, object{"enroll_limit": json.Number("7")}, `{"enrollLimit":7,"maxLag"`, ""},
+		"a tenant and FQDNs":  {nil, object{"tenant": "red", "enroll_fqdn": true}, `{"enrollFqdn":true,"maxLag":null,"neutron":false,"proxies":[],"reports":false,"session":null,"tenant":"red"}`, ""},
+		"no tenant":           {object{"tenant": ""}, object{"tenant": ""}, "", ""},
 		"turned off":          {object{"enroll": list("base web")}, object{"enroll": list("")}, `{"enroll":[],"maxLag"`, ""},
 		"the attribute goes":  {object{"enroll": list("base web")}, nil, `{"maxLag"`, "keeps its setting enroll; to reset it, set enroll = []"},
 		"an unset one goes":   {object{"hold_unregistered": false}, nil, `{"maxLag"`, ""},

@@ -37,6 +37,8 @@ type NIC struct {
 	// VMKey is the same for all NICs of one VM. Unlike the name and the UUID, the VM's owner can't copy it from another VM. It is
 	// empty for an attached NIC.
 	VMKey string `json:"-"`
+	// Proof identifies the VM over time, whatever happens to its NICs. No later VM gets it. It is empty if there is none.
+	Proof string `json:"-"`
 	// Tags are those of the VM, as the hypervisor's file has them. See SplitTags.
 	Tags string `json:"-"`
 	SMBIOS

@@ -25,13 +25,23 @@ func (m *machine) definition(name, text string) {
 	m.write(filepath.Join(m.folders.LibvirtDefinitions, name), text)
 }
 
+// inventory is that of a new process.
+func (m *machine) inventory() *Inventory {
+	return &Inventory{Folders: m.folders, MemoryFile: m.folders.Run + "/transient.json"}
+}
+
 func (m *machine) expectInventory(numbers ...int) {
 	m.Helper()
 	var want []string
 	for _, n := range numbers {
 		want = append(want, uuidOf(n))
 	}
-	if got, err := m.folders.Inventory(); err != nil || !slices.Equal(got, want) {
+	vms, err := m.inventory().All()
+	var got []string
+	for _, vm := range vms {
+		got = append(got, vm.UUIDs...)
+	}
+	if slices.Sort(got); err != nil || !slices.Equal(slices.Compact(got), want) {
 		m.Fatalf("got %q (%v), want %q", got, err, want)
 	}
 }
@@ -48,6 +58,48 @@ func TestTheInventoryHasStoppedAndTransientDomains(t *testing.T) {
 		m.write(m.folders.Libvirt+"/"+name+".xml", "<domstatus><domain><name>"+name+"</name><uuid>"+uuidOf(n)+"</uuid></domain></domstatus>")
 	}
 	m.expectInventory(1, 2, 3)
+	os.RemoveAll(m.folders.Libvirt)
+	os.Remove(m.folders.LibvirtDefinitions + "/stopped.xml")
+	m.expectInventory(2, 3)
+	m.definition("transient.xml", "<domain><name>transient</name><uuid>"+uuidOf(3)+"</uuid></domain>")
+	m.expectInventory(2, 3)
+	os.Remove(m.folders.LibvirtDefinitions + "/transient.xml")
+	m.expectInventory(2)
+}
+
+func TestTheLocalListHasOnlyThisNodeOfProxmox(t *testing.T) {
+	m := newBareMachine(t)
+	m.proxmoxVM("a", "100", "name: here\nnet3: virtio="+mac+",bridge=br0\n[old]\nname: earlier")
+	m.proxmoxVM("b", "101", "name: there")
+	os.Symlink("nodes/a", filepath.Dir(m.folders.Proxmox)+"/local")
+	vms, err := m.inventory().Local()
+	if want := []VM{{Key: "proxmox/100", Name: "here", MACs: []string{mac}}}; err != nil || fmt.Sprint(vms) != fmt.Sprint(want) {
+		t.Errorf("got %v (%v), want %v", vms, err, want)
+	}
+}
+
+func TestAProofSurvivesChangesButNoCopyHasIt(t *testing.T) {
+	ofProxmox := func(id, generation, more string) string {
+		return parseProxmoxConfig("vmgenid: "+generation+"\n"+more, id, "net0").proof
+	}
+	ofDomain := func(name, uuid, disk string) string {
+		d, _ := parseDomain(fmt.Appendf(nil, "<s><domain><name>%s</name><uuid>%s</uuid><hwuuid>%s</hwuuid><devices><disk><source file='%s'/></disk></devices></domain></s>", name, uuid, uuidOf(9), disk))
+		return d.proof()
+	}
+	vm, domain := ofProxmox("100", uuidOf(1), ""), ofDomain("a", uuidOf(1), "/a")
+	for what, holds := range map[string]bool{
+		"a new UUID":       ofProxmox("100", uuidOf(1), "name: b\nsmbios1: uuid="+uuidOf(2)) == vm,
+		"a reused id":      ofProxmox("100", uuidOf(2), "") != vm,
+		"a copied file":    ofProxmox("101", uuidOf(1), "") != vm,
+		"no generation id": ofProxmox("100", "0", "") == "",
+		"a renamed domain": ofDomain("b", uuidOf(1), "/a") == domain,
+		"a copied hwuuid":  ofDomain("a", uuidOf(2), "/a") != domain,
+		"another disk":     ofDomain("a", uuidOf(1), "/b") != domain,
+	} {
+		if !holds {
+			t.Errorf("wrong proof after %s", what)
+		}
+	}
 }
 
 func TestTheInventoryHasAllNodesAndSectionsOfProxmox(t *testing.T) {
@@ -87,7 +139,7 @@ func TestAnyDoubtMakesTheInventoryIncomplete(t *testing.T) {
 	} {
 		m := newBareMachine(t)
 		prepare(m)
-		if _, err := m.folders.Inventory(); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := m.inventory().All(); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
 	}

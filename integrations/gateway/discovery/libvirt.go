@@ -5,6 +5,7 @@ import (
 	"encoding/xml"
 	"errors"
 	"maps"
+	"os"
 	"slices"
 	"strings"
 
@@ -31,6 +32,12 @@ type domain struct {
 	Metadata   struct {
 		Tags []string `xml:"urn:metad tags"`
 	} `xml:"domain>metadata"`
+	Disks []struct {
+		File   string `xml:"file,attr"`
+		Device string `xml:"dev,attr"`
+		Name   string `xml:"name,attr"`
+		Volume string `xml:"volume,attr"`
+	} `xml:"domain>devices>disk>source"`
 	// If it is set, the guest sees it in place of UUID.
 	HardwareUUID string `xml:"domain>hwuuid"`
 	SMBIOS       struct {
@@ -68,6 +75,18 @@ func (d domain) smbios() SMBIOS {
 	return s
 }
 
+// proof holds only on this machine, because another one may have a copy of the domain. The first disk tells it from a later
+// domain with the same UUID.
+func (d domain) proof() string {
+	storage := d.Name
+	if len(d.Disks) > 0 {
+		storage = cmp.Or(d.Disks[0].File, d.Disks[0].Device, d.Disks[0].Name, d.Disks[0].Volume)
+	}
+	return proofOf("libvirt", machineName, d.UUID, storage)
+}
+
+var machineName, _ = os.Hostname()
+
 type domainInterface struct {
 	Type string `xml:"type,attr"`
 	// An interface of the type `network` has its real type here.
@@ -85,8 +104,8 @@ type domainInterface struct {
 
 // domainNIC is a NIC as a domain's status file describes it.
 type domainNIC struct {
-	vm, tags, mac string
-	smbios        SMBIOS
+	vm, proof, tags, mac string
+	smbios               SMBIOS
 	// Whether libvirt has made the tap. The tap then has the NIC's MAC address, with another first byte.
 	isManaged bool
 }
@@ -120,7 +139,7 @@ func (l libvirt) nics() (byTap map[int][]domainNIC, withoutTap []NIC) {
 			}
 			if i.Target.Device != "" && kind != "vhostuser" {
 				tap, _ := l.devices.ByName(i.Target.Device)
-				byTap[tap.Index] = append(byTap[tap.Index], domainNIC{file.value.Name, tags, i.MAC.Address, file.value.smbios(), i.Target.Managed != "no"})
+				byTap[tap.Index] = append(byTap[tap.Index], domainNIC{file.value.Name, file.value.proof(), tags, i.MAC.Address, file.value.smbios(), i.Target.Managed != "no"})
 				continue
 			}
 			nic := NIC{VM: file.value.Name, Source: "libvirt"}
@@ -145,7 +164,7 @@ func identifyByLibvirt(nic *NIC, link topology.Link, candidates []domainNIC) boo
 	mac, err := ParseMAC(candidates[0].mac)
 	nic.VM, nic.MAC, nic.SMBIOS = candidates[0].vm, mac, candidates[0].smbios
 	// libvirt gives no two domains the same name.
-	nic.VMKey, nic.Tags = "libvirt/"+nic.VM, candidates[0].tags
+	nic.VMKey, nic.Proof, nic.Tags = "libvirt/"+nic.VM, candidates[0].proof, candidates[0].tags
 	if err != nil {
 		nic.MarkUnserved("%v", err)
 	} else if candidates[0].isManaged && !strings.HasSuffix(link.MAC, mac[2:]) {

@@ -43,9 +43,9 @@ type proxmoxTap struct {
 }
 
 type proxmoxNIC struct {
-	vm, tags, mac, bridge string
-	tag                   int
-	smbios                SMBIOS
+	vm, proof, tags, mac, bridge string
+	tag                          int
+	smbios                       SMBIOS
 }
 
 // refresh returns a new map, and leaves the known one unchanged.
@@ -96,7 +96,7 @@ func (known proxmox) identify(nic *NIC, segment topology.Segment) bool {
 		return true
 	}
 	nic.VM, nic.MAC, nic.SMBIOS = tap.nic.vm, tap.nic.mac, tap.nic.smbios
-	nic.VMKey, nic.Tags = "proxmox/"+parts[2], tap.nic.tags
+	nic.VMKey, nic.Proof, nic.Tags = "proxmox/"+parts[2], tap.nic.proof, tap.nic.tags
 	// While Proxmox moves a port into a VLAN, the port is briefly in the bridge's default VLAN. It must not be served there.
 	if !segment.Is(tap.nic.bridge, tap.nic.tag) {
 		nic.MarkUnserved("it is on %s, but Proxmox has it on %s", segment, config.Network{Bridge: tap.nic.bridge, VLAN: tap.nic.tag}.BridgeSpec())
@@ -124,6 +124,14 @@ func readProxmoxNIC(folder, id, number string) (proxmoxNIC, error) {
 }
 
 func parseProxmoxNIC(text, id, key string) (proxmoxNIC, error) {
+	nic := parseProxmoxConfig(text, id, key)
+	if nic.mac == "" {
+		return proxmoxNIC{}, fmt.Errorf("VM %s has no %s with a MAC address", id, key)
+	}
+	return nic, nil
+}
+
+func parseProxmoxConfig(text, id, key string) proxmoxNIC {
 	nic := proxmoxNIC{vm: id, smbios: SMBIOS{IsKnown: true}}
 	for line := range strings.Lines(text) {
 		// Snapshots and pending changes follow in sections.
@@ -133,6 +141,9 @@ func parseProxmoxNIC(text, id, key string) (proxmoxNIC, error) {
 		switch name, value, _ := strings.Cut(line, ":"); name {
 		case "name":
 			nic.vm = strings.TrimSpace(value)
+		case "vmgenid":
+			// Proxmox reuses the ids of VMs, but each new VM gets a generation id of its own, which only root can set.
+			nic.proof = proofOf("proxmox", id, uuidForm.FindString(strings.ToLower(strings.TrimSpace(value))))
 		case "tags":
 			nic.tags = strings.TrimSpace(value)
 		case "smbios1":
@@ -144,10 +155,7 @@ func parseProxmoxNIC(text, id, key string) (proxmoxNIC, error) {
 			nic.setOptions(strings.TrimSpace(value))
 		}
 	}
-	if nic.mac == "" {
-		return proxmoxNIC{}, fmt.Errorf("VM %s has no %s with a MAC address", id, key)
-	}
-	return nic, nil
+	return nic
 }
 
 // setOptions reads a value such as virtio=BC:24:11:00:00:01,bridge=vmbr0,tag=20. The first key is the NIC's model.

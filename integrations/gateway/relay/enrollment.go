@@ -12,6 +12,8 @@ import (
 // The most NICs, and the most tags, that a node reads.
 const maxFacts = 64
 
+const proofHeader = gatewayPrefix + "Proof"
+
 var profileName = regexp.MustCompile(`^[a-zA-Z\d][\w.-]{0,62}$`)
 
 // Facts describe the VM of a port. Unlike its NIC, they may change while the port is open.
@@ -19,6 +21,8 @@ type Facts struct {
 	// The names of the VM's served NICs, as MAC@network. The port's own may be among them.
 	NICs []string
 	Tags []string
+	// See discovery.NIC.
+	Proof string
 }
 
 // SetFacts replaces the facts for later requests.
@@ -29,8 +33,9 @@ func (p *Port) SetFacts(facts Facts) {
 // setFacts adds the facts to a request of `nic`, and returns how many bytes they take.
 func (r *request) setFacts(nic NIC, facts *Facts) (size int) {
 	for header, values := range map[string][]string{
-		nicsHeader: mapSlice(slices.DeleteFunc(slices.Clone(facts.NICs), func(name string) bool { return name == nic.String() }), url.PathEscape),
-		tagsHeader: slices.DeleteFunc(slices.Clone(facts.Tags), func(tag string) bool { return !profileName.MatchString(tag) }),
+		nicsHeader:  mapSlice(slices.DeleteFunc(slices.Clone(facts.NICs), func(name string) bool { return name == nic.String() }), url.PathEscape),
+		proofHeader: {facts.Proof},
+		tagsHeader:  slices.DeleteFunc(slices.Clone(facts.Tags), func(tag string) bool { return !profileName.MatchString(tag) }),
 	} {
 		if text := strings.Join(firstN(values, maxFacts), ","); text != "" {
 			r.header.Set(header, text)

@@ -103,14 +103,14 @@ func TestEachQuestionGetsOneNewInventory(t *testing.T) {
 	r := newRelay(t, n)
 	r.limits.inventoryTimeout = never
 	var reads atomic.Int64
-	r.SetInventory(func() ([]string, error) {
+	r.SetInventory(func() ([]ListedVM, error) {
 		switch reads.Add(1) {
 		case 1:
-			return []string{uuid}, nil
+			return []ListedVM{{UUIDs: []string{uuid}}}, nil
 		case 2:
 			return nil, errors.New(strings.Repeat("x", 600))
 		}
-		return make([]string, maxInventory+1), nil
+		return make([]ListedVM, maxInventory+1), nil
 	})
 	run(t, r)
 	equal(t, fmt.Sprint(askForInventory(t, n, "first")), fmt.Sprint(sentInventory{"first", r.runID, "", []string{uuid}}))
@@ -129,10 +129,10 @@ func TestAHungReadIsReportedAndItsResultIsNeverUsed(t *testing.T) {
 	r.limits.inventoryTimeout = 50 * time.Millisecond
 	var reads atomic.Int64
 	recovered := make(chan struct{})
-	r.SetInventory(func() ([]string, error) {
+	r.SetInventory(func() ([]ListedVM, error) {
 		read := reads.Add(1)
 		<-recovered
-		return []string{fmt.Sprint("read ", read)}, nil
+		return []ListedVM{{UUIDs: []string{fmt.Sprint("read ", read)}}}, nil
 	})
 	run(t, r)
 	for _, id := range []string{"a", "b", "c"} {

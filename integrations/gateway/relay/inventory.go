@@ -6,14 +6,40 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"time"
 )
 
-// This file sends the inventory: the UUIDs of all VMs that the hypervisor has, running or stopped. A node asks for it with an
+// This file sends the inventory: all VMs that the hypervisor has, running or stopped. A node asks for it with an
 // id in its answers to probes, and relies on a list that was read after it chose that id.
 
 // The most UUIDs that a node accepts.
 const maxInventory = 100_000
+
+// The largest report or inventory that a node accepts.
+const maxListBytes = 4 << 20
+
+// ListedVM is a VM in the hypervisor's files. See discovery.VM.
+type ListedVM struct {
+	Key, Name, Proof string
+	UUIDs, MACs      []string
+	IsTransient      bool
+}
+
+func (vm ListedVM) row() object {
+	return object{"name": truncateName(vm.Name), "proof": vm.Proof, "transient": vm.IsTransient,
+		"uuids": mapSlice(firstN(vm.UUIDs, maxFacts), truncateName), "macs": mapSlice(firstN(vm.MACs, maxFacts), truncateName)}
+}
+
+// marshalWithin leaves the optional member out if the document would be too large for a node.
+func marshalWithin(document object, optional string) []byte {
+	body, _ := json.Marshal(document)
+	if len(body) > maxListBytes {
+		delete(document, optional)
+		body, _ = json.Marshal(document)
+	}
+	return body
+}
 
 var errInventoryHangs = errors.New("the hypervisor's files could not be read in time; its file system may hang")
 
@@ -25,7 +51,7 @@ type inventory struct {
 
 // SetInventory sets the function that lists the VMs, or fails if it can't list all. It may block for ever. Call SetInventory
 // before Run. Without it, the relay sends no inventory.
-func (r *Relay) SetInventory(list func() (uuids []string, err error)) {
+func (r *Relay) SetInventory(list func() ([]ListedVM, error)) {
 	r.listVMs, r.listing = list, make(chan struct{}, 1)
 }
 
@@ -46,39 +72,44 @@ func (r *Relay) sendInventory(ctx context.Context, n *node, id string) {
 }
 
 func (r *Relay) newInventory(id string) inventory {
-	uuids, err := r.listInTime()
-	if len(uuids) > maxInventory {
+	vms, err := r.listInTime()
+	uuids := []string{}
+	for _, vm := range vms {
+		uuids = append(uuids, vm.UUIDs...)
+	}
+	slices.Sort(uuids)
+	if uuids = slices.Compact(uuids); max(len(uuids), len(vms)) > maxInventory {
 		err = fmt.Errorf("the hypervisor has more than %d VMs", maxInventory)
 	}
-	body := object{"id": id, "run": r.runID, "uuids": append([]string{}, firstN(uuids, maxInventory)...), "problem": ""}
+	body := object{"id": id, "run": r.runID, "uuids": firstN(uuids, maxInventory), "vms": mapSlice(vms, ListedVM.row), "problem": ""}
 	if err != nil {
 		body["problem"] = truncateReason(err.Error())
 	}
 	post := newRequest(http.MethodPost, "/")
 	post.header.Set(queryHeader, "inventory")
-	post.body, _ = json.Marshal(body)
+	post.body = marshalWithin(body, "vms")
 	return inventory{id, post}
 }
 
 // listInTime starts a new read once the previous one has ended. So a hung file system holds only one thread.
-func (r *Relay) listInTime() ([]string, error) {
+func (r *Relay) listInTime() ([]ListedVM, error) {
 	timeout := time.After(r.limits.inventoryTimeout)
 	select {
 	case r.listing <- struct{}{}:
 	case <-timeout:
 		return nil, errInventoryHangs
 	}
-	var uuids []string
+	var vms []ListedVM
 	done := make(chan error, 1)
 	go func() {
 		defer func() { <-r.listing }()
 		var err error
-		uuids, err = r.listVMs()
+		vms, err = r.listVMs()
 		done <- err
 	}()
 	select {
 	case err := <-done:
-		return uuids, err
+		return vms, err
 	case <-timeout:
 		return nil, errInventoryHangs
 	}

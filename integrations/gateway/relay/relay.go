@@ -107,7 +107,7 @@ type Relay struct {
 	// Nil until SetCondition.
 	report atomic.Pointer[conditionReport]
 	// Nil until SetInventory. `listing` holds a value while listVMs runs.
-	listVMs func() ([]string, error)
+	listVMs func() ([]ListedVM, error)
 	listing chan struct{}
 }
 

@@ -3,9 +3,9 @@ package relay
 import (
 	"context"
 	"crypto/sha256"
-	"encoding/json"
 	"fmt"
 	"net/http"
+	"reflect"
 	"slices"
 	"strings"
 )
@@ -28,11 +28,15 @@ type Condition struct {
 	Warnings []string
 	VMs      []VM
 	Unserved []Unserved
+	// The VMs without a served NIC. Nil if they are not known.
+	Stopped []ListedVM
 }
 
 // VM describes one served NIC of a running VM.
 type VM struct {
 	NIC
+	// See discovery.NIC. Tags are separated by commas.
+	Key, Proof, Tags string
 	// If false, the following fields are unknown.
 	HasSMBIOS         bool
 	Product, AssetTag string
@@ -64,14 +68,18 @@ func (r *Relay) SetCondition(c Condition) {
 	if last := r.report.Load(); last != nil && last.equals(c) && last.findings.equals(found) {
 		return
 	}
-	body, _ := json.Marshal(object{
+	document := object{
 		"release": truncateName(c.Release), "run": r.runID, "guard": c.HasGuard, "authorities": mapSlice(firstN(r.authorities, maxAuthorities), truncateName),
 		"warnings": mapSlice(firstN(slices.Concat(found.warnings, c.Warnings), maxWarnings), truncateReason), "vms": mapSlice(c.VMs, VM.row), "unserved": mapSlice(c.Unserved, Unserved.row),
 		"otherClusters": mapSlice(found.otherClusters, truncateName),
 		"unreachable": mapSlice(found.unreachable, func(f failure) object {
 			return object{"url": truncateName(f.url), "reason": truncateReason(f.reason)}
 		}),
-	})
+	}
+	if c.Stopped != nil && len(c.Stopped) <= maxReportedNICs {
+		document["stopped"] = mapSlice(c.Stopped, ListedVM.row)
+	}
+	body := marshalWithin(document, "stopped")
 	digest := fmt.Sprintf("%.16x", sha256.Sum256(body))
 	post := newRequest(http.MethodPost, "/")
 	post.header.Set(queryHeader, "vms")
@@ -85,13 +93,20 @@ func (r *Relay) SetCondition(c Condition) {
 
 func (c Condition) equals(other Condition) bool {
 	return c.HasGuard == other.HasGuard && slices.Equal(c.Warnings, other.Warnings) &&
-		slices.Equal(c.VMs, other.VMs) && slices.Equal(c.Unserved, other.Unserved)
+		slices.Equal(c.VMs, other.VMs) && slices.Equal(c.Unserved, other.Unserved) && reflect.DeepEqual(c.Stopped, other.Stopped)
 }
 
 type object = map[string]any
 
 func (vm VM) row() object {
 	row := object{"nic": vm.String(), "name": truncateName(vm.VM), "uuid": vm.UUID}
+	if vm.Key != "" {
+		// A key may be too long, and two keys must not become equal.
+		row["key"], row["proof"] = fmt.Sprintf("%.8x", sha256.Sum256([]byte(vm.Key))), vm.Proof
+		if len(vm.Tags) <= maxReasonBytes {
+			row["tags"] = vm.Tags
+		}
+	}
 	if vm.HasSMBIOS {
 		row["smbios"] = object{"product": truncateName(vm.Product), "assetTag": truncateName(vm.AssetTag), "noCloud": vm.NoCloud}
 	}
