@@ -169,7 +169,13 @@ async function writeProfiles(node: Node): Promise<void> {
     tenant: 'shop',
     profiles: ['base', CLIENT],
   });
-  await write('PUT', '/v1/networks/enrolling', { enroll: ['base'], enrollChoices: [CLIENT], enrollLimit: 5 });
+  await write('PUT', '/v1/networks/enrolling', {
+    enroll: ['base'],
+    enrollChoices: [CLIENT],
+    enrollLimit: 5,
+    enrollFqdn: true,
+    tenant: 'red',
+  });
   await write('PUT', '/v1/profiles/gone', { cloudInit });
   await write('DELETE', '/v1/profiles/gone');
 }

@@ -60,12 +60,16 @@ describe('enrollment in the console', NEEDS_CHROMIUM, () => {
     await tab.field('Enrollment limit').fill('0');
     await tab.sees('Enter a whole number from 1');
     await tab.field('Enrollment limit').fill('2');
+    await tab.field('Tenant').fill('red');
     await save();
-    await tab.shows(tab.rows('Networks'), [expect.stringContaining(' base by tag: web at most 2 hosts ')]);
+    await tab.shows(tab.rows('Networks'), [
+      expect.stringContaining(' base by tag: web at most 2 hosts tenant: red '),
+    ]);
   });
 
   test("shows and finds a host by its VM's name, which stays text and survives an edit", async () => {
     const [{ host = '' }, odd] = [await boot(WEB), await boot(ODD)];
+    await gateway.report(port(), { vms: [WEB, ODD] });
     await tab.go('#/hosts');
     await tab.sees(/^<img src=x>[^\u202e]+"db$/);
     await tab.sees('Web server');
@@ -91,7 +95,7 @@ describe('enrollment in the console', NEEDS_CHROMIUM, () => {
     await gateway.report(port(), { vms: refused.map((vm) => guideVm(vm.nic, vm)) });
     const reasons = [
       expect.stringMatching(
-        /clone .*not enrolled: its MAC address is enrolled .* metadctl host prune or release$/,
+        /clone .*not enrolled: its MAC address is enrolled .* metadctl host show vm-\w+$/,
       ),
       expect.stringMatching(/surplus .*not enrolled: the network has its limit .* --enroll-limit N$/),
     ];
@@ -101,5 +105,31 @@ describe('enrollment in the console', NEEDS_CHROMIUM, () => {
     await tab.expectAccessible();
     await tab.go('#/gateways/hv1');
     await tab.shows(tab.rows('NICs by VM'), reasons);
+    await tab.shows(tab.rows('NICs by VM').locator('.badge'), ['refused', 'refused']);
+  });
+
+  test("filters hosts by profile, and shows a VM's present name and its remedy", async () => {
+    await gateway.report(port(), {
+      vms: [
+        { ...WEB, name: 'shop' },
+        { ...ODD, nic: vmOf(9, '').nic },
+      ],
+    });
+    await tab.go('#/hosts');
+    await tab.page.getByLabel('Profile', { exact: true }).selectOption('web');
+    await tab.shows(tab.rows('Hosts').locator('th'), [expect.stringContaining('enrolled: shop (renamed)')]);
+    const { items } = await cluster.client([1]).hosts.page({ instanceId: ODD.uuid });
+    await tab.go(`#/hosts/${items[0]?.name}`);
+    await tab.sees(/"<img src=x>[^\u202e]+ the NIC 52:54:00:00:00:09@lan; nothing proves/);
+    await tab.sees(/metadctl host reattach HOST UUID NIC/);
+    await tab.expectAccessible();
+  });
+
+  test("a profile's page has its values and its networks", async () => {
+    await cluster.manage(1, 'PUT', '/v1/data/profiles/web', { workers: '<b>4' });
+    await tab.go('#/profiles/web');
+    await tab.region('Values').getByText('<b>4').waitFor();
+    await tab.region('Details').getByText('lan (by tag)').waitFor();
+    await tab.expectAccessible();
   });
 });

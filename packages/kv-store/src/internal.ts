@@ -9,8 +9,10 @@ export { REPAIR_AUTHOR } from './apply/command-applier.ts';
 export { ERASED } from './apply/history/history-changes.ts';
 export type { AccessPrior, EarlierAccess } from './apply/hosts/earlier-access.ts';
 export {
+  DEFAULT_ENROLL_LIMIT,
   type EnrolledCounts,
   findEnrollmentObstacle,
+  hostsWithUuid,
   mayBeEnrolledName,
   profilesOfNetwork,
   type VmFacts,
@@ -61,6 +63,7 @@ export {
   NEXT_GRANTS_LEVEL,
   PEER_QUERY_LEVEL,
   PROFILES_LEVEL,
+  REATTACH_LEVEL,
   RENEWAL_LEVEL,
   TAGS_LEVEL,
 } from './commands/feature-level.ts';

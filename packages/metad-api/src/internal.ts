@@ -17,7 +17,7 @@ export { credentialsIn } from './credentials/stored-credentials.ts';
 export { admitWrite } from './credentials/write-admission.ts';
 export { isBootFile } from './delivery/request-log/reasons.ts';
 export { readDuration, readQuantity, readSeconds } from './duration.ts';
-export { hostnameOf } from './hosts/enrollment.ts';
+export { guestNameOf } from './hosts/enrollment.ts';
 export { MEMBER_SCHEMAS } from './hosts/member-schemas.ts';
 export { readRange } from './hosts/range.ts';
 export { isStoredReport } from './hosts/report-body.ts';
@@ -39,6 +39,7 @@ export {
   GATEWAY_PROTOCOL,
   gatewayKeyOf,
   MULTIPLEXED_PROTOCOL,
+  UUID,
 } from './http/gateway-protocol.ts';
 export { isAddressRange } from './http/ip-address.ts';
 export { NodeExchange, resetConnection } from './http/node-http.ts';

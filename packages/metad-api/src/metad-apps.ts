@@ -1,10 +1,11 @@
 import type { RequestListener } from 'node:http';
 import type { Socket } from 'node:net';
-import type { GatewayStatus } from './client/managed-gateways.ts';
+import type { GatewayStatus, NetworkEnrollment } from './client/managed-gateways.ts';
 import { GatewayQueries } from './delivery/gateways/gateway-queries.ts';
 import { GatewayWatch } from './delivery/gateways/gateway-watch.ts';
 import { HeardGateways } from './delivery/gateways/heard-gateways.ts';
 import { Inventories } from './delivery/gateways/inventories.ts';
+import { readEnrollment } from './delivery/gateways/refused-vms.ts';
 import { type DeliveryOptions, DeliveryTracker } from './delivery/peer-queries/delivery-tracker.ts';
 import { type MalformedRequest, UNPARSED } from './delivery/request-log/recorder.ts';
 import { Scans } from './delivery/scan/scans.ts';
@@ -48,6 +49,7 @@ import type { Guard, GuardOptions } from './routing/guard.ts';
 import { OpenPermits } from './sessions/open-permits.ts';
 import { type ReadsWithoutToken, Sessions } from './sessions/sessions.ts';
 import { completeSettings, type MetadSettings } from './settings.ts';
+import { inTurns } from './steps.ts';
 import { Entitlements } from './view/entitlements.ts';
 import { CatchUp } from './wait/catch-up.ts';
 import { ChangeFeed } from './wait/change-feed.ts';
@@ -87,6 +89,8 @@ export interface MetadApps extends CompatibleMembers {
    * @internal
    */
   gatewayStatus(): readonly GatewayStatus[] | null;
+  /** @internal */
+  enrollment(): Promise<readonly NetworkEnrollment[]>;
   /** Whether this node is out of touch with the leader, and the age of its last successful read barrier. */
   readonly staleness: Pick<Staleness, 'isStale' | 'ageMs'>;
   /** The use and the limit of each budget. */
@@ -327,6 +331,8 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
       followStatus: () => deliveryTracker.followStatus(),
       countGuests: () => guestCounter.countGuests(),
     },
+    enrollment: async () =>
+      freshness.findProblem() ? [] : await inTurns(readEnrollment({ feed, networks, heardGateways })),
     gatewayStatus: () =>
       freshness.findProblem() ? null : feed.read((view) => gatewayWatch.list(view).gateways),
     staleness,

@@ -148,6 +148,10 @@ const EXAMPLES: Readonly<Record<'manage' | 'cluster', Readonly<Record<string, re
     'DELETE /v1/reports/{name}': [{ at: 'web' }],
     'DELETE /v1/hosts/{name}': [{ at: 'web?data=true' }],
     'GET /v1/orphans': [{}, { at: '?network=nowhere', status: 409 }, { at: '?network=a/b', status: 400 }],
+    'PUT /v1/enrollments/{address}': [
+      { at: '52:54:00:00:00:01@red', status: 409 },
+      { at: 'web', status: 400 },
+    ],
     'GET /v1/clients': [{}],
     'GET /v1/sessions': [{}],
     'PUT /v1/sessions': [

@@ -27,6 +27,13 @@ const read = (vm: string, file: string) =>
   run(`on ${vm} curl -s -m 20 http://169.254.169.254/nocloud/${file}`);
 const orphans = async () => (await ctl('host prune --dry-run')).match(/gone: (\d+ of \d+)/)?.[1];
 
+const untilShown = (args: string, text: string) =>
+  waitUntil(async () => {
+    const output = await ctl(args);
+    expect(output).toContain(text);
+    return output;
+  }, text);
+
 /** The network holds the requests of a VM without a host, so curl runs out of time. */
 const expectHeld = (vm: string) =>
   expect(run(`on ${vm} curl -s -m 2 http://169.254.169.254/nocloud/user-data`)).rejects.toThrow(
@@ -111,11 +118,17 @@ class Model {
 
   async prune(): Promise<void> {
     const hosts = this.#hosts.filter((vm) => !this.#vms.has(vm));
-    const output = await ctl('host prune --yes');
+    let output = await ctl('host prune --yes');
+    // A host whose MAC address a new VM has is doubtful, and the operator knows better.
+    const doubtful = [...output.matchAll(/^(vm-\w+): other UUID/gm)].map(([, name]) => name);
+    for (const name of doubtful)
+      await ctl(`host release ${name} ${(await ctl(`host show ${name} -o value`)).trim()}`);
+    if (doubtful.length > 0) output += await ctl('host prune --yes');
     const listed = [...output.matchAll(/^vm-\w+ +\w+ +(\S+)/gm)].map(([, uuid]) => uuid);
     expect(listed.sort(), output).toEqual(hosts.map(({ id }) => uuidOf(id)).sort());
     this.#hosts = this.#hosts.filter((vm) => this.#vms.has(vm));
-    if (hosts.length > 0) this.#lastPruning = { version: output.match(/undo (\d+)/)?.[1] ?? '', hosts };
+    if (doubtful.length > 0) this.#lastPruning = undefined;
+    else if (hosts.length > 0) this.#lastPruning = { version: output.match(/undo (\d+)/)?.[1] ?? '', hosts };
   }
 
   /** The undo is refused if a newer host has one of the MAC addresses. */
@@ -220,7 +233,7 @@ describe('enrollment on a hypervisor', { ...skipFor(whyNoHypervisor()), timeout:
     expect(await orphans()).toBe('0 of 3');
   });
 
-  test('a reused MAC address gets nothing until the old host is pruned', async () => {
+  test('a reused MAC address gets nothing until it is released', async () => {
     await run(`rm ${NODES}/a/qemu-server/103.conf`);
     await startProxmoxVm(5, { mac: 3 });
     await expectHeld('vm5');
@@ -229,6 +242,8 @@ describe('enrollment on a hypervisor', { ...skipFor(whyNoHypervisor()), timeout:
     await waitUntil(async () => (await run('metad-gateway status || true')).includes(reason), 'the status');
     await waitUntil(async () => (await ctl('gateway show hv1')).includes(reason), "the gateway's report");
 
+    const [, doubtful] = /gone: 0 of 3.*^(vm-\w+): other UUID/ms.exec(await ctl('host prune --yes')) ?? [];
+    await ctl(`host release ${doubtful} ${macOf(3)}@lan`);
     expect(await ctl('host prune --yes')).toContain('gone: 1 of 3');
     expect(await read('vm5', 'meta-data')).toContain(uuidOf(5));
   });
@@ -248,14 +263,16 @@ describe('enrollment on a hypervisor', { ...skipFor(whyNoHypervisor()), timeout:
     expect(hosts).toMatchObject([{ macs: [`${macOf(7)}@lan`, `${macOf(6)}@lan`] }]);
     expect(await read('nic0', 'meta-data')).toContain(uuidOf(6));
     expect(await read('nic2', 'meta-data')).not.toContain(uuidOf(6));
-    expect(await ctl('requests --unknown')).toContain(`host bind ${hosts[0].name} ${macOf(8)}@red`);
+    await untilShown('requests --unknown', `host bind ${hosts[0].name} ${macOf(8)}@red`);
   });
 
-  test('a stopped domain of libvirt survives pruning until it is undefined', async () => {
+  test('a stopped domain of libvirt survives pruning while it is transient or defined', async () => {
     const definition = '/etc/libvirt/qemu/vm1.xml';
-    await run(`
-      echo "<domain type='kvm'><name>vm1</name><uuid>${uuidOf(1)}</uuid></domain>" > ${definition}
-      destroy vm1 vnet1`);
+    await run('destroy vm1 vnet1');
+    await hypervisor.stopService('run');
+    await hypervisor.startService('run');
+    expect(await ctl('host prune --yes')).toMatch(/gone: 0 of 4.*: transient: the VM "vm1"/s);
+    await run(`echo "<domain type='kvm'><name>vm1</name><uuid>${uuidOf(1)}</uuid></domain>" > ${definition}`);
     expect(await orphans()).toBe('0 of 4');
     await run(`rm ${definition}`);
     expect(await ctl('host prune --yes')).toMatch(new RegExp(`gone: 1 of 4.*${uuidOf(1)}`, 's'));
@@ -275,6 +292,35 @@ describe('enrollment on a hypervisor', { ...skipFor(whyNoHypervisor()), timeout:
       await model[step]();
       await model.check(steps.slice(0, at + 1).join(), step === 'outage' || step === 'restore');
     }
+  });
+
+  test('a VM keeps its host through a new NIC, a new UUID, a new name and a lost UUID', async () => {
+    const file = `${NODES}/a/qemu-server/107.conf`;
+    const start = async (mac: string, uuid: number) => {
+      await run(`
+        printf '%s\\n' 'name: sql' 'tags: web' 'vmgenid: ${uuidOf(70)}' 'smbios1: uuid=${uuidOf(uuid)}' \
+          'net0: virtio=${mac},bridge=br0' > ${file}
+        plug vm7 br0 tap107i0 ${mac} 10.0.0.17`);
+      await hypervisor.untilPort('tap107i0', { state: 'served' });
+    };
+    await start('52:54:00:00:07:01', 71);
+    const enrolled = await untilShown('host enroll 52:54:00:00:07:01@lan', 'profiles: base, web');
+    await ctl(`host remove ${enrolled.match(/vm-\w+/)} --yes`);
+    expect(await read('vm7', 'user-data')).toBe('#!web');
+    for (const [uuid, condition] of [
+      [71, 'other NIC'],
+      [72, 'other UUID'],
+    ] as const) {
+      await run('destroy vm7 tap107i0');
+      await start('52:54:00:00:07:02', uuid);
+      const shown = await untilShown('host show sql', `${uuidOf(uuid)} 52:54:00:00:07:02@lan`);
+      expect(shown).toContain(condition);
+      await ctl(/^ {2}metadctl (host reattach .*)/m.exec(shown)?.[1] ?? '');
+      expect(await read('vm7', 'meta-data')).toContain(uuidOf(71));
+    }
+    await run(`sed -i '/smbios1/d; s/sql/retired/' ${file}; destroy vm7 tap107i0`);
+    await untilShown('host show retired', 'no UUID');
+    expect(await ctl('host prune --yes')).toMatch(/gone: 0 of .*: no UUID: the VM "retired"/s);
   });
 
   test('pruning refuses while /etc/pve is unavailable', async () => {

@@ -150,7 +150,7 @@ test('lists show and find the name of an enrolled VM, and keep it text', async (
   expect(await ok('host list --format ansible')).toContain('metad_enrolled_vm: !unsafe');
 });
 
-test('no command selects a host by the name of its VM', async () => {
+test('no command selects a host by the name that its VM had at the enrollment', async () => {
   const { node, ok, run, boot } = await open();
   const twins = [await boot(1, 'web'), await boot(2, 'web')].sort();
   await boot(3, 'web-2');
@@ -185,8 +185,8 @@ test('export and apply --prune leave enrolled hosts and their data alone, unless
   for (const path of [`hosts/${name}.yaml`, `cloud-init/${name}`, `data/nodes/${name}.yaml`])
     expect(existsSync(join(exported, path)), path).toBe(false);
   expect(readFileSync(join(exported, 'data/nodes/db.yaml'), 'utf8')).toBe('role: db\n');
-  expect(await ok(`apply ${exported} --prune / --prune /profiles --prune lan --yes`)).toBe(
-    'Nothing to change.\n',
+  expect(await ok(`apply ${exported} --prune / --prune /profiles --prune lan --yes`)).toMatch(
+    /spares 1 value .*\n.*spares 1 enrolled host.*\nNothing else to change.\n$/,
   );
 
   // Its name only looks like that of an enrolled host.
@@ -212,11 +212,11 @@ test('requests --unknown gives the reason for a reused MAC address, and suggests
   const name = await boot(1, 'old');
   await boot(2, 'new', nicOf(1));
   const output = await ok('requests --unknown');
-  expect(output).toMatch(RegExp(`not enrolled: .*${name}.* metadctl host prune`));
+  expect(output).toMatch(RegExp(`not enrolled: .*${name}.* metadctl host show`));
   expect(output).not.toContain('host add');
 });
 
-test('requests --unknown suggests no host add for a NIC if any of its rows advises host bind', async () => {
+test('requests --unknown suggests no host add for a NIC whose VM may have a host', async () => {
   const { ok, boot } = await open();
   const [first] = [await boot(1, 'old'), await boot(2, 'new')];
   await boot(2, 'new', nicOf(1));
@@ -224,7 +224,7 @@ test('requests --unknown suggests no host add for a NIC if any of its rows advis
   await boot(2, 'new', nicOf(1));
   const output = await ok('requests --unknown');
   expect(output).toContain('metadctl host bind');
-  expect(output).toContain('metadctl host prune or release');
+  expect(output).toContain('enrolled for another VM');
   expect(output).not.toContain('host add');
 });
 
@@ -351,7 +351,7 @@ test.for(['--tenant red', '--instance-id again-1'])(
     expect(await names()).toEqual([name]);
     expect(await ok(`host list --search ${uuidOf(1).toUpperCase()}`)).toContain(name);
     const output = await ok('requests --unknown');
-    expect(output).toContain(`metadctl host bind ${name} ${nicOf(2)}`);
+    expect(output).toContain(`metadctl host show ${name}`);
     expect(output).not.toContain('host add');
   },
 );

@@ -11,6 +11,7 @@ import {
   HOSTS_LEVEL,
   NEXT_GRANTS_LEVEL,
   PROFILES_LEVEL,
+  REATTACH_LEVEL,
   RENEWAL_LEVEL,
   UNDO_LEVEL,
 } from './feature-level.ts';
@@ -29,6 +30,7 @@ export const WRITE_FORMATS = {
   [BACKUPS_LEVEL]: 7,
   [BACKUP_PLACES_LEVEL]: 8,
   [HOST_TEXTS_LEVEL]: 9,
+  [REATTACH_LEVEL]: 10,
 } as const;
 
 /** A feature level that has a write format. */
@@ -99,6 +101,7 @@ export const COMMANDS = {
   putProfile: { code: 52, level: PROFILES_LEVEL, family: 'registry', isAlone: false, grows: true },
   deleteProfile: { code: 53, level: PROFILES_LEVEL, family: 'registry', isAlone: false, grows: false },
   enrollHost: { code: 54, level: ENROLLMENT_LEVEL, family: 'registry', isAlone: false, grows: true },
+  reattachHost: { code: 55, level: REATTACH_LEVEL, family: 'registry', isAlone: false, grows: true },
 } as const satisfies { readonly [Type in CommandType]: CommandRow<Type> };
 
 /** The commands whose row has `isAlone`. */

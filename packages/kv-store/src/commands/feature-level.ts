@@ -101,11 +101,14 @@ export const PROFILES_LEVEL = 7;
 /** A VM may get a host by asking for it: see `EnrollHost`. */
 export const ENROLLMENT_LEVEL = 7;
 
+/** An enrolled host may follow its VM (`ReattachHost`, `EnrollHost.proof`). A network may have `tenant` and `enrollFqdn`. */
+export const REATTACH_LEVEL = 8;
+
 /**
  * The highest level that this release knows. Raise it for a new feature, unless no release has this level yet. A new
  * command also needs a row in command-table.ts. Tests replace this value.
  */
-export const MAX_FEATURE_LEVEL = 7;
+export const MAX_FEATURE_LEVEL = 8;
 
 /** The highest level that a command can encode. */
 export const LAST_FEATURE_LEVEL = 127;

@@ -63,9 +63,11 @@ export function registryFields(command: RegistryCommand): Plain[] {
       return [code, name, Number(creates), Number(takesOver), ...parts.map(partField)];
     }
     case 'enrollHost': {
-      const { network, uuid, vm, nics, tags, files } = command;
-      return [code, network, uuid, vm, [...nics], [...tags], files.flat()];
+      const { network, uuid, vm, nics, tags, files, proof } = command;
+      return [code, network, uuid, vm, [...nics], [...tags], files.flat(), ...(proof ? [proof] : [])];
     }
+    case 'reattachHost':
+      return [code, command.name, command.uuid, command.proof];
     case 'addReport':
       return [code, command.address, command.tenure, command.instanceId, command.part, command.value];
     case 'putProfile':
@@ -144,6 +146,14 @@ export function readRegistryFields(
         nics: readMacs(next()),
         tags: readList(next()).map(readText),
         files: readNamedTexts(next()),
+        ...(hasMore() && { proof: readName(next()) }),
+      };
+    case COMMANDS.reattachHost.code:
+      return {
+        type: 'reattachHost',
+        name: readName(next()),
+        uuid: readName(next()),
+        proof: readText(next()),
       };
     case COMMANDS.putProfile.code:
       return {

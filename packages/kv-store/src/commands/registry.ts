@@ -104,8 +104,10 @@ export interface HostRecord {
   readonly texts?: Readonly<Record<string, string>> | undefined;
   /** The names of its profiles, of which later ones win. Absent if it has none. */
   readonly profiles?: readonly string[] | undefined;
-  /** Set if `EnrollHost` has made the host. It never changes. */
-  readonly enrolled?: Pick<EnrollHost, 'network' | 'uuid' | 'vm'> | undefined;
+  /** Set if `EnrollHost` has made the host. `fqdn`: the guest's host name keeps the dots of `vm`. */
+  readonly enrolled?:
+    | (Pick<EnrollHost, 'network' | 'uuid' | 'vm' | 'proof'> & { readonly fqdn?: boolean })
+    | undefined;
 }
 
 /** The owner of an address. */
@@ -164,6 +166,14 @@ export interface EnrollHost {
   readonly nics: readonly string[];
   readonly tags: readonly string[];
   readonly files: NonNullable<PutHost['files']>;
+  /** Identifies the VM even after its NICs and its UUID have changed. Its owner can't choose it. Needs `REATTACH_LEVEL`. */
+  readonly proof?: string;
+}
+
+/** Makes an enrolled host serve the VM with this UUID. `proof` is empty if that VM has none. */
+export interface ReattachHost extends Required<Pick<EnrollHost, 'uuid' | 'proof'>> {
+  readonly type: 'reattachHost';
+  readonly name: string;
 }
 
 /** See profile.ts. */
@@ -225,6 +235,7 @@ export type ReportCommand =
 export type RegistryCommand =
   | PutHost
   | EnrollHost
+  | ReattachHost
   | ProfileCommand
   | ReportCommand
   | { readonly type: 'deleteHost'; readonly name: string }
@@ -286,6 +297,9 @@ export const CONFLICT_CAUSES = [
   /** Like `noProfile` and `profileInUse`, where `host` is a network that enrolls with the profile. */
   'noProfileToEnroll',
   'profileEnrolls',
+  'notEnrolled',
+  /** `host` is enrolled for the VM with the UUID `address`, or has that instance id. */
+  'uuidTaken',
 ] as const;
 
 /** Why the hosts in the state forbid a write. */

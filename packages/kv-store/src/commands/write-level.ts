@@ -6,6 +6,7 @@ import {
   HOSTS_LEVEL,
   MACS_LEVEL,
   PROFILES_LEVEL,
+  REATTACH_LEVEL,
   UNDO_LEVEL,
 } from './feature-level.ts';
 import { isMacClient } from './mac-address.ts';
@@ -36,6 +37,8 @@ export function levelOfOperations(operations: Operations): WriteLevel {
 /** The feature level in whose format the write is encoded. */
 export function levelOfWrite(write: WriteCommand): WriteLevel {
   const level = levelOfOperations(write.operations);
+  if (level === REATTACH_LEVEL || write.operations.some((one) => one.type === 'enrollHost' && one.proof))
+    return REATTACH_LEVEL;
   if (
     write.operations.some(namesProfile) ||
     write.preconditions.some(({ tree }) => tree === 'profile' || tree === 'profileData')

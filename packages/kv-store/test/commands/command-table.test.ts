@@ -98,6 +98,7 @@ const EXPECTED: { readonly [Type in Operation['type']]: Expected<Extract<Operati
     'grows',
   ],
   deleteProfile: [{ type: 'deleteProfile', name: 'p' }, 53, 7, 9],
+  reattachHost: [{ type: 'reattachHost', name: 'a', uuid: 'u', proof: 'p' }, 55, 8, 10, 'grows'],
   enrollHost: [
     {
       type: 'enrollHost',
@@ -161,7 +162,7 @@ describe.for(types)('%s', (type) => {
   });
 
   test('is read in an older format only if it is of level 3 or below', () => {
-    for (const older of [3, 4, 5, 7, 8].filter((one) => one < format)) {
+    for (const older of [3, 4, 5, 7, 8, 9].filter((one) => one < format)) {
       const read = () => decodeCommand(Buffer.from(encodeCommand(write)).fill(older, 0, 1));
       if (level > 3) expect(read).toThrow(`a write of format ${older} has a newer command`);
       else expect(read()).toEqual(write);
@@ -186,6 +187,12 @@ test.for([null, 300])(
     expect(() => encodeCommand({ ...command, trusted: 0 })).toThrow(/invalid node id/);
   },
 );
+
+test('an enrollment with a proof needs level 8', () => {
+  const write = writeWith({ ...EXPECTED.enrollHost[0], proof: 'p' });
+  expect(levelsThatAllow(write)).toEqual(LEVELS.filter((level) => level >= 8));
+  expect(decodeCommand(encodeCommand(write))).toEqual(write);
+});
 
 test('renewVersion needs level 7, has its code, and is no part of a write', () => {
   const command = { type: 'renewVersion' } as const;

@@ -13,11 +13,11 @@ import { findForeignNics } from './network/nics.ts';
 import { translateNetwork } from './network/translation.ts';
 import { userDataFaults } from './user-data/faults.ts';
 import { MAX_UNPACKED_BYTES, unpackedText } from './user-data/format.ts';
+import { listsIn } from './user-data/lists.ts';
 import { ec2Warnings } from './views/ec2.ts';
 import { isBlank, openStackWarnings } from './views/openstack.ts';
 
 const MAX_WARNINGS_PER_FILE = 50;
-const MAX_LIST_LINES = 5000;
 
 type Files = (name: string) => Buffer | undefined;
 /** A check that may take long yields null for each sound part of its file. */
@@ -93,17 +93,6 @@ function hasStaticAddress(name: string, bytes: Buffer): boolean {
   const networkData =
     name === 'network-config' ? translateNetwork(bytes).networkData : name === 'network_data.json' && bytes;
   return networkData ? networkData.includes('"ip_address"') : false;
-}
-
-/** The top-level keys of a cloud-config that have a list. It needs no parser, so it also works on a template. */
-function listsIn(bytes: Buffer | undefined): string[] {
-  const text = (bytes && unpackedText(bytes)) ?? '';
-  if (!/^(?:##[\t ]*template:.*\r?\n)?#cloud-config\s/.test(text)) return [];
-  const lines = text.split(/\r?\n/, MAX_LIST_LINES).filter((line) => !/^\s*(?:#|\{[%#]|$)/.test(line));
-  return lines.flatMap((line, i) => {
-    const [, key, rest = ''] = /^(\w{1,64}):[\t ]*(.?)/.exec(line) ?? [];
-    return key && (rest === '[' || (/^#?$/.test(rest) && /^ *- /.test(lines[i + 1] ?? ''))) ? key : [];
-  });
 }
 
 function* checkVendorData(bytes: Buffer, files: Files): Iterable<string | null> {

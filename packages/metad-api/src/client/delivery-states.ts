@@ -61,6 +61,8 @@ export interface RosterOptions extends PageOptions {
   /** Lists only the hosts of this network. Only their addresses in this network then decide their status. */
   readonly network?: string | undefined;
   readonly tenant?: string | undefined;
+  /** A node of release 0.7.0 ignores this filter. */
+  readonly profile?: string | undefined;
   readonly state?: StateFilter | undefined;
   /** A host without `vm` is `unknown`. A node of release 0.6.0 ignores this filter. */
   readonly reboot?: RebootState | undefined;

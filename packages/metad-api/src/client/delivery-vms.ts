@@ -22,3 +22,40 @@ export interface HostVm {
   /** How to make it safe. Null unless it is at risk. */
   readonly remedy: string | null;
 }
+
+/** docs/operations/enrollment.md#conditions explains each. Later releases may add codes. */
+export const CONDITION_CODES = [
+  'running',
+  'stopped',
+  'renamed',
+  'otherNic',
+  'otherUuid',
+  'noUuid',
+  'otherTenant',
+  'transient',
+  'gone',
+  'unknown',
+] as const;
+
+/** How a host compares with the VMs that the hypervisors report. Its texts may quote names of VMs, so they are untrusted. */
+export interface HostCondition {
+  readonly code: (typeof CONDITION_CODES)[number];
+  readonly message: string;
+  /** Null if nothing needs to be done. */
+  readonly remedy: string | null;
+  /** The command in the remedy, if it is safe to run as it is. */
+  readonly command: string | null;
+  /** The VM that matches the host best. */
+  readonly vm: {
+    readonly gateway: string;
+    /** Its present name. */
+    readonly name: string;
+    /** Empty if it has none. So is `proof`. */
+    readonly uuid: string;
+    readonly proof: string;
+    /** Its served NICs. A stopped VM has none. */
+    readonly nics: readonly string[];
+    /** False if it could be another VM that has copied a MAC address or the UUID. */
+    readonly own: boolean;
+  } | null;
+}

@@ -33,7 +33,7 @@ export type {
   StateCounts,
   StateFilter,
 } from './delivery-states.ts';
-export type { HostVm, RebootState } from './delivery-vms.ts';
+export type { HostCondition, HostVm, RebootState } from './delivery-vms.ts';
 export type {
   AccessRule,
   Batch,
@@ -95,6 +95,7 @@ export {
   type GatewayStatusList,
   type ManagedGateway,
   type ManagedGateways,
+  type NetworkEnrollment,
   type NewGateway,
 } from './managed-gateways.ts';
 export type {

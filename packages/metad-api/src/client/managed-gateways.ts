@@ -122,12 +122,28 @@ export interface GatewayNic {
   readonly host: string | null;
 }
 
+/** The enrollment in one network. */
+export interface NetworkEnrollment {
+  readonly network: string;
+  /** The number of its enrolled hosts. */
+  readonly hosts: number;
+  readonly limit: number;
+  /** Whether nine tenths of the limit are used. */
+  readonly nearLimit: boolean;
+  /** The number of running VMs that have no host, and can't get one. */
+  readonly refused: number;
+  /** Up to three of them. Untrusted text. */
+  readonly examples: readonly { readonly vm: string; readonly problem: string; readonly remedy: string }[];
+}
+
 /** The response body of `GET /v1/gateway-status`. */
 export interface GatewayStatusList {
   /** By name. */
   readonly gateways: readonly GatewayStatus[];
   /** The members that have not said which gateways they hear. */
   readonly unresponsive: readonly SilentNode[];
+  /** Absent if no network enrolls VMs, and up to release 0.7.0. */
+  readonly enrollment?: readonly NetworkEnrollment[];
 }
 
 /** The response body of `GET /v1/gateway-status/{name}`. For a gateway that is not heard, it has the last report. */

@@ -1,11 +1,18 @@
 import { toBase64 } from '#platform';
 import { isString } from './answer.ts';
 import type { CallOptions } from './call.ts';
+import type { HostCondition } from './delivery-vms.ts';
 import type { JsonValue } from './documents.ts';
 import { isList, isRecord } from './documents.ts';
 import { targetOf } from './exchange.ts';
 import type { HostMemberChanges, HostMembers } from './host-members.ts';
-import { expectDocument, type ManageCalls, type ManageReadOptions, type WriteResult } from './manage-call.ts';
+import {
+  expectDocument,
+  type ManageCalls,
+  type ManageReadOptions,
+  type WriteOptions,
+  type WriteResult,
+} from './manage-call.ts';
 import {
   type Grant,
   isGrant,
@@ -29,13 +36,17 @@ export interface HostIdentity {
   readonly claims: Readonly<Record<string, string>>;
 }
 
-/** The VM for which a host was enrolled. No write changes it. */
+/** The VM for which a host was enrolled. Only `HostPatch.reattach` changes it. */
 export interface Enrolled {
   readonly network: string;
   /** Through gateways, the host serves only the VM with this UUID. */
   readonly uuid: string;
   /** The VM's name at that time. Its owner has chosen it, so it is untrusted text, and need not be unique. */
   readonly vm: string;
+  /** The hypervisor's id for the VM, which outlasts its NICs and its UUID. Absent if there was none. */
+  readonly proof?: string;
+  /** True if the guest gets `vm` as its FQDN. */
+  readonly fqdn?: boolean;
 }
 
 /** The enrolled hosts whose VM no hypervisor has any more. */
@@ -43,6 +54,10 @@ export interface OrphanList {
   readonly hosts: readonly { readonly name: string; readonly id: string; readonly enrolled: Enrolled }[];
   /** How many enrolled hosts were checked. */
   readonly enrolled: number;
+  /** The hosts whose VM may be gone or changed. They are not in `hosts`. Absent up to release 0.7.0. */
+  readonly doubtful?: readonly { readonly name: string; readonly condition: HostCondition }[];
+  /** The gateways that list only UUIDs, as those of release 0.7.0 do. They can't raise every doubt. */
+  readonly uuidsOnly?: readonly string[];
 }
 
 /**
@@ -58,6 +73,8 @@ export interface ManagedHost extends Grant, HostMembers {
   readonly identity?: HostIdentity;
   /** Present if a gateway has enrolled it. */
   readonly enrolled?: Enrolled;
+  /** Only in the roster, and in lists with `conditions`. A host that is not enrolled has one only if a VM matches it. */
+  readonly condition?: HostCondition;
   /** Its IP addresses: `10.0.0.5` in the default network, or `10.0.0.5@red` in the network `red`. */
   readonly addresses: readonly string[];
   /** Its MAC addresses, such as `52:54:00:00:00:13@red`, under which a gateway asks for it. Absent if it has none. */
@@ -108,6 +125,8 @@ export interface HostPatch extends HostMemberChanges {
   readonly cloudInit?: { readonly [file in BootFile]?: string | Uint8Array | undefined } | undefined;
   /** Null: the host gets no identity tokens. */
   readonly identity?: (Pick<HostIdentity, 'audiences'> & Partial<HostIdentity>) | null | undefined;
+  /** Makes an enrolled host serve the VM with this UUID. Needs the scope `admin`, and feature level 8. */
+  readonly reattach?: { readonly uuid: string; readonly proof?: string | undefined } | undefined;
   /** Takes the addresses from their owners. Without it, a taken address fails with status 409. */
   readonly takeOver?: boolean | undefined;
 }
@@ -133,6 +152,8 @@ export interface HostListOptions extends PageOptions {
   readonly address?: string | undefined;
   readonly id?: string | undefined;
   readonly instanceId?: string | undefined;
+  /** Adds the `condition` of each host. A node of release 0.7.0 ignores it. */
+  readonly conditions?: boolean | undefined;
 }
 
 export interface ClientListOptions extends PageOptions {
@@ -196,7 +217,8 @@ export class ManagedHosts extends ManagedFileOwners<ManagedHost, HostSettings, H
     super(calls, {
       name: 'hosts',
       isItem: isHost,
-      filtersOf: ({ prefix, search, network, profile, address, id, instanceId }) => ({
+      filtersOf: ({ prefix, search, network, profile, address, id, instanceId, conditions }) => ({
+        conditions: conditions ? 'true' : undefined,
         profile,
         prefix,
         search,
@@ -266,6 +288,14 @@ export class ManagedHosts extends ManagedFileOwners<ManagedHost, HostSettings, H
         throw new MetadError('notFound', 'this node has no /v1/orphans; upgrade it', { status: 404 });
       });
     return { ...expectDocument(document, isOrphanList, 'a list of hosts'), version };
+  }
+
+  /** Enrolls the running VM that has this NIC, as its first request for boot files would. Fails with status 409 if it can't. */
+  async enroll(nic: string, options: WriteOptions = {}): Promise<WriteResult> {
+    return this.calls.write(
+      { method: 'PUT', target: targetOf('/v1/enrollments', `/${segmentOf(nic)}`, {}) },
+      options,
+    );
   }
 
   async #write(

@@ -13,6 +13,8 @@ interface Values {
   readonly seconds: number | null;
   readonly session: SessionMode | null;
   readonly switch: boolean;
+  /** Empty for none. */
+  readonly text: string;
 }
 
 export interface NetworkSetting {
@@ -128,6 +130,24 @@ const TABLE = {
     help: 'How many enrolled hosts it may have, or "default" for 1000',
     heading: 'Enrollment limit',
     hint: 'How many enrolled hosts it may have. Empty: 1000.',
+  },
+  enrollFqdn: {
+    type: 'switch',
+    description: 'Whether a new VM named web1.example.com gets that FQDN, and the host name web1',
+    since: { level: 8, feature: 'an FQDN for enrolled VMs' },
+    flag: '--enroll_fqdn',
+    column: 'FQDN',
+    heading: 'FQDN',
+    label: "A new VM's name with dots is its FQDN",
+    term: 'FQDN',
+  },
+  tenant: {
+    type: 'text',
+    description: 'Its owner, which each newly enrolled host gets; empty for none',
+    since: { level: 8, feature: 'the tenant of a network' },
+    flag: '--tenant',
+    heading: 'Tenant',
+    hint: 'Optional. Its owner, which each newly enrolled host gets.',
   },
 } as const satisfies Record<string, NetworkSetting>;
 

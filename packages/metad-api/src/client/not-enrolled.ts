@@ -17,7 +17,14 @@ export interface NotEnrolled<Cause extends string = string> {
   readonly message?: string | undefined;
 }
 
-const FREE_THE_MAC = 'change the MAC address, or free it with metadctl host prune or release';
+/** A mapping can make a host of any name. In a printed command, a placeholder replaces a name that a shell would interpret. */
+export function hostArgument(name: string): string {
+  return /^\w[\w.-]*$/.test(name) ? name : 'HOST';
+}
+
+/** A request can't tell a VM that has changed from a copy of it. The host's condition can. */
+const seeHost = (host = '') => `see metadctl host show ${hostArgument(host)}`;
+const NO_BLIND_BIND = 'A metadctl host bind without that check could join two VMs';
 const REBOOT = 'reboot the VM unless it goes on by itself';
 
 /**
@@ -27,7 +34,7 @@ const REBOOT = 'reboot the VM unless it goes on by itself';
 const WORDS = {
   macReused: ({ nic = 'its MAC address', host }) => [
     `${nic} is enrolled for another VM, as ${host}`,
-    FREE_THE_MAC,
+    `if the VM is new, give it another MAC address. Otherwise ${seeHost(host)}`,
   ],
   uuidLost: ({ host }) => [
     `${host} serves only the VM with its UUID, and the gateway names none`,
@@ -35,21 +42,25 @@ const WORDS = {
   ],
   nicHasGrant: ({ nic }) => [
     `its NIC ${nic} has a mapping or rules`,
-    'remove them, or use metadctl host add',
+    'remove them, or use metadctl host add with --profile',
   ],
-  vmHasHost: ({ host, nic }) => ['the VM has a host', `run metadctl host bind ${host} ${nic}`],
-  uuidTaken: ({ host, nic }) => [
+  vmHasHost: ({ host }) => ['the VM has a host', `${seeHost(host)}. ${NO_BLIND_BIND}`],
+  uuidTaken: ({ host }) => [
     'a host has its UUID',
-    `if the VM is a clone, give it a new UUID. If only its NIC is new, run metadctl host bind ${host} ${nic}`,
+    `if the VM is a clone, give it a new UUID. Otherwise ${seeHost(host)}. ${NO_BLIND_BIND}`,
   ],
   noUuid: () => [
     'the gateway names no UUID for the VM',
-    'give it one, upgrade a gateway of 0.6.0, or use metadctl host add',
+    'give it one, upgrade a gateway of 0.6.0, or use metadctl host add with --profile',
   ],
   tooManyProfiles: ({ limit }) => [`its tags choose more than ${limit} profiles`, 'remove some'],
   networkFull: ({ limit, network }) => [
     `the network has its limit of ${limit} enrolled hosts`,
     `run metadctl host prune, or metadctl network set ${network} --enroll-limit N`,
+  ],
+  notAsked: ({ nic }) => [
+    'the VM has not asked for boot files, or has lost its host since',
+    `run metadctl host enroll ${nic}`,
   ],
   tooFast: ({ limit }) => [`its gateway enrolls more than ${limit} VMs at once`, REBOOT],
   noQuorum: () => ['this node reaches no quorum', `see metadctl status, and ${REBOOT}`],
@@ -75,8 +86,6 @@ export function describeRefusal(refusal: EnrollmentRefusal): string {
 interface Advice {
   readonly problem: string;
   readonly remedy: string | undefined;
-  /** Whether an existing host may be this VM's. A second host would set the VM up anew. */
-  readonly mayHaveHost: boolean;
 }
 
 /** Returns null unless a logged request is that of a VM that was not enrolled. */
@@ -91,6 +100,5 @@ export function enrollmentAdvice(request: {
   return {
     problem: `not enrolled: ${problem}`,
     remedy,
-    mayHaveHost: cause === 'vmHasHost' || cause === 'uuidTaken',
   };
 }

@@ -56,9 +56,7 @@ export function isMissingRoute({ status, message }: MetadError): boolean {
 /** The parts of the reason for which a node of release 0.7.0 has not enrolled a VM. Null for any other reason. */
 export function adviceInText(reason: string) {
   const [, problem, remedy] = /^(not enrolled: .*?)(?:; (.*))?$/.exec(reason) ?? [];
-  return problem === undefined
-    ? null
-    : { problem, remedy, mayHaveHost: reason.includes('metadctl host bind') };
+  return problem === undefined ? null : { problem, remedy };
 }
 
 /** The `cause` of a repair that release 0.7.0 or older has recorded. */

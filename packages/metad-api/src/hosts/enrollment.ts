@@ -1,10 +1,12 @@
 import type { StateView, Version } from '@metad/kv-store';
 import {
   type EnrolledCounts,
+  type EnrollHost,
   findEnrollmentObstacle,
   lowerAscii,
   MAX_HOST_PROFILES,
   networkNameOf,
+  REATTACH_LEVEL,
   type VmFacts,
 } from '@metad/kv-store/internal';
 import { unreachable } from '@metad/raft-core';
@@ -66,7 +68,8 @@ export function explainNotEnrolled(
         ? { cause: 'macReused', host: obstacle.host, nic: obstacle.nic }
         : { cause: 'vmHasHost', host: obstacle.host, nic };
     case 'uuidTaken':
-      return { cause: 'uuidTaken', host: obstacle.host, nic };
+    case 'vmHasHost':
+      return { cause: obstacle.cause, host: obstacle.host, nic };
     case 'noUuid':
       return { cause: 'noUuid' };
     case 'tooManyProfiles':
@@ -78,12 +81,36 @@ export function explainNotEnrolled(
   }
 }
 
-/** Whether a lower-case search text is a part of an enrolled VM's name, of its UUID, or of its default host name. */
+/** The command that enrolls a VM in the network of `nic`. */
+export function enrollCommand(
+  view: StateView,
+  nic: string,
+  { proof, ...vm }: Omit<EnrollHost, 'type' | 'network' | 'files'>,
+): EnrollHost {
+  return {
+    type: 'enrollHost',
+    network: networkNameOf(nic),
+    ...vm,
+    // With a file of its own, the host boots even while its profiles have none.
+    files: [['meta-data', btoa('{}\n')]],
+    ...(proof && view.featureLevel() >= REATTACH_LEVEL && { proof }),
+  };
+}
+
+/** Whether a lower-case search text is a part of an enrolled VM's first name, of its UUID, or of its default host name. */
 export function isVmFoundBy(
   text: string,
   { vm, uuid }: { readonly vm: string; readonly uuid: string },
 ): boolean {
   return lowerAscii(vm).includes(text) || uuid.includes(text) || hostnameOf(vm).includes(text);
+}
+
+/** A DNS name that Linux takes as a host name. Its first and last labels have a letter, so it is no IP address. */
+const FQDN = /^(?=.{3,64}$)(?=[\d-]*[a-z])(?:(?!-)[a-z\d-]+(?<!-)\.)+[a-z][a-z\d-]*(?<!-)$/;
+
+/** The default host name of an enrolled guest, or ''. cloud-init splits a name with dots into a host name and an FQDN. */
+export function guestNameOf({ vm, fqdn }: { readonly vm: string; readonly fqdn?: boolean }): string {
+  return fqdn && FQDN.test(lowerAscii(vm)) ? lowerAscii(vm) : hostnameOf(vm);
 }
 
 /** Latin letters that Unicode does not split into a plain letter and a mark. */

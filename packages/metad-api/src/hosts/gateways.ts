@@ -14,6 +14,8 @@ import {
   MAX_VM_NAME_BYTES,
   NIC_HEADER,
   OTHER_NICS_HEADER,
+  PROOF,
+  PROOF_HEADER,
   TAGS_HEADER,
   UUID,
   UUID_HEADER,
@@ -106,16 +108,18 @@ export class Gateways {
   }
 
   /** Returns the NICs of a request's VM that the key allows, beginning with `nic`, and the tags that could name a profile. */
-  describeVm(request: Sender, nic: string): Pick<EnrollHost, 'nics' | 'tags'> {
+  describeVm(request: Sender, nic: string): Pick<EnrollHost, 'nics' | 'tags' | 'proof'> {
     const key = this.#find(request.gatewayKey ?? '');
     const listed = (header: string) => request.header(header)?.split(',', MAX_FACTS) ?? [];
     const others = listed(OTHER_NICS_HEADER).flatMap((text) => {
       const other = key && readNic(text, key);
       return other?.type === 'ok' ? other.value : [];
     });
+    const proof = request.header(PROOF_HEADER) ?? '';
     return {
       nics: [...new Set([nic, ...others])],
       tags: listed(TAGS_HEADER).filter((tag) => PROFILE_NAME.test(tag)),
+      ...(PROOF.test(proof) && { proof }),
     };
   }
 

@@ -14,6 +14,7 @@ import { isAddressRange } from '../http/ip-address.ts';
 import { isAmong, PrefixSet, prefixLengthOf } from '../http/prefix-set.ts';
 import type { Problem } from '../http/problem.ts';
 import type { ShapeOf } from '../routing/schemas.ts';
+import { MEMBER_SCHEMAS } from './member-schemas.ts';
 import { type Feed, RecordCache } from './record-cache.ts';
 
 /** Maximum number of network records, all of which each node keeps in memory. Networks without a record don't count. */
@@ -45,6 +46,7 @@ const SCHEMAS = {
   seconds: z.number(EXPECTED_LAG).min(0, EXPECTED_LAG).max(MAX_LAG_SECONDS, EXPECTED_LAG).nullable(),
   session: z.enum(SESSION_MODES).nullable(),
   switch: z.boolean(),
+  text: MEMBER_SCHEMAS.text,
 };
 
 /** The settings of a network: a named address space, so that tenants can use the same addresses. */
@@ -149,6 +151,11 @@ export class Networks {
   /** The names of the networks with `neutron`. */
   get neutron(): ReadonlySet<string> {
     return this.#neutron;
+  }
+
+  /** The networks that enroll VMs, with their settings. */
+  get enrolling(): [name: string, settings: Network][] {
+    return [...this.#records].filter(([, { enroll }]) => enroll !== undefined);
   }
 
   /** False if no network has `holdUnregistered`, so that most reads need no further check. */

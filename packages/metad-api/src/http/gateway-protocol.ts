@@ -19,6 +19,9 @@ export const UUID_HEADER = 'x-metad-gateway-uuid';
 export const OTHER_NICS_HEADER = 'x-metad-gateway-nics';
 /** The tags of the VM, separated by commas. */
 export const TAGS_HEADER = 'x-metad-gateway-tags';
+/** See `EnrollHost.proof`. */
+export const PROOF_HEADER = 'x-metad-gateway-proof';
+export const PROOF = /^[\da-f]{32}$/;
 /** The digest of the gateway's report of its running VMs. A node that lacks it answers the probe with `wantsVms`. */
 export const REPORT_HEADER = 'x-metad-gateway-vms';
 /** Present if the guest sent `X-Forwarded-For`. */

@@ -21,6 +21,7 @@ import { readerRoutes } from './routes/delivery/reader-routes.ts';
 import { requestRoute } from './routes/delivery/request-route.ts';
 import { rolloutRoute } from './routes/delivery/rollout-route.ts';
 import { stateRoutes } from './routes/delivery/state-routes.ts';
+import { enrollmentRoute } from './routes/enrollment-route.ts';
 import { eraseRoutes } from './routes/erase-route.ts';
 import { gatewayRoutes } from './routes/gateway-routes.ts';
 import { gatewayStatusRoutes } from './routes/gateway-status-routes.ts';
@@ -110,6 +111,7 @@ export function createManageApp(options: {
   rangeRoutes(app, parts);
   hostRoutes(app, parts);
   orphanRoute(app, parts);
+  enrollmentRoute(app, parts);
   activityRoutes(app, parts);
   stateRoutes(app, parts);
   reportRoutes(app, parts);

@@ -2,7 +2,7 @@ import { writeOf } from '@metad/kv-store';
 import { type EnrollHost, networkNameOf } from '@metad/kv-store/internal';
 import type { EnrollmentRefusal } from '../client/not-enrolled.ts';
 import type { Caller, Callers } from '../hosts/callers.ts';
-import { explainNotEnrolled } from '../hosts/enrollment.ts';
+import { enrollCommand, explainNotEnrolled } from '../hosts/enrollment.ts';
 import type { Gateways } from '../hosts/gateways.ts';
 import type { Networks } from '../hosts/networks.ts';
 import type { Owners } from '../hosts/owners.ts';
@@ -120,14 +120,7 @@ export class Enroller {
   }
 
   #commandFor({ request }: Reply, nic: string, { vm = '', uuid = '' }: Caller): EnrollHost {
-    return {
-      type: 'enrollHost',
-      network: networkNameOf(nic),
-      uuid,
-      vm,
-      ...this.#parts.gateways.describeVm(request, nic),
-      // With a file of its own, the host boots even while its profiles have none.
-      files: [['meta-data', btoa('{}\n')]],
-    };
+    const facts = { uuid, vm, ...this.#parts.gateways.describeVm(request, nic) };
+    return this.#parts.feed.read((view) => enrollCommand(view, nic, facts));
   }
 }

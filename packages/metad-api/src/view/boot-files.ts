@@ -13,7 +13,7 @@ import { readMetaData, VALUE_WEIGHT, weigh } from '../boot/files/meta-data.ts';
 import { EMPTY_MAP, type YamlMap } from '../boot/files/value.ts';
 import { findInSeed } from '../boot/views/find.ts';
 import type { HostFacts, Seed } from '../boot/views/seed.ts';
-import { hostnameOf } from '../hosts/enrollment.ts';
+import { guestNameOf } from '../hosts/enrollment.ts';
 import { addressOf } from '../http/client-name.ts';
 import { type Document, record } from '../render/document.ts';
 
@@ -36,7 +36,7 @@ export function bootOf(
   const files = winningFiles(fileOwnersOf(name, host.profiles), (owner) => registry.files(owner));
   if (files.length === 0) return null;
   const { instanceId, tenant, enrolled } = host;
-  const names = { host: name, ...(enrolled && { vmLabel: hostnameOf(enrolled.vm) }) };
+  const names = { host: name, ...(enrolled && { vmLabel: guestNameOf(enrolled) }) };
   return { ...names, instanceId, tenant, ...addressesOf(host, client), ...macsOf(host, client), files };
 }
 

@@ -7,20 +7,18 @@ test('a node of release 0.7.0 sends no code, so its words count', () => {
   expect(enrollmentAdvice({ reason: `${problem}; ${remedy}` })).toEqual({
     problem,
     remedy,
-    mayHaveHost: true,
   });
 });
 
 test.for(['ofLaterRelease', 'constructor'])("the unknown code %s is shown in the node's words", (cause) => {
   const advice = enrollmentAdvice({ notEnrolled: { cause }, reason: 'not enrolled: it is new; wait' });
-  expect(advice).toEqual({ problem: 'not enrolled: it is new', remedy: 'wait', mayHaveHost: false });
+  expect(advice).toEqual({ problem: 'not enrolled: it is new', remedy: 'wait' });
 });
 
 test('the words of a fact decide nothing', () => {
   const notEnrolled = { cause: 'writeFailed', message: 'no; metadctl host bind' };
   expect(enrollmentAdvice({ notEnrolled, reason: null })).toMatchObject({
     remedy: undefined,
-    mayHaveHost: false,
   });
 });
 

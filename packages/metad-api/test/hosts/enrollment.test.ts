@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import type { GuestRequests } from '../../src/client/index.ts';
 import { enrollmentAdvice } from '../../src/client/not-enrolled.ts';
-import { hostnameOf } from '../../src/hosts/enrollment.ts';
+import { guestNameOf, hostnameOf } from '../../src/hosts/enrollment.ts';
 import { WARNING_HEADER } from '../../src/http/headers.ts';
 import {
   EnrollingCluster,
@@ -51,20 +51,32 @@ test.for<[string, TestVm, RegExp, object?]>([
   [
     'a reused MAC address',
     vm(9, { nics: [nic(1)] }),
-    /its MAC address is enrolled .* ENROLLED; .*prune or release$/,
+    /its MAC address is enrolled .* ENROLLED; .*host show ENROLLED$/,
   ],
   [
     'another reused one',
     vm(9, { nics: [nic(9), nic(1)] }),
-    /00:01@\S+ is enrolled .* ENROLLED; .*prune or release$/,
+    /00:01@\S+ is enrolled .* ENROLLED; .*host show ENROLLED$/,
   ],
   ['a host and no UUID', vm(1, { uuid: '' }), /ENROLLED serves only the VM with its UUID.*gateway of 0.6.0$/],
-  ['a NIC of a host', vm(9, { nics: [nic(9), nic(2)] }), /the VM has a host; .* bind db-\S+ \S+09@\S+42$/],
-  ['a new NIC', vm(1, { nics: [nic(9), nic(1)] }), /the VM has a host; .* bind ENROLLED \S+09@\S+42$/],
-  ['a NIC with rules', vm(9, { nics: [nic(9), nic(3)] }), /03@\S+ has a mapping or rules; .*host add$/],
-  ["an admin's instance id", vm(9, { uuid: uuidOf(2) }), /a host has its UUID; .* bind db-\S+ \S+09@\S+42$/],
-  ["another VM's UUID", vm(9, { uuid: uuidOf(1) }), /a host has its UUID; .* bind ENROLLED /],
-  ['no UUID', vm(9, { uuid: '' }), /names no UUID for the VM; .*host add$/],
+  [
+    'a NIC of a host',
+    vm(9, { nics: [nic(9), nic(2)] }),
+    /the VM has a host; .* show db-\S+ A metadctl host bind without/,
+  ],
+  ['a new NIC', vm(1, { nics: [nic(9), nic(1)] }), /the VM has a host; .* show ENROLLED/],
+  [
+    'a NIC with rules',
+    vm(9, { nics: [nic(9), nic(3)] }),
+    /03@\S+ has a mapping or rules; .*host add with --profile$/,
+  ],
+  [
+    "an admin's instance id",
+    vm(9, { uuid: uuidOf(2) }),
+    /a host has its UUID; .* show db-\S+ A metadctl host bind without/,
+  ],
+  ["another VM's UUID", vm(9, { uuid: uuidOf(1) }), /a host has its UUID; .* show ENROLLED/],
+  ['no UUID', vm(9, { uuid: '' }), /names no UUID for the VM; .*host add with --profile$/],
   ['a full network', vm(9), /its limit of 1 enrolled hosts; .*--enroll-limit N$/, { enrollLimit: 1 }],
 ])('a VM with %s is refused, and only operators are told why', async ([, refused, expected, settings]) => {
   const { cluster, enrolled } = await populated();
@@ -74,7 +86,7 @@ test.for<[string, TestVm, RegExp, object?]>([
   expect([answer.status, answer.text, hostIn(answer)]).toEqual([404, 'Not found\n', null]);
   expect(cluster.replica.writes).toHaveLength(writes);
   const reason = reasonIn(answer);
-  expect(reason.replace(enrolled, 'ENROLLED')).toMatch(expected);
+  expect(reason.replaceAll(enrolled, 'ENROLLED')).toMatch(expected);
   expect(reason).toMatch(/^not enrolled: /);
   const seen = { address: refused.nics[0], identified: true, host: null, vm: refused.name, reason };
   expect(await cluster.unknown()).toMatchObject([seen]);
@@ -138,8 +150,10 @@ test('the requests of a VM with a reused MAC address say nothing about the host 
   }
   expect(await cluster.get(`/v1/rollout/${version}`)).toMatchObject({ counts: { behind: 1, delivered: 0 } });
   const { hosts } = await cluster.get<{ hosts: object[] }>('/v1/roster');
-  expect(hosts).toMatchObject([{ standing: { state: 'served' } }]);
-  expect(JSON.stringify([hosts, await cluster.get(`/v1/requests?host=${host}`)])).not.toContain(other.uuid);
+  expect(hosts).toMatchObject([{ standing: { state: 'served' }, condition: { vm: { own: false } } }]);
+  expect(
+    JSON.stringify([{ ...hosts[0], condition: null }, await cluster.get(`/v1/requests?host=${host}`)]),
+  ).not.toContain(other.uuid);
   expect(JSON.stringify(await cluster.get(`/v1/requests?address=${nicOf(1)}`))).toContain(other.uuid);
 
   await cluster.ask(rightful, path);
@@ -163,4 +177,29 @@ test("binding a running clone's NIC to the original's host warns, and binding th
   expect(await warningOf('PUT', `/addresses/${nicOf(3)}`)).toContain('several running VMs');
   expect(await warningOf('PATCH', '', { macs: [nicOf(1), nicOf(2)] })).not.toContain('several running VMs');
   expect(await warningOf('PATCH', '', { macs: [nicOf(1), nicOf(3)] })).toContain('several running VMs');
+});
+
+test.for([
+  ['Web1.example.com', 'web1.example.com'],
+  ['10.0.0.1', ''],
+  ['a..b', 'a-b'],
+  ['-a.b c', 'a-b-c'],
+  [`a.${'b'.repeat(63)}`, `a-${'b'.repeat(61)}`],
+] as const)('with FQDNs, the VM %j is called %j', ([vm, name]) => {
+  expect(guestNameOf({ vm, fqdn: true })).toBe(name);
+});
+
+test('at feature level 7, a VM is enrolled without its proof, and the newer writes are refused', async () => {
+  const cluster = new EnrollingCluster(7);
+  await cluster.write('PUT', '/v1/profiles/base', { cloudInit: { 'user-data': 'base' } });
+  await cluster.write('PUT', '/v1/networks/red', { enroll: ['base'], tenant: '', enrollFqdn: false });
+  const via = cluster.start(await cluster.addKey('hv1'));
+  const host = await cluster.boot(vmOf(1), { via, headers: { 'x-metad-gateway-proof': 'a'.repeat(32) } });
+  expect((await cluster.hosts())[0]?.enrolled).toEqual({ network: 'red', uuid: uuidOf(1), vm: 'guest1' });
+  for (const [path, body] of [
+    ['networks/red', { tenant: 'red' }],
+    ['networks/red', { enrollFqdn: true }],
+    [`hosts/${host}`, { reattach: { uuid: uuidOf(2) } }],
+  ] as const)
+    await expect(cluster.write('PATCH', `/v1/${path}`, body)).rejects.toThrow('needs feature level 8');
 });

@@ -2,11 +2,13 @@ import {
   type CallOptions,
   GATEWAY_PROBLEMS,
   GATEWAY_STATES,
+  type GatewayNic,
   type GatewayProblem,
   type GatewayProblemKind,
   type GatewayStatus,
   type ManagedGateways,
   MetadError,
+  type NetworkEnrollment,
 } from '@metad/metad-api/client';
 import { type Finding, warningOf } from './health.ts';
 import type { Fault } from './member-checks.ts';
@@ -96,8 +98,10 @@ export async function readGatewayFindings(
   { signal }: Pick<CallOptions, 'signal'>,
 ): Promise<Finding[]> {
   try {
-    const all = (await gateways.status({ signal, timeoutMs: TIMEOUT_MS })).gateways;
-    const warnings = findFaults(all).map((fault) => warningOf('gateways', fault));
+    const { gateways: all, enrollment = [] } = await gateways.status({ signal, timeoutMs: TIMEOUT_MS });
+    const warnings = [...findFaults(all), ...findEnrollmentFaults(enrollment)].map((fault) =>
+      warningOf('gateways', fault),
+    );
     return all.length === 0 || warnings.length > 0
       ? warnings
       : [{ test: 'gateways', passed: true, note: countByState(all) }];
@@ -118,6 +122,34 @@ function findFaults(gateways: readonly GatewayStatus[]): Fault[] {
     const fault = `${plural(others.length, 'more gateway')} with the problem "${labelOf({ kind })}": ${listNames(others)}`;
     return [...faults, { fault, remedy: 'find them in metadctl gateway list, and do the same for each' }];
   });
+}
+
+function findEnrollmentFaults(networks: readonly NetworkEnrollment[]): Fault[] {
+  const faults = networks.flatMap(({ network, hosts, limit, nearLimit, refused, examples }) => {
+    const ofLimit = {
+      fault: `the network ${network} has ${hosts} of at most ${limit} enrolled hosts`,
+      remedy: `run metadctl host prune, or metadctl network set ${network} --enroll-limit N`,
+    };
+    const ofVms = examples.map(({ vm, problem, remedy }) => ({
+      fault: printable(
+        `the network ${network} refuses ${plural(refused, 'VM')}; ${JSON.stringify(vm)} is ${problem}`,
+      ),
+      remedy: printable(remedy),
+    }));
+    return nearLimit ? [ofLimit, ...ofVms] : ofVms;
+  });
+  const more = faults.splice(MAX_NAMES).length;
+  return more === 0
+    ? faults
+    : [
+        ...faults,
+        { fault: `${plural(more, 'more problem')} of enrollment`, remedy: 'mend these, and check again' },
+      ];
+}
+
+/** A gateway passes on the requests of a `served` NIC, but the nodes may refuse them. */
+export function nicStateOf({ state, reason }: GatewayNic): GatewayNic['state'] | 'refused' {
+  return state === 'served' && reason !== '' ? 'refused' : state;
 }
 
 /** Such as `12 up; 1 off: hv7; 2 never installed: hv8, hv9`. */

@@ -1,6 +1,6 @@
 import { defaultGrantWithRule } from '../../commands/host-model.ts';
 import { MAX_HOST_PROFILES } from '../../commands/profile.ts';
-import { type EnrollHost, networkNameOf, type PutHost } from '../../commands/registry.ts';
+import { type EnrollHost, type HostRecord, networkNameOf, type PutHost } from '../../commands/registry.ts';
 import { indexName, lowerAscii, type RegistryView } from './registry-view.ts';
 
 // Enrollment creates the host of a VM that asks for boot files. The state decides it, so that the limit of a network is
@@ -18,16 +18,18 @@ interface EnrollSettings {
   /** The further profiles that a VM gets if it has a tag of that name. */
   readonly enrollChoices?: readonly string[];
   readonly enrollLimit?: number;
+  readonly enrollFqdn?: boolean;
+  readonly tenant?: string;
 }
 
-export type VmFacts = Pick<EnrollHost, 'network' | 'uuid' | 'nics' | 'tags'>;
+export type VmFacts = Pick<EnrollHost, 'network' | 'uuid' | 'nics' | 'tags' | 'proof'>;
 
 /** Why a VM is not enrolled. */
 export type EnrollmentObstacle =
   | { readonly cause: 'off' | 'noUuid' | 'tooManyProfiles' }
   /** `host` has this NIC of the VM. It is empty if the NIC has only a mapping or rules. */
   | { readonly cause: 'nicTaken'; readonly nic: string; readonly host: string }
-  | { readonly cause: 'uuidTaken'; readonly host: string }
+  | { readonly cause: 'uuidTaken' | 'vmHasHost'; readonly host: string }
   | { readonly cause: 'full'; readonly limit: number };
 
 /** The profiles that the stored text of a network names. */
@@ -62,18 +64,38 @@ export function findEnrollmentObstacle(
     if (host !== undefined) return { cause: 'nicTaken', nic, host };
   }
   if (vm.uuid === '') return { cause: 'noUuid' };
-  const [host] = [
-    ...registry.hostsBy('vm', vm.uuid, { limit: 1 }),
-    // cloud-init ignores the case of a UUID.
-    ...[vm.uuid, vm.uuid.toUpperCase()].flatMap((id) => registry.hostsBy('instance', id, { limit: 1 })),
-  ];
+  const [host] = hostsWithUuid(registry, vm.uuid);
   if (host !== undefined) return { cause: 'uuidTaken', host };
+  const [proven] = vm.proof ? registry.hostsBy('vm', vm.proof, { limit: 1 }) : [];
+  if (proven !== undefined) return { cause: 'vmHasHost', host: proven };
   if (profilesFor(settings, vm.tags).length > MAX_HOST_PROFILES) return { cause: 'tooManyProfiles' };
   const limit = settings.enrollLimit ?? DEFAULT_ENROLL_LIMIT;
   const count =
     counts.get(vm.network) ?? registry.span('enrolled', { prefix: indexName(vm.network, ''), limit }).count;
   counts.set(vm.network, count);
   return count < limit ? null : { cause: 'full', limit };
+}
+
+/** Some hosts that are enrolled for this UUID, or have it as their instance id. If there are several, so has the result. */
+export function hostsWithUuid(registry: RegistryView, uuid: string): string[] {
+  return [
+    ...registry.hostsBy('vm', uuid, { limit: 2 }),
+    // cloud-init ignores the case of a UUID.
+    ...[uuid, uuid.toUpperCase()].flatMap((id) => registry.hostsBy('instance', id, { limit: 2 })),
+  ];
+}
+
+export function enrolledRecord(
+  registry: RegistryView,
+  { network, uuid, vm, proof }: EnrollHost,
+): HostRecord['enrolled'] {
+  return {
+    network,
+    uuid,
+    vm,
+    ...(proof && { proof }),
+    ...(settingsOf(registry, network).enrollFqdn && { fqdn: true }),
+  };
 }
 
 /** The name of an enrolled host. It comes from the host's random id, so nobody can choose or foresee it. */
@@ -91,12 +113,14 @@ export function enrolledParts(
   registry: RegistryView,
   name: string,
   { network, uuid, nics, tags, files }: EnrollHost,
-): Pick<PutHost, 'addresses' | 'mapping' | 'rules' | 'files' | 'instanceId' | 'profiles'> {
+): Pick<PutHost, 'addresses' | 'mapping' | 'rules' | 'files' | 'instanceId' | 'profiles' | 'tenant'> {
+  const settings = settingsOf(registry, network);
   return {
     addresses: nics.filter((nic) => networkNameOf(nic) === network),
     ...defaultGrantWithRule(name),
     files,
     instanceId: uuid,
-    profiles: profilesFor(settingsOf(registry, network), tags),
+    profiles: profilesFor(settings, tags),
+    tenant: settings.tenant,
   };
 }

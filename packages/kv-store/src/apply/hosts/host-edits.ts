@@ -280,6 +280,7 @@ function indexRows(name: string, text: string | null): (readonly [IndexKind, str
     ...profiles.map((profile) => ['user', indexName(profile, name)] as const),
     ...(enrolled === undefined ? [] : [['enrolled', indexName(enrolled.network, name)] as const]),
     ...(enrolled && enrolled.uuid !== instanceId ? [['vm', indexName(enrolled.uuid, name)] as const] : []),
+    ...(enrolled?.proof ? [['vm', indexName(enrolled.proof, name)] as const] : []),
     ...(identity === undefined ? [] : [['identity', name] as const]),
   ];
 }

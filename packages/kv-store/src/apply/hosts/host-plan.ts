@@ -25,11 +25,18 @@ import {
   networkNameOf,
   ownNetworksOf,
   type PutHost,
+  type ReattachHost,
   type RegistryCommand,
   SESSION_STAMP_SETTING,
 } from '../../commands/registry.ts';
 import type { SettingsTable } from '../settings/settings-table.ts';
-import { enrolledNameOf, enrolledParts, findEnrollmentObstacle } from './enrollment.ts';
+import {
+  enrolledNameOf,
+  enrolledParts,
+  enrolledRecord,
+  findEnrollmentObstacle,
+  hostsWithUuid,
+} from './enrollment.ts';
 import type { HostEdits } from './host-edits.ts';
 import { findGuardedHost, needsAdmin } from './identity-guard.ts';
 import { networkRecord } from './network-record.ts';
@@ -98,6 +105,8 @@ export class HostPlan {
         return this.#put(command);
       case 'enrollHost':
         return this.#enroll(command);
+      case 'reattachHost':
+        return this.#reattach(command);
       case 'bindAddress':
         return this.#bind(command);
       case 'releaseAddress':
@@ -168,12 +177,24 @@ export class HostPlan {
   #enroll(command: EnrollHost): HostConflict | null {
     const { stored } = this.#hosts.records;
     if (findEnrollmentObstacle(stored, command) !== null) return null;
-    const { network, uuid, vm } = command;
     let life = this.#hosts.newLife();
     while (stored.row('host', enrolledNameOf(life.id))) life = this.#hosts.newLife();
     const name = enrolledNameOf(life.id);
-    const host = { ...life, parked: NO_GRANT, enrolled: { network, uuid, vm } };
+    const host = { ...life, parked: NO_GRANT, enrolled: enrolledRecord(stored, command) };
     return this.#change(name, host, enrolledParts(stored, name, command));
+  }
+
+  #reattach({ name, uuid, proof }: ReattachHost): HostConflict | null {
+    const host = this.#hosts.host(name);
+    if (!host?.enrolled) return { cause: host ? 'notEnrolled' : 'noHost', host: name, address: '' };
+    const other = hostsWithUuid(this.#hosts.records.stored, uuid).find((one) => one !== name);
+    if (other !== undefined) return { cause: 'uuidTaken', host: other, address: uuid };
+    const { proof: _, ...before } = host.enrolled;
+    // The host counts against the limit of a network that its VM is in.
+    const networks = byKind(host.addresses).macs.map(networkNameOf);
+    const [network = before.network] = networks.includes(before.network) ? [] : networks;
+    this.#hosts.save(name, { ...host, enrolled: { ...before, network, uuid, ...(proof && { proof }) } });
+    return null;
   }
 
   #bind({

@@ -18,7 +18,7 @@ export function networkRecord(value: string, before: string | null, featureLevel
 
 /** Whether the value of a network's setting means that it is not set. */
 export function isUnset(value: unknown): boolean {
-  return (value ?? false) === false || (Array.isArray(value) && value.length === 0);
+  return (value ?? false) === false || value === '' || (Array.isArray(value) && value.length === 0);
 }
 
 /**

@@ -19,12 +19,19 @@ const MEANT_FOR_WINDOWS = /^\s*(?:# ?ps1|rem\s+cmd|<(powershell|script)>)/i;
 export function findWindowsFault(text: string): string | null | undefined {
   if (WINDOWS.test(text)) return null;
   const [start, tag] = MEANT_FOR_WINDOWS.exec(text) ?? [];
-  if (start === undefined) return undefined;
+  if (start === undefined) return hasScriptTags(text) ? null : undefined;
   if (tag === undefined)
     return 'must start with exactly #ps1, #ps1_sysnative, #ps1_x86 or "rem cmd", without a byte order mark, or cloudbase-init ignores it';
   return tag === tag.toLowerCase() && text.includes(`</${tag}>`)
     ? null
     : 'needs an opening and a closing tag in lower case, or cloudbase-init ignores it';
+}
+
+/** cloudbase-init finds these tags anywhere in a file that has no other format, as after `<persist>`. */
+function hasScriptTags(text: string): boolean {
+  if (typeByFirstLine(text.trimStart()) !== undefined || /^mime-version:/im.test(text.slice(0, HEAD_BYTES)))
+    return false;
+  return ['powershell', 'script'].some((tag) => text.includes(`<${tag}>`) && text.includes(`</${tag}>`));
 }
 
 /** Returns undefined if no other agent knows the format, and null if the file is sound. */

@@ -24,7 +24,7 @@ export interface Seed {
 export interface HostFacts {
   /** The name of the host. */
   readonly host: string;
-  /** Only for an enrolled host: the name of its VM as a DNS label. It replaces `host` as the default host name. */
+  /** Only for an enrolled host: the name of its VM as a DNS name. It replaces `host` as the default host name. */
   readonly vmLabel?: string;
   readonly instanceId: string;
   /** Empty if the host has no tenant. `ipv4` and `ipv6` are empty if it has no such address. */

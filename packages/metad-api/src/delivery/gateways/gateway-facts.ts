@@ -1,11 +1,11 @@
 import type { StateView } from '@metad/kv-store';
 import type { EnrolledCounts } from '@metad/kv-store/internal';
 import type { GatewayNic } from '../../client/managed-gateways.ts';
-import { describeRefusal } from '../../client/not-enrolled.ts';
-import { explainNotEnrolled, isOtherVm, readHolder } from '../../hosts/enrollment.ts';
-import { MAX_FACTS } from '../../hosts/gateways.ts';
+import { isOtherVm, readHolder } from '../../hosts/enrollment.ts';
 import type { GatewayReport } from './gateway-report.ts';
 import { type Sender, SILENCE_MS } from './heard-gateways.ts';
+import { refusalOf } from './refused-vms.ts';
+import type { VmLookup } from './vm-index.ts';
 
 // Builds the status of one gateway, the metadata proxy on a hypervisor, from its reports. A `Sender` is that gateway at
 // one source address. Callers must pass the most recently heard sender first.
@@ -32,11 +32,11 @@ export function factsOf(senders: readonly Sender[], now: number) {
 }
 
 /** Returns the gateway's NICs, the unserved ones first, and its warnings. */
-export function detailsOf(senders: readonly Sender[], view: StateView) {
+export function detailsOf(senders: readonly Sender[], view: StateView, vms: VmLookup) {
   const reports = reportsOf(senders);
   const counts: EnrolledCounts = new Map();
   const nics = reports.flatMap(({ served, body }): GatewayNic[] => [
-    ...servedNics(served, view, counts),
+    ...servedNics(served, view, vms, counts),
     ...body.unserved.map(({ name: vm, ...nic }) => ({ ...nic, vm, uuid: '', host: null })),
   ]);
   return {
@@ -49,18 +49,21 @@ export function detailsOf(senders: readonly Sender[], view: StateView) {
   };
 }
 
-/** A report has no tags, so a VM whose tags choose too many profiles gets no reason here. */
-function servedNics(served: GatewayReport['served'], view: StateView, counts: EnrolledCounts): GatewayNic[] {
-  // Nor has it the id of a VM. Its UUID and name are close enough for an explanation.
-  const vms = Map.groupBy(served, ([, { uuid, name }]) => `${uuid} ${name}`);
+function servedNics(
+  served: GatewayReport['served'],
+  view: StateView,
+  vms: VmLookup,
+  counts: EnrolledCounts,
+): GatewayNic[] {
   return [...served].map(([client, { nic, name: vm, uuid }]) => {
     const [mac = '', network = ''] = nic.split('@');
     const holder = readHolder(view, client);
     const host = isOtherVm(holder, uuid) ? null : (holder?.host ?? null);
-    const others = vms.get(`${uuid} ${vm}`)?.slice(0, MAX_FACTS) ?? [];
-    const facts = { uuid, nics: [client, ...others.map(([one]) => one)], tags: [] };
-    const refusal = host === null ? explainNotEnrolled(view, client, facts, counts) : null;
-    const reason = refusal === null ? '' : describeRefusal(refusal);
+    const running =
+      host === null &&
+      vms.find([mac]).find(({ nics, uuids: [its = ''] }) => its === uuid && nics.includes(client));
+    const refusal = running && refusalOf(view, client, running, vms, counts);
+    const reason = refusal ? `${refusal.problem}; ${refusal.remedy}` : '';
     return { state: 'served', mac, network, vm, uuid, tap: '', reason, host };
   });
 }

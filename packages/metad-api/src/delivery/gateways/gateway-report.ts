@@ -1,7 +1,7 @@
 import { z } from 'zod';
 import type { GatewayKey } from '../../credentials/gateway-keys.ts';
-import { readNic } from '../../hosts/gateways.ts';
-import { MAX_VM_NAME_BYTES, UUID } from '../../http/gateway-protocol.ts';
+import { MAX_FACTS, readNic } from '../../hosts/gateways.ts';
+import { MAX_VM_NAME_BYTES, PROOF, UUID } from '../../http/gateway-protocol.ts';
 import { badRequest, type Checked, ok, refuse } from '../../http/problem.ts';
 import { parseWithSchema } from '../peer-queries/parse-json.ts';
 
@@ -24,11 +24,29 @@ export function listOf<Item extends z.ZodType>(item: Item, max: number) {
   return z.array(z.any()).max(max).pipe(z.array(item));
 }
 
+const PROOF_OR_NONE = z.string().regex(PROOF).or(z.literal(''));
+
+/** A VM in the hypervisor's files. Its lists include the values of its snapshots. */
+export const LISTED_VM = z.object({
+  name: TEXT,
+  proof: PROOF_OR_NONE,
+  uuids: listOf(z.string().regex(UUID), MAX_FACTS),
+  macs: listOf(z.string().regex(/^(?:[\da-f]{2}:){5}[\da-f]{2}$/), MAX_FACTS),
+  /** A domain of libvirt that has run without a definition. */
+  transient: z.boolean(),
+});
+export type ListedVm = z.output<typeof LISTED_VM>;
+
 /** One NIC of a running VM. */
 const SERVED_NIC = z.object({
   nic: TEXT,
   name: TEXT,
   uuid: z.string().regex(UUID).or(z.literal('')),
+  /** Equal for the NICs of one VM. Like `proof` and `tags`, it is absent up to release 0.7.0. */
+  key: TEXT.optional(),
+  proof: PROOF_OR_NONE.optional(),
+  /** Separated by commas. Absent if they are too long. */
+  tags: REASON.optional(),
   /** `noCloud`: the serial number or a kernel option selects that data source. Absent if the hypervisor's files don't tell. */
   smbios: z.object({ product: TEXT, assetTag: TEXT, noCloud: z.boolean() }).optional(),
 });
@@ -46,6 +64,8 @@ const REPORT = z
   .object({
     vms: listOf(SERVED_NIC, MAX_NICS_PER_REPORT),
     unserved: listOf(UNSERVED_NIC, MAX_NICS_PER_REPORT),
+    /** The VMs without a served NIC. Absent if the gateway can't list them all. */
+    stopped: listOf(LISTED_VM, MAX_NICS_PER_REPORT).optional(),
     release: TEXT,
     /** A random id of the gateway's process. */
     run: TEXT.default(''),
@@ -97,6 +117,6 @@ export function readReport(text: string, digest: string, key: GatewayKey): Check
 export function shortened({ digest, body }: GatewayReport): GatewayReport {
   const warnings = ['the reports of all gateways are too large, so a node has dropped the NICs of this one'];
   const [unreachable, otherClusters] = [body.unreachable.slice(0, 1), body.otherClusters.slice(0, 1)];
-  const rest = { ...body, vms: [], unserved: [], warnings, unreachable, otherClusters };
+  const rest = { ...body, vms: [], unserved: [], stopped: undefined, warnings, unreachable, otherClusters };
   return { digest, body: rest, served: new Map(), size: 0 };
 }

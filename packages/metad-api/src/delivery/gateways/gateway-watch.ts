@@ -108,7 +108,9 @@ export class GatewayWatch {
   show(view: StateView, name: string): GatewayDetails | null {
     const known = this.#collect(view, name);
     const [status] = this.#statusesOf(view, known);
-    return status ? { ...status, ...detailsOf(known[0]?.senders ?? [], view) } : null;
+    return status
+      ? { ...status, ...detailsOf(known[0]?.senders ?? [], view, this.#parts.heardGateways.vms) }
+      : null;
   }
 
   /**

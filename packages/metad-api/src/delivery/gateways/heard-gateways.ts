@@ -4,6 +4,7 @@ import type { GatewayKey } from '../../credentials/gateway-keys.ts';
 import { isOtherVm } from '../../hosts/enrollment.ts';
 import type { Clock } from '../../wait/deadlines.ts';
 import { type GatewayReport, type ServedNic, shortened } from './gateway-report.ts';
+import { VmIndex } from './vm-index.ts';
 
 // A gateway is the metadata proxy on a hypervisor. It probes the nodes, and reports its running VMs to them. This file
 // keeps those reports, indexed by gateway and by NIC. A NIC is identified by its client name.
@@ -59,6 +60,7 @@ export class Sender {
 
 /** The last contact and the last report of each gateway. They are kept only in this node's memory. */
 export class HeardGateways {
+  readonly vms = new VmIndex((time) => this.isRecent(time));
   readonly #clock: Clock;
   readonly #byName = new Map<string, Sender[]>();
   readonly #byNic = new Groups<string, Sender>();
@@ -150,6 +152,7 @@ export class HeardGateways {
     sender.report = report !== null && this.#size + report.size > limit ? shortened(report) : report;
     this.#size += sender.report?.size ?? 0;
     sender.confirmedAt = confirmedAt;
+    this.vms.set(sender, sender.report);
     const { presentSince, askedSince } = sender;
     for (const client of new Set([...presentSince.keys(), ...askedSince.keys()])) {
       if (sender.report?.served.has(client)) continue;

@@ -5,8 +5,9 @@ import { badRequest, type Problem } from '../../http/problem.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
 import type { Clock } from '../../wait/deadlines.ts';
 import { parseWithSchema } from '../peer-queries/parse-json.ts';
-import { listOf } from './gateway-report.ts';
+import { LISTED_VM, listOf } from './gateway-report.ts';
 import { type HeardGateways, PROBE_INTERVAL_MS } from './heard-gateways.ts';
+import { VmIndex } from './vm-index.ts';
 
 const MAX_VMS = 100_000;
 /** Enough for two probes, and for reading the files of a large Proxmox cluster. */
@@ -20,20 +21,40 @@ const INVENTORY = z.object({
   /** As in the gateway's report. */
   run: z.string(),
   uuids: listOf(z.string().regex(UUID), MAX_VMS),
+  /** Absent up to release 0.7.0, and if the list would be too large. */
+  vms: listOf(LISTED_VM, MAX_VMS).optional(),
   /** Why the list may be incomplete. Empty if it is complete. */
   problem: z.string().max(512),
 });
+
+/** The VMs in the inventories of one or more rounds. */
+export class ListedVms extends VmIndex {
+  readonly uuidsOnly = new Set<string>();
+  /** Each gateway of a Proxmox cluster lists all its VMs. */
+  readonly #known = new Set<string>();
+
+  add(gateway: string, { uuids, vms }: z.output<typeof INVENTORY>): void {
+    if (vms === undefined) this.uuidsOnly.add(gateway);
+    const described = new Set(vms?.flatMap((vm) => vm.uuids));
+    const bare = uuids
+      .filter((uuid) => !described.has(uuid))
+      .map((uuid) => ({ name: '', proof: '', uuids: [uuid], macs: [], transient: false }));
+    const added = [...(vms ?? []), ...bare].filter(
+      (vm) => this.#known.size < this.#known.add(JSON.stringify(vm)).size,
+    );
+    this.set({ name: gateway, confirmedAt: 0 }, null, added);
+  }
+}
 
 interface Round {
   readonly gateways: ReadonlySet<string>;
   /** By gateway, then by its process: the problem of its answer. */
   readonly answers: Map<string, Map<string, string>>;
-  /** The UUIDs that no gateway has listed so far. */
-  readonly missing: Set<string>;
+  readonly vms: ListedVms;
 }
 
 /**
- * Asks gateways for their inventory: the UUIDs of all VMs that their hypervisors have, running or stopped. A node can't
+ * Asks gateways for their inventory: all VMs that their hypervisors have, running or stopped. A node can't
  * call a gateway, so it puts the id of a round into its answers to their probes. An inventory has that id, which proves
  * that it was made after the round began.
  */
@@ -67,22 +88,23 @@ export class Inventories {
     if (inventory === null) return badRequest(`expected an inventory of at most ${MAX_VMS} VMs`);
     const round = this.#rounds.get(inventory.id);
     if (!round?.gateways.has(gateway)) return null;
-    for (const uuid of inventory.uuids) round.missing.delete(uuid);
     const answers = round.answers.get(gateway) ?? new Map<string, string>();
     const isKnown = this.#runsOf(gateway).includes(inventory.run);
-    if (isKnown) round.answers.set(gateway, answers.set(inventory.run, inventory.problem));
+    if (!isKnown || answers.has(inventory.run)) return null;
+    round.vms.add(gateway, inventory);
+    round.answers.set(gateway, answers.set(inventory.run, inventory.problem));
     return null;
   }
 
-  /** Removes from `missing` what the gateways list. Returns a sentence for each gateway without a complete list. */
-  async collect(gateways: ReadonlySet<string>, missing: Set<string>): Promise<string[]> {
+  /** Adds to `vms` what the gateways list. Returns a sentence for each gateway without a complete list. */
+  async collect(gateways: ReadonlySet<string>, vms: ListedVms): Promise<Map<string, string>> {
     const [id, answers] = [randomUUID(), new Map<string, Map<string, string>>()];
     const hasAnswered = (name: string) => {
       const runs = this.#runsOf(name);
       return runs.length > 0 && runs.every((run) => answers.get(name)?.has(run));
     };
     const deadline = this.#clock.now() + ROUND_MS;
-    this.#rounds.set(id, { gateways, answers, missing });
+    this.#rounds.set(id, { gateways, answers, vms });
     await new Promise<void>((resolve) => {
       const stop = this.#clock.every(CHECK_MS, () => {
         if (this.#feed.isLive && this.#clock.now() < deadline && ![...gateways].every(hasAnswered)) return;
@@ -91,11 +113,13 @@ export class Inventories {
       });
     });
     this.#rounds.delete(id);
-    return [...gateways].flatMap((name) => {
-      if (!hasAnswered(name)) return `${name} has sent no list to this node`;
+    const failures = new Map<string, string>();
+    for (const name of gateways) {
       const problem = [...(answers.get(name)?.values() ?? [])].find((one) => one !== '');
-      return problem === undefined ? [] : `${name} can't list all VMs: ${JSON.stringify(problem)}`;
-    });
+      if (!hasAnswered(name)) failures.set(name, `${name} has sent no list to this node`);
+      else if (problem) failures.set(name, `${name} can't list all VMs: ${JSON.stringify(problem)}`);
+    }
+    return failures;
   }
 
   /** The processes that use a gateway's name. Several hypervisors may share its file, and each has VMs of its own. */

@@ -6,6 +6,7 @@ import { isVmFoundBy } from '../../hosts/enrollment.ts';
 import { canonicalClient, clientInAnySpelling } from '../../http/client-name.ts';
 import { compareUtf8 } from '../../sort.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../steps.ts';
+import { hasVmNamed } from '../gateways/conditions.ts';
 import type { HeardGateways } from '../gateways/heard-gateways.ts';
 import { vmOfHost } from '../gateways/reboots.ts';
 import type { GuestStates } from './guest-states.ts';
@@ -53,7 +54,7 @@ export function* findRows(
 ): Steps<{ readonly rows: readonly Row[]; readonly total: number | null }> {
   const { after, limit, sort = 'name', descending, natural, network, tenant, state, reboot } = query;
   const order = orderOf(query);
-  const search = searchOf(view, query.search);
+  const search = searchOf(view, vms, query.search);
   const isStoredOrder = sort === 'name' && !descending && !natural;
   const sortsByStatus = sort === 'state' || sort === 'asked';
   const neededStates = needsStates(query) ? states : null;
@@ -70,6 +71,7 @@ export function* findRows(
       (network !== undefined && !host.networks.includes(network))
     )
       return;
+    if (query.profile !== undefined && !host.profiles?.includes(query.profile)) return;
     if (!search.matches(name, host)) return;
     const status = neededStates?.statusOf(addressesIn(host, network)) ?? null;
     if (state !== undefined && !(state === 'failed' ? status?.failure : status?.state === state)) return;
@@ -134,7 +136,7 @@ function* findShortlist(
 }
 
 /** Prepares a search text. `byInstance` has the hosts that have exactly this text as their instance id. */
-function searchOf(view: StateView, typed = '') {
+function searchOf(view: StateView, { vms }: HeardGateways, typed = '') {
   const text = canonicalClient(typed) ?? lowerAscii(typed);
   // A MAC address without colons may also be a part of a name or an instance id.
   const address = clientInAnySpelling(typed) ?? text;
@@ -146,6 +148,7 @@ function searchOf(view: StateView, typed = '') {
     withInstanceId.has(name) ||
     host.addresses.some((one) => one.includes(address)) ||
     [name, ...host.addresses, host.instanceId].some((part) => lowerAscii(part).includes(text)) ||
-    (host.enrolled !== undefined && isVmFoundBy(text, host.enrolled));
+    (host.enrolled !== undefined &&
+      (isVmFoundBy(text, host.enrolled) || hasVmNamed(view, name, vms, text, host)));
   return { text: address === text ? text : undefined, byInstance, matches };
 }

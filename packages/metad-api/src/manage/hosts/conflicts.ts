@@ -84,6 +84,16 @@ export function describeConflict(
           : `the network ${host} enrolls VMs with the profile ${JSON.stringify(address)}; take it from the network's settings first`;
       return detailed<Problem>({ reason: 'conflict', message }, { path: profilePathOf(address) });
     }
+    case 'notEnrolled':
+      return {
+        reason: 'conflict',
+        message: `the host ${name} is not enrolled, so it serves any VM that has its MAC address`,
+      };
+    case 'uuidTaken':
+      return {
+        reason: 'conflict',
+        message: `the host ${name} has the UUID ${address}; remove it first, or give the VM another UUID`,
+      };
     case 'ownProfileKey':
       return {
         reason: 'conflict',

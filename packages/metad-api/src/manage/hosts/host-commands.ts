@@ -14,6 +14,7 @@ import {
   EXPECTED_NETWORK,
   NETWORK_NAME,
 } from '../../http/client-name.ts';
+import { PROOF, UUID } from '../../http/gateway-protocol.ts';
 import {
   advised,
   badRequest,
@@ -92,6 +93,15 @@ const HOST_BODY = z.strictObject({
     .describe('Replaces its profiles, of which later ones win'),
   ...(mapMembers(({ type }) => MEMBER_SCHEMAS[type].optional()) as ShapeOf<HostMemberChanges>),
   identity: HOST_IDENTITY.nullish(),
+  reattach: z
+    .strictObject({
+      uuid: z.string().regex(UUID, 'expected a UUID in lower case'),
+      proof: z.string().regex(PROOF, "expected the proof in a host's condition").optional(),
+    })
+    .optional()
+    .describe(
+      'Makes an enrolled host serve the VM with this UUID. Needs the scope "admin", and feature level 8',
+    ),
   takeOver: z.boolean().optional().describe('Take the addresses from their present owners'),
 } satisfies WideShapeOf<Untyped<HostBody, 'mapping' | 'rules' | 'next' | 'data'>>);
 
@@ -128,6 +138,7 @@ const PUT_BODY = HOST_BODY.extend({
   files: z.custom(Array.isArray, 'send boot files as "cloudInit"').optional(),
   profileFiles: z.custom().optional(),
   enrolled: z.custom().optional(),
+  condition: z.custom().optional(),
   differs: NO_DIFFERENCES,
   macsDiffer: NO_DIFFERENCES,
 } satisfies Record<Exclude<keyof ManagedHost, keyof HostBody>, z.ZodType>);
@@ -205,10 +216,13 @@ export function* putHost(
   };
   const next = yield* readNext(name, body.next ?? {}, limits, size);
   if (next.type === 'problem') return next;
-  if (body.data === undefined) return ok([host, ...next.value]);
+  const commands = [host, ...next.value];
+  if (body.reattach)
+    commands.push({ type: 'reattachHost', name, uuid: body.reattach.uuid, proof: body.reattach.proof ?? '' });
+  if (body.data === undefined) return ok(commands);
   const written = { path: dataPathOf(name), document: body.data ?? {} };
   const data = yield* writeTree(dataTree(limits), 'replace', written, size);
-  return data.type === 'ok' ? ok([host, ...next.value, data.value]) : data;
+  return data.type === 'ok' ? ok([...commands, data.value]) : data;
 }
 
 /** Converts the field `next`: the grant (mapping and rules) of the host's next address in each network. */

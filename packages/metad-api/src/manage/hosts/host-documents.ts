@@ -13,12 +13,15 @@ import {
 } from '@metad/kv-store/internal';
 import { NO_GRANT } from '@metad/kv-store/internal/host-model';
 import { z } from 'zod';
+import { CONDITION_CODES, type HostCondition } from '../../client/delivery-vms.ts';
 import type { HostMembers } from '../../client/host-members.ts';
 import type { Enrolled, HostIdentity, ManagedHost, UnnamedClient } from '../../client/managed-hosts.ts';
+import { conditionOf } from '../../delivery/gateways/conditions.ts';
+import type { VmLookup } from '../../delivery/gateways/vm-index.ts';
 import { describedMembers } from '../../hosts/member-schemas.ts';
 import { type Checked, ok, refuse, tooLarge } from '../../http/problem.ts';
 import { IDENTITY_SHAPE, identityDocument } from '../../identity/host-identity.ts';
-import { type Document, record } from '../../render/document.ts';
+import { type Document, documentOf, record } from '../../render/document.ts';
 import { grantDocument, nextDocument } from '../../render/grant-document.ts';
 import type { NoExtras, WideShapeOf } from '../../routing/client-types.ts';
 import type { ShapeOf } from '../../routing/schemas.ts';
@@ -41,8 +44,34 @@ export const ENROLLED = z
     network: z.string(),
     uuid: z.string().describe('Through gateways, the host serves only the VM with this UUID'),
     vm: z.string().describe("The VM's name at that time. Its owner has chosen it, and it need not be unique"),
+    proof: z
+      .string()
+      .optional()
+      .describe("The hypervisor's id for the VM, which outlasts its NICs and its UUID"),
+    fqdn: z.boolean().optional().describe('True if the guest gets `vm` as its FQDN'),
   } satisfies ShapeOf<Enrolled>)
   .meta({ id: 'Enrolled' });
+
+export const CONDITION = z
+  .object({
+    code: z.enum(CONDITION_CODES),
+    message: z.string(),
+    remedy: z.string().nullable(),
+    command: z.string().nullable().describe('The command in the remedy, if it is safe to run as it is'),
+    vm: z
+      .object({
+        gateway: z.string(),
+        name: z.string().describe('Its present name. Any text'),
+        uuid: z.string(),
+        proof: z.string(),
+        nics: z.array(z.string()),
+        own: z
+          .boolean()
+          .describe('False if it could be another VM that has copied a MAC address or the UUID'),
+      })
+      .nullable(),
+  } satisfies ShapeOf<HostCondition>)
+  .meta({ id: 'HostCondition' });
 
 /** A host in a response. */
 export const HOST = z
@@ -53,6 +82,7 @@ export const HOST = z
     instanceId: z.string(),
     identity: IDENTITY_SHAPE.optional(),
     enrolled: ENROLLED.optional(),
+    condition: CONDITION.optional(),
     addresses: z.array(z.string()).describe('Its IP addresses'),
     macs: z.array(z.string()).optional().describe('Its MAC addresses, if it has any'),
     networks: z.array(z.string()).describe('Those of its IP addresses, and those that a write has named'),
@@ -94,11 +124,14 @@ const LIMITS = { maxLeaves: 500_000, maxBytes: 16 * 1024 * 1024 };
 /** Reads the hosts or clients of one response, in steps. It counts their size against the limits of the response. */
 export class HostReader {
   readonly #view: StateView;
+  readonly #vms: VmLookup | undefined;
   readonly #leaves: LeafReader;
   readonly #meter = new StepMeter();
   #characters = 0;
 
-  constructor(view: StateView) {
+  /** With `vms`, the hosts have their conditions. */
+  constructor(view: StateView, vms?: VmLookup) {
+    this.#vms = vms;
     this.#view = view;
     this.#leaves = new LeafReader(view, LIMITS);
   }
@@ -132,7 +165,8 @@ export class HostReader {
     const bootRows = boot ?? { files: registry.files(name), warnings: [] };
     // A branch that is mapped as `cloud-init` can supply the instance id. Without that key, skip the search for it.
     const instanceId = mapsCloudInit ? registry.instanceIdOf(host) : host.instanceId;
-    return ok(hostDocument(name, host, { instanceId, session, firstGrant, differs, ...bootRows }));
+    const condition = this.#vms && conditionOf(this.#view, name, host, this.#vms);
+    return ok(hostDocument(name, host, { instanceId, condition, session, firstGrant, differs, ...bootRows }));
   }
 
   *client(address: string): Steps<Checked<Document>> {
@@ -184,6 +218,7 @@ export function newHostDocument(view: StateView, put: PutHost, written: Version)
 
 /** The parts of a host's document that are not in its stored record. */
 interface HostRows {
+  readonly condition?: HostCondition | null | undefined;
   readonly instanceId: string;
   readonly session: SessionMode | undefined;
   /** The grant of the first address, or the parked grant of a host without addresses. */
@@ -199,7 +234,17 @@ interface HostRows {
 function hostDocument(
   name: string,
   host: HostRecord,
-  { instanceId, session, firstGrant, differs, files, bootFiles = [], warnings, macWarnings = [] }: HostRows,
+  {
+    instanceId,
+    session,
+    firstGrant,
+    differs,
+    files,
+    bootFiles = [],
+    warnings,
+    macWarnings = [],
+    condition,
+  }: HostRows,
 ): Document {
   const { id, tenant, identity, addresses } = host;
   const macsDiffer = new Map([...differs].filter(([address]) => isMacClient(address)));
@@ -212,6 +257,7 @@ function hostDocument(
     ...host.texts,
     ...(identity && { identity: identityDocument(identity) }),
     ...(host.enrolled && { enrolled: record(host.enrolled) }),
+    ...(condition && { condition: documentOf(condition) }),
     ...addressMembers(addresses),
     networks: ownNetworksOf(host),
     ...grantDocument(firstGrant ?? NO_GRANT),

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { type ContentCommand, ROOT, type StateView } from '@metad/kv-store';
 import {
   bootPathOf,
@@ -52,6 +53,7 @@ export function needsOfCommand(view: StateView, command: RegistryCommand): Need[
       return [RULES];
     case 'addReport':
     case 'enrollHost':
+    case 'reattachHost':
     case 'setNetwork':
     case 'initSettings':
       return [ADMIN];
@@ -134,6 +136,7 @@ export function needsOfUndo(
 }
 
 function needsToRestore(name: string, present: HostRecord, restored: HostRecord): Need[] {
+  if (present.id === restored.id && !isDeepStrictEqual(present.enrolled, restored.enrolled)) return [ADMIN];
   const keepsAccess = (
     ['id', 'addresses', 'networks', 'parked', 'next', 'tenant', 'profiles'] as const
   ).every((part) => JSON.stringify(present[part]) === JSON.stringify(restored[part]));

@@ -2,15 +2,18 @@ import { type ContentCommand, isAtOrBelow, type StateView } from '@metad/kv-stor
 import {
   bootPathOf,
   CLIENT_MODE_SETTING,
+  type HostRecord,
   isMacClient,
   LOOSE_YAML_LEVEL,
+  networkNameOf,
   type PutHost,
   type PutProfile,
   profilePathOf,
   type SessionMode,
 } from '@metad/kv-store/internal';
 import { readMetaData } from '../../boot/files/meta-data.ts';
-import { findSessionProblem } from '../../hosts/networks.ts';
+import { findSessionProblem, readNetwork } from '../../hosts/networks.ts';
+import { UUID } from '../../http/gateway-protocol.ts';
 import { type Checked, detailed, ok, type Problem, refuse } from '../../http/problem.ts';
 import { keyCommands, NO_POLICY } from '../../sessions/policy.ts';
 import { replacesData } from '../isolation/isolation-warnings.ts';
@@ -63,6 +66,7 @@ export function reviewHosts(view: StateView, operations: readonly ContentCommand
       warnings.push(
         `no NIC can have ${unusable}, which is a multicast MAC address or zero; check its first byte`,
       );
+    if (warnings.length < MAX_WARNINGS) warnings.push(...warningsOfEnrollment(view, operation, host, named));
     if (operation.type === 'putHost' && operation.session !== undefined) modes.set(name, operation.session);
     const addresses =
       operation.type === 'putHost' ? (operation.addresses ?? presentAddresses) : [operation.address];
@@ -79,6 +83,21 @@ export function reviewHosts(view: StateView, operations: readonly ContentCommand
   }
   if (modes.size === 0) return ok({ operations, warnings });
   return ok({ operations: [...keyCommands(NO_POLICY), ...operations], warnings });
+}
+
+/** Warns of a NIC in another tenant's network, and of an instance id that is mistaken for the UUID of an enrolled VM. */
+function* warningsOfEnrollment(
+  view: StateView,
+  { name, tenant, instanceId = '' }: Pick<PutHost, 'name' | 'tenant' | 'instanceId'>,
+  host: HostRecord | undefined,
+  addresses: readonly string[],
+): Iterable<string> {
+  const [quoted, uuid, own] = [JSON.stringify(name), instanceId.toLowerCase(), tenant ?? host?.tenant];
+  const isForeign = (nic: string) => (readNetwork(view, networkNameOf(nic))?.tenant ?? own) !== own;
+  const foreign = own && addresses.find((one) => !host?.addresses.includes(one) && isForeign(one));
+  if (foreign) yield `${foreign} is in the network of another tenant, and now reads the data of ${quoted}`;
+  if (host?.enrolled && UUID.test(uuid) && uuid !== host.enrolled.uuid && instanceId !== host.instanceId)
+    yield `${quoted} still serves only the VM that it was enrolled for; for a VM with a new UUID, use metadctl host reattach`;
 }
 
 /** Warns if a new profile inherits older data, or if the boot files of a profile in use change. */

@@ -1,5 +1,12 @@
 import type { ContentCommand, StateView } from '@metad/kv-store';
-import { HOSTS_LEVEL, MACS_LEVEL, namesMac, namesProfile, PROFILES_LEVEL } from '@metad/kv-store/internal';
+import {
+  HOSTS_LEVEL,
+  MACS_LEVEL,
+  namesMac,
+  namesProfile,
+  PROFILES_LEVEL,
+  REATTACH_LEVEL,
+} from '@metad/kv-store/internal';
 import { HOST_MEMBERS } from '../../client/host-members.ts';
 import type { Problem } from '../../http/problem.ts';
 
@@ -45,6 +52,8 @@ export function findLaterPart(operations: readonly ContentCommand[], level: numb
   if (level < MACS_LEVEL && operations.some(namesMac)) return MACS_TOO_LOW;
   if (level < PROFILES_LEVEL && operations.some(namesProfile))
     return levelTooLow({ feature: 'a profile', level: PROFILES_LEVEL });
+  if (level < REATTACH_LEVEL && operations.some(({ type }) => type === 'reattachHost'))
+    return levelTooLow({ feature: 'reattaching a host', level: REATTACH_LEVEL });
   const texts = operations.flatMap((one) => (one.type === 'putHost' && one.texts) || []);
   const [since] = texts.flatMap(([member]) => sinceAbove(level, member) ?? []);
   return since ? levelTooLow(since) : null;

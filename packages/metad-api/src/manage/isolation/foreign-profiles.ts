@@ -4,7 +4,6 @@ import {
   type Grant,
   PROFILES,
   profilePathOf,
-  profilesOfNetwork,
   type RecordPage,
   type RegistryView,
 } from '@metad/kv-store/internal';
@@ -50,12 +49,11 @@ export class ForeignProfiles {
     this.#owners = new Map(newTenants);
   }
 
-  *describe(changes: readonly AccessChange[], operations: Operations): Steps<string[]> {
+  *describe(changes: readonly AccessChange[]): Steps<string[]> {
     const hasProfiles = () =>
       this.#feed.read((view) => view.registry().names('profile', { limit: 1 }).length);
     // For a small write, that query would cost more than it saves.
     if (changes.length > FEW_CHANGES && this.#newTenants.size === 0 && !hasProfiles()) return [];
-    for (const one of operations) if (one.type === 'setNetwork') this.#checkNetwork(one.name, one.value);
     for (const change of changes) {
       if (this.#warnings.size >= MAX_WARNINGS) break;
       if (change.type === 'host') this.#checkList(change);
@@ -66,15 +64,6 @@ export class ForeignProfiles {
     for (const [profile, owner] of this.#newTenants)
       if (owner !== '' && this.#warnings.size < MAX_WARNINGS) yield* this.#checkUsers(profile, changedHosts);
     return [...this.#warnings].slice(0, MAX_WARNINGS);
-  }
-
-  /** An enrolled host has no tenant, and nobody reviews the write that makes it. So its network gets the warning. */
-  #checkNetwork(network: string, settings: string): void {
-    for (const profile of profilesOfNetwork(settings))
-      if (this.#isForeign(profile, ''))
-        this.#warnings.add(
-          `any new VM in the network ${quote(network)} can read ${this.#describeProfile(profile)}`,
-        );
   }
 
   /**

@@ -1,5 +1,4 @@
 import { createRoute } from '@hono/zod-openapi';
-import type { StateView } from '@metad/kv-store';
 import { GATEWAY_NOTES_LEVEL } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import {
@@ -10,14 +9,17 @@ import {
   type GatewayProblem,
   type GatewayStatus,
   type GatewayStatusList,
+  type NetworkEnrollment,
 } from '../../client/managed-gateways.ts';
 import { gatewayKeysIn, gatewayNote } from '../../credentials/gateway-keys.ts';
+import { readEnrollment } from '../../delivery/gateways/refused-vms.ts';
 import { ok } from '../../http/problem.ts';
 import { addRoute } from '../../routing/add-route.ts';
 import type { PortApp, PortContext } from '../../routing/context.ts';
 import { FEW_VALUES } from '../../routing/json-shape.ts';
 import { respond } from '../../routing/respond.ts';
 import { jsonBody, needs, queryOf, response, type ShapeOf } from '../../routing/schemas.ts';
+import { inTurns } from '../../steps.ts';
 import { documentContent, FORMAT_QUERY, type ManageParts, WRITE_QUERY } from '../base/common.ts';
 import { respondWith, UNRESPONSIVE_NODES } from '../base/delivery-answer.ts';
 import { WRITE_HEADERS, WRITE_RESPONSES, write } from '../write/write.ts';
@@ -54,9 +56,19 @@ const NIC = z.object({
   host: z.string().nullable(),
 } satisfies ShapeOf<GatewayNic>);
 
+const ENROLLMENT = z.object({
+  network: z.string(),
+  hosts: z.int().describe('The number of its enrolled hosts'),
+  limit: z.int(),
+  nearLimit: z.boolean(),
+  refused: z.int().describe('The number of running VMs that cannot get a host'),
+  examples: z.array(z.object({ vm: z.string(), problem: z.string(), remedy: z.string() })),
+} satisfies ShapeOf<NetworkEnrollment>);
+
 const LIST = z.object({
   gateways: z.array(z.object(STATUS)),
   unresponsive: UNRESPONSIVE_NODES,
+  enrollment: z.array(ENROLLMENT).optional().describe('The networks that enroll VMs, if there are any'),
 } satisfies ShapeOf<GatewayStatusList>);
 
 const DETAILS = z.object({
@@ -76,11 +88,11 @@ export function gatewayStatusRoutes(app: PortApp, parts: ManageParts): void {
     ...needs(['read', 'rules']),
     request: { query: queryOf(z.object(FORMAT_QUERY)) },
   };
-  const answer = async (c: PortContext, find: (view: StateView) => object | null) => {
+  const answer = async (c: PortContext, find: () => Promise<object> | object | null) => {
     await gatewayWatch.refresh();
     const problem = freshness.findProblem();
     if (problem !== null) return respond(c, problem);
-    const body = feed.read(find);
+    const body = await find();
     return body === null
       ? respond(c, noGateway(nameIn(c)))
       : respondWith(c, ok({ body, version: feed.version }));
@@ -92,7 +104,15 @@ export function gatewayStatusRoutes(app: PortApp, parts: ManageParts): void {
     summary: 'List the condition and the problems of each gateway',
     responses: { 200: response('All gateways, by name', documentContent(LIST)) },
   });
-  addRoute(app, list, (c) => answer(c, (view) => gatewayWatch.list(view)));
+  addRoute(app, list, (c) =>
+    answer(c, async () => {
+      const enrollment = await inTurns(readEnrollment(parts));
+      return {
+        ...feed.read((view) => gatewayWatch.list(view)),
+        ...(enrollment.length > 0 && { enrollment }),
+      };
+    }),
+  );
   const show = createRoute({
     ...read,
     path: ONE_PATH,
@@ -100,7 +120,7 @@ export function gatewayStatusRoutes(app: PortApp, parts: ManageParts): void {
     summary: 'Show the condition of a gateway, with its NICs',
     responses: { 200: response('The gateway', documentContent(DETAILS)) },
   });
-  addRoute(app, show, (c) => answer(c, (view) => gatewayWatch.show(view, nameIn(c))));
+  addRoute(app, show, (c) => answer(c, () => feed.read((view) => gatewayWatch.show(view, nameIn(c)))));
   markRoute(app, parts);
 }
 

@@ -1,4 +1,4 @@
-import { hash } from 'node:crypto';
+import { hash, randomUUID } from 'node:crypto';
 import { createRoute } from '@hono/zod-openapi';
 import { type StateView, segmentsOf, type Version } from '@metad/kv-store';
 import {
@@ -14,6 +14,8 @@ import { warningsOfForeignNics } from '../../boot/network/nics.ts';
 import type { ManagedHost, UnnamedClient } from '../../client/managed-hosts.ts';
 import type { PageBody } from '../../client/managed-records.ts';
 import { findLack } from '../../credentials/permission.ts';
+import { hasVmNamed } from '../../delivery/gateways/conditions.ts';
+import type { VmLookup } from '../../delivery/gateways/vm-index.ts';
 import { isVmFoundBy } from '../../hosts/enrollment.ts';
 import { PROFILE } from '../../hosts/networks.ts';
 import type { Answer } from '../../http/answer.ts';
@@ -89,6 +91,9 @@ const HOST_QUERY = PAGE_QUERY.extend({
   profile: PROFILE.optional(),
   id: z.string().optional(),
   instance_id: z.string().optional(),
+  conditions: SWITCH.describe(
+    'Add the `condition` of each host: how it compares with what the gateways report',
+  ),
 });
 const CLIENT_QUERY = PAGE_QUERY.extend({ macs: SWITCH.describe('List MAC addresses too') });
 type Filter = z.output<typeof HOST_QUERY> & Partial<z.output<typeof CLIENT_QUERY>>;
@@ -170,7 +175,10 @@ export function fileRoutes(app: PortApp, owner: 'Host' | 'Profile', parts: Manag
 
 /** The routes that read hosts and their boot files, and `/v1/clients`, which lists the addresses without a host. */
 export function hostReadRoutes(app: PortApp, parts: ManageParts): void {
-  const { trees } = parts;
+  const { trees, heardGateways } = parts;
+  // The gateways' reports change without a new version, so an answer that uses them is not shared.
+  const keyOf = (query: Filter) =>
+    (query.conditions ?? query.search) ? randomUUID() : JSON.stringify(query);
   const ifReadable = async (
     c: PortContext,
     answer: () => Promise<Response> | Response,
@@ -180,8 +188,8 @@ export function hostReadRoutes(app: PortApp, parts: ManageParts): void {
   };
   const list = (c: PortContext, collection: 'hosts' | 'clients', query: Filter) =>
     ifReadable(c, () =>
-      answerDocument(c, trees, `${collection} ${JSON.stringify(query)}`, (view) =>
-        readPage(view, collection, query),
+      answerDocument(c, trees, `${collection} ${keyOf(query)}`, (view) =>
+        readPage(view, collection, query, heardGateways.vms),
       ),
     );
   addRoute(app, LIST, (c) => list(c, 'hosts', c.req.valid('query')));
@@ -294,12 +302,13 @@ function* readPage(
   view: StateView,
   collection: 'hosts' | 'clients',
   query: Filter,
+  vms: VmLookup,
 ): Steps<Checked<Document>> {
   const limit = pageSize(query.limit);
   const page = { prefix: query.prefix, after: query.cursor && nameIn(query.cursor), limit: limit + 1 };
   const names =
-    collection === 'hosts' ? yield* findHosts(view, query, page) : yield* findClients(view, query, page);
-  const reader = new HostReader(view);
+    collection === 'hosts' ? yield* findHosts(view, query, page, vms) : yield* findClients(view, query, page);
+  const reader = new HostReader(view, query.conditions === 'true' ? vms : undefined);
   const items: Document[] = [];
   for (const [i, name] of names.entries()) {
     if (i === limit || reader.isPageFull)
@@ -327,7 +336,7 @@ function* findClients(view: StateView, { macs }: Filter, page: RecordPage): Step
 }
 
 /** Returns the names for a page of hosts. `search` has no index, so it goes through the hosts until the page is full. */
-function* findHosts(view: StateView, query: Filter, page: RecordPage): Steps<string[]> {
+function* findHosts(view: StateView, query: Filter, page: RecordPage, vms: VmLookup): Steps<string[]> {
   const { search } = query;
   if (search === undefined) return candidates(view, query, page);
   const text = canonicalClient(search) ?? lowerAscii(search);
@@ -342,7 +351,9 @@ function* findHosts(view: StateView, query: Filter, page: RecordPage): Steps<str
     const { last } = registry.span('host', step);
     if (last === null) break;
     const byRecord = texts.flatMap((one) => registry.hostsWith(one, { ...step, last }));
-    const byVm = registry.enrolledHosts({ ...step, last }).filter((one) => isVmFoundBy(text, one));
+    const byVm = registry
+      .enrolledHosts({ ...step, last })
+      .filter((one) => isVmFoundBy(text, one) || hasVmNamed(view, one.name, vms, text));
     const names = [...new Set([...byRecord, ...byVm.map(({ name }) => name)])].sort(compareUtf8);
     const allowed = hasIndexedFilter && names.length > 0 ? new Set(candidates(view, query, step)) : null;
     found.push(...names.filter((name) => allowed?.has(name) ?? true));

@@ -1,18 +1,21 @@
 import { createRoute } from '@hono/zod-openapi';
 import type { StateView } from '@metad/kv-store';
-import { ENROLLMENT_LEVEL, type HostRecord } from '@metad/kv-store/internal';
+import { ENROLLMENT_LEVEL, type HostRecord, isMacClient, networkNameOf } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { OrphanList } from '../../client/managed-hosts.ts';
 import { gatewayKeysIn } from '../../credentials/gateway-keys.ts';
+import { conditionOf } from '../../delivery/gateways/conditions.ts';
+import { ListedVms } from '../../delivery/gateways/inventories.ts';
+import type { VmLookup } from '../../delivery/gateways/vm-index.ts';
 import { EXPECTED_NETWORK, NETWORK_NAME } from '../../http/client-name.ts';
 import { type Checked, ok, refuse, tooManyRequests, unavailable } from '../../http/problem.ts';
 import { addRoute } from '../../routing/add-route.ts';
 import type { PortApp } from '../../routing/context.ts';
 import { needs, queryOf, response, type ShapeOf } from '../../routing/schemas.ts';
-import { nextTurn } from '../../steps.ts';
+import { inTurns, nextTurn, type Steps } from '../../steps.ts';
 import { documentContent, FORMAT_QUERY, type ManageParts } from '../base/common.ts';
 import { respondWith, type VersionedBody } from '../base/delivery-answer.ts';
-import { ENROLLED } from '../hosts/host-documents.ts';
+import { CONDITION, ENROLLED } from '../hosts/host-documents.ts';
 import { levelTooLow } from '../hosts/level.ts';
 
 /**
@@ -31,7 +34,7 @@ const ROUTE = createRoute({
   tags: ['hosts'],
   summary: 'List the enrolled hosts whose VM no hypervisor has any more',
   description:
-    'Asks each gateway of their networks for its VMs, which can take 30 seconds. Answers 409 unless all send a complete list.',
+    'Asks each gateway for its VMs, which can take 30 seconds. Answers 409 unless all gateways of their networks send a complete list.',
   ...needs(['rules']),
   request: {
     query: queryOf(
@@ -45,6 +48,14 @@ const ROUTE = createRoute({
         z.object({
           hosts: z.array(z.object({ name: z.string(), id: z.string(), enrolled: ENROLLED })),
           enrolled: z.int().describe('How many enrolled hosts were checked'),
+          doubtful: z
+            .array(z.object({ name: z.string(), condition: CONDITION }))
+            .optional()
+            .describe('Hosts whose VM may be gone or changed'),
+          uuidsOnly: z
+            .array(z.string())
+            .optional()
+            .describe('Gateways that list only UUIDs, and so cannot raise every doubt'),
         } satisfies ShapeOf<OrphanList>),
       ),
     ),
@@ -58,7 +69,7 @@ export function orphanRoute(app: PortApp, parts: ManageParts): void {
 
 /** The version of the answer is from before the first question. A removal must be conditional on it. */
 async function findOrphans(network: string | undefined, parts: ManageParts): Promise<Checked<VersionedBody>> {
-  const { feed, freshness, inventories, heardGateways } = parts;
+  const { feed, freshness, inventories, heardGateways, gatewayWatch } = parts;
   const problem = await freshness.passBarrier();
   if (problem !== null) return refuse(problem);
   if (feed.read((view) => view.featureLevel()) < ENROLLMENT_LEVEL)
@@ -66,35 +77,70 @@ async function findOrphans(network: string | undefined, parts: ManageParts): Pro
   // Only the hosts that exist now count. The VM of a later one may be newer than the lists.
   const { version } = feed;
   const hosts = await readEnrolled(network, parts);
-  const networks = new Set(network === undefined ? hosts.map(({ enrolled }) => enrolled.network) : [network]);
-  const gateways = feed.read((view) => gatewaysOf(view, networks));
-  if (gateways.type === 'problem') return gateways;
-  const missing = new Set(hosts.map(({ enrolled }) => enrolled.uuid));
-  for (let round = 0; round < ROUNDS && missing.size > 0; round++) {
+  const required = feed.read((view) => gatewaysOf(view, hosts, network));
+  if (required.type === 'problem') return required;
+  // A VM may have moved to any hypervisor. Those of other networks don't block the answer, but their silence is a doubt.
+  const installed = feed
+    .read((view) => gatewayWatch.list(view))
+    .gateways.filter(({ state, removed }) => state !== 'new' && !removed);
+  const asked = new Set([...required.value, ...installed.map(({ name }) => name)]);
+  const [listed, failed] = [new ListedVms(), new Set<string>()];
+  // The report of stopped VMs is a little old, so it counts only in place of an inventory.
+  const vms: VmLookup = {
+    find: (marks) => [
+      ...heardGateways.vms
+        .find(marks)
+        .filter(({ nics, source }) => nics.length > 0 || failed.has(source.name)),
+      ...listed.find(marks),
+    ],
+  };
+  const reportsStopped = (name: string) =>
+    heardGateways.senders
+      .get(name)
+      ?.every(({ report, confirmedAt }) => report?.body.stopped && heardGateways.isRecent(confirmedAt));
+  let found: Required<Pick<OrphanList, 'hosts' | 'doubtful'>> = { hosts: [], doubtful: [] };
+  for (let round = 0; round < ROUNDS && (round === 0 ? hosts : found.hosts).length > 0; round++) {
     if (inventories.openRounds >= MAX_OPEN_ROUNDS)
       return refuse(tooManyRequests('this node is already asking the gateways for their VMs; try again'));
-    const failures = await inventories.collect(gateways.value, missing);
+    const failures = await inventories.collect(asked, listed);
     if (!feed.isLive) return refuse(unavailable('this node is stopping'));
-    if (failures.length > 0) return refuse({ reason: 'conflict', message: describeFailures(failures) });
+    const blocking = [...required.value].flatMap((name) => failures.get(name) ?? []);
+    if (blocking.length > 0) return refuse({ reason: 'conflict', message: describeFailures(blocking) });
+    for (const name of failures.keys()) failed.add(name);
+    found = await inTurns(
+      classify(
+        hosts,
+        vms,
+        [...failed].filter((name) => !reportsStopped(name)),
+        parts,
+      ),
+    );
   }
-  // A VM may run behind a gateway of another network. And one without a UUID may be the VM of the host that has its NIC.
-  const withoutUuid: string[] = [];
-  for (const sender of [...heardGateways.senders.values()].flat())
-    if (heardGateways.isRecent(sender.confirmedAt))
-      for (const [nic, { uuid }] of sender.report?.served ?? [])
-        if (uuid === '') withoutUuid.push(nic);
-        else missing.delete(uuid);
-  const spared = feed.read((view) => new Set(withoutUuid.map((nic) => view.registry().binding(nic)?.host)));
-  const orphans = hosts.filter(({ name, enrolled }) => missing.has(enrolled.uuid) && !spared.has(name));
-  const body = { hosts: orphans, enrolled: hosts.length };
-  return ok({ body, version });
+  return ok({ body: { ...found, enrolled: hosts.length, uuidsOnly: [...listed.uuidsOnly] }, version });
 }
 
-async function readEnrolled(
-  network: string | undefined,
+type EnrolledHost = HostRecord & OrphanList['hosts'][number];
+
+function* classify(
+  all: readonly EnrolledHost[],
+  vms: VmLookup,
+  unheard: readonly string[],
   { feed }: ManageParts,
-): Promise<OrphanList['hosts']> {
-  const hosts: OrphanList['hosts'][number][] = [];
+): Steps<Required<Pick<OrphanList, 'hosts' | 'doubtful'>>> {
+  const hosts = [];
+  const doubtful = [];
+  for (const [at, host] of all.entries()) {
+    const { name, id, enrolled } = host;
+    const condition = feed.read((view) => conditionOf(view, name, host, vms, unheard));
+    if (condition?.code === 'gone') hosts.push({ name, id, enrolled });
+    else if (condition?.remedy) doubtful.push({ name, condition });
+    if (at % HOSTS_PER_STEP === HOSTS_PER_STEP - 1) yield;
+  }
+  return { hosts, doubtful };
+}
+
+async function readEnrolled(network: string | undefined, { feed }: ManageParts): Promise<EnrolledHost[]> {
+  const hosts: EnrolledHost[] = [];
   const prefix = network === undefined ? '' : `${network}/`;
   let after: string | undefined;
   do {
@@ -104,8 +150,8 @@ async function readEnrolled(
       const rows = registry.names('enrolled', { prefix, after, limit: HOSTS_PER_STEP });
       after = rows[HOSTS_PER_STEP - 1];
       for (const name of rows.map((row) => row.slice(row.indexOf('/') + 1))) {
-        const { id, enrolled }: Partial<HostRecord> = registry.host(name) ?? {};
-        if (id !== undefined && enrolled !== undefined) hosts.push({ name, id, enrolled });
+        const host = registry.host(name);
+        if (host?.enrolled) hosts.push({ ...host, name, enrolled: host.enrolled });
       }
     });
   } while (after !== undefined);
@@ -113,10 +159,19 @@ async function readEnrolled(
 }
 
 /** A gateway counts even if its key has expired, or if it is marked as off: its hypervisor may still have VMs. */
-function gatewaysOf(view: StateView, networks: ReadonlySet<string>): Checked<Set<string>> {
+function gatewaysOf(
+  view: StateView,
+  hosts: readonly EnrolledHost[],
+  network: string | undefined,
+): Checked<Set<string>> {
+  const homes = network === undefined ? hosts.map(({ enrolled }) => enrolled.network) : [network];
+  const networks = new Set([
+    ...homes,
+    ...hosts.flatMap(({ addresses }) => addresses.filter(isMacClient).map(networkNameOf)),
+  ]);
   const keys = gatewayKeysIn(view).filter((key) => key.networks.some((one) => networks.has(one)));
   const served = new Set(keys.flatMap((key) => key.networks));
-  const lonely = [...networks].find((one) => !served.has(one));
+  const lonely = homes.find((one) => !served.has(one));
   if (lonely === undefined) return ok(new Set(keys.map(({ name }) => name)));
   const message = `the network ${lonely} has no gateway that could list its VMs; check its name, or use metadctl host remove`;
   return refuse({ reason: 'conflict', message });

@@ -51,9 +51,7 @@ export async function reviewWrite(
   return {
     warnings: [
       ...(mayReadRules || isolation.length === 0 ? isolation : [SHOWS_MORE]),
-      ...(await inTurns(
-        new ForeignProfiles(feed, write.newTenants).describe(mayReadRules ? access : [], operations),
-      )),
+      ...(await inTurns(new ForeignProfiles(feed, write.newTenants).describe(mayReadRules ? access : []))),
       ...(mayReadRules ? warningsOfSharedHosts(operations, parts) : []),
       ...write.warnings,
       ...(await warningsOfNewMacs(operations, feed, write.identity)),

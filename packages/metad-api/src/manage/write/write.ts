@@ -42,6 +42,7 @@ import { findBootChanges, mayChangeBoot } from '../hosts/booted-guests.ts';
 import { withoutPresentModes } from '../hosts/host-permissions.ts';
 import { isReviewed, reviewHosts } from '../hosts/host-review.ts';
 import { findLaterPart, withoutEmptyLaterParts } from '../hosts/level.ts';
+import { mayAffectNextVms, warningsOfNextVms } from '../hosts/next-vms.ts';
 import { findNewTenants, type NewTenants } from '../isolation/foreign-profiles.ts';
 import { PREVIEW_QUERY, PREVIEW_RESPONSES, previewDocument } from './preview-answer.ts';
 import { problemOf } from './write-problems.ts';
@@ -190,7 +191,11 @@ async function checkAndPropose(c: PortContext, plan: WritePlan, parts: ManagePar
     ...adminMark(operations, identity, parts),
   });
   const mayReadRules = findReadLack(identity, 'rule', ROOT) === null;
-  const warnings = [...(plan.warnings ?? []), ...reviewed.value.warnings];
+  const ofNextVms =
+    mayReadRules && mayAffectNextVms(operations)
+      ? await inTurns(warningsOfNextVms(operations, identity, parts))
+      : [];
+  const warnings = [...ofNextVms, ...(plan.warnings ?? []), ...reviewed.value.warnings];
   const bootChanges = operations.some(mayChangeBoot)
     ? parts.feed.read((view) => findBootChanges(view, operations))
     : [];

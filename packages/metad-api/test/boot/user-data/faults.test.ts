@@ -128,6 +128,7 @@ test.for<[string, string | Buffer]>([
   ['Talos from yamlencode()', '"machine":\n  "type": "worker"\n"version": "v1alpha1"\n'],
   ['Talos in gzip, with two documents', gzipSync(`---\n${TALOS}---\napiVersion: v1alpha1\nkind: A\n`)],
   ['PowerShell with jinja', '## template:jinja\n#ps1_sysnative\r\ndir'],
+  ['PowerShell after another tag', '<persist>true</persist>\n<powershell>dir</powershell>'],
   ['PowerShell in tags', '<powershell>\ndir\n</powershell>'],
   ['MIME for Windows', mime(named('a.ps1', 'dir')).replace('MIME-Version: 1.0\n', '')],
 ])('%s gets no warning', ([, content]) => {

@@ -54,11 +54,14 @@ test('a VM that moves between the lists of one round is found in the next', asyn
   expect(await orphans(cluster)).toEqual([]);
 });
 
-test('a VM that runs behind a gateway of another network is no orphan, and that gateway need not send a list', async () => {
+test('a gateway of another network raises a doubt unless it sends a list or reports its stopped VMs', async () => {
   const { cluster } = await twoGateways();
   const other = cluster.start(await cluster.addKey('hv3', null, ['blue']));
+  await cluster.pass(5000);
+  expect(await orphans(cluster)).toEqual([]);
+  other.report = { stopped: [] };
   expect(await orphans(cluster)).toEqual(['guest3']);
-  other.report = reportOf(vmOf(3, { nics: [nicOf(3, 'blue')] }));
+  other.report = { stopped: [], ...reportOf(vmOf(3, { nics: [nicOf(3, 'blue')] })) };
   expect(await orphans(cluster)).toEqual([]);
 });
 

@@ -1,4 +1,9 @@
-import { GATEWAY_PROBLEMS, GATEWAY_STATES, type GatewayStatus } from '@metad/metad-api/client';
+import {
+  GATEWAY_PROBLEMS,
+  GATEWAY_STATES,
+  type GatewayStatus,
+  type NetworkEnrollment,
+} from '@metad/metad-api/client';
 import { MetricRegistry, metricsText } from '../../node/metrics/metric-registry.ts';
 
 /** How often a node asks the members which gateways they hear. */
@@ -8,7 +13,10 @@ export const GATEWAY_POLL_MS = 5000;
  * Returns the metrics of all gateways of the cluster. No label names a gateway, so the number of series is fixed.
  * `gateways` is null while the node does not serve.
  */
-export function gatewaysText(gateways: readonly GatewayStatus[] | null): Promise<string> {
+export function gatewaysText(
+  gateways: readonly GatewayStatus[] | null,
+  enrollment: readonly NetworkEnrollment[] = [],
+): Promise<string> {
   const sample = new MetricRegistry();
   const states = sample.gauge(
     'metad_gateways',
@@ -20,11 +28,19 @@ export function gatewaysText(gateways: readonly GatewayStatus[] | null): Promise
     'Gateways by problem: silent, unguarded, key, connection, clusters, duplicate, shared or warnings. Absent while this node cannot tell.',
     ['problem'],
   );
+  const enrolling = sample.gauge(
+    'metad_enrollment_problems',
+    'Networks by problem: refused (a running VM cannot get a host), or limit (90% of the limit of enrolled hosts is used).',
+    ['problem'],
+  );
   if (gateways === null) return metricsText(sample);
   for (const state of GATEWAY_STATES)
     states.set({ state }, gateways.filter((one) => one.state === state).length);
   // The alerts take the minimum of all nodes. A zero from a node that has just started, or is cut off, would end them.
   const isSure = gateways.every(({ state }) => state !== 'unknown');
+  const refusing = enrollment.filter(({ refused }) => refused > 0).length;
+  if (isSure || refusing > 0) enrolling.set({ problem: 'refused' }, refusing);
+  enrolling.set({ problem: 'limit' }, enrollment.filter(({ nearLimit }) => nearLimit).length);
   for (const problem of GATEWAY_PROBLEMS) {
     const count = gateways.filter((one) => one.problems.some(({ kind }) => kind === problem)).length;
     if (isSure || count > 0) problems.set({ problem }, count);

@@ -385,7 +385,9 @@ function createApps(
         await cacheMetrics(apps),
         await signer.metricsText(),
         (await guests?.text()) ?? '',
-        config.start.type === 'invited' ? '' : await gatewaysText(apps.gatewayStatus()),
+        config.start.type === 'invited'
+          ? ''
+          : await gatewaysText(apps.gatewayStatus(), await apps.enrollment()),
       ];
       return { contentType: metrics.contentType, body: parts.join('') };
     },

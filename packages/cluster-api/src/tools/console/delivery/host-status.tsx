@@ -1,7 +1,9 @@
-import type { HostStanding, HostVm, RosterHost } from '@metad/metad-api/client';
+import type { HostCondition, HostStanding, HostVm, RosterHost } from '@metad/metad-api/client';
+import { conditionLabel } from '../../shared/hosts/conditions.ts';
 import { REBOOT_RISK } from '../../shared/hosts/reboots.ts';
+import { printable } from '../../shared/text.ts';
 import { Badge } from '../parts/layout.tsx';
-import { Notice } from '../parts/notice.tsx';
+import { asSentence, Notice } from '../parts/notice.tsx';
 import { shortened } from '../parts/text.tsx';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
@@ -53,6 +55,16 @@ export function RebootNotice({ of }: { readonly of: HostVm }) {
         The reason is that {of.cause}. So {REBOOT_RISK}.
       </p>
       <p>To protect it, {of.remedy}.</p>
+    </Notice>
+  );
+}
+
+export function ConditionNotice({ of }: { readonly of: HostCondition }) {
+  if (of.remedy === null) return null;
+  return (
+    <Notice tone={of.vm ? 'warn' : 'info'} title={`Its VM: ${conditionLabel(of)}`}>
+      <p class="warning">{asSentence(printable(of.message))}</p>
+      <p class="warning">Remedy: {printable(of.remedy)}</p>
     </Notice>
   );
 }

@@ -1,9 +1,9 @@
 import type { GatewayNic } from '@metad/metad-api/client';
-import { factsOf, faultOf, labelOf } from '../../shared/gateway-checks.ts';
+import { factsOf, faultOf, labelOf, nicStateOf } from '../../shared/gateway-checks.ts';
 import { printable } from '../../shared/text.ts';
 import { Badge, Card, Facts, PageHead, Table } from '../parts/layout.tsx';
 import { asSentence, Failure, Loaded, Notice } from '../parts/notice.tsx';
-import { MachineLink, shortened, Text } from '../parts/text.tsx';
+import { MachineLink, Text } from '../parts/text.tsx';
 import { LINKS } from '../state/route.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
@@ -62,9 +62,11 @@ export function GatewayPage({ name }: { readonly name: string }) {
   );
 }
 
-const TONES = { served: 'good', unserved: 'bad', ignored: 'plain' } as const;
+const TONES = { served: 'good', unserved: 'bad', refused: 'bad', ignored: 'plain' } as const;
 
-function NicRow({ nic: { vm, mac, network, host, state, tap, reason } }: { readonly nic: GatewayNic }) {
+function NicRow({ nic }: { readonly nic: GatewayNic }) {
+  const { vm, mac, network, host, tap, reason } = nic;
+  const state = nicStateOf(nic);
   const cell = (text: string) => (text === '' ? '–' : <Text of={text} />);
   return (
     <tr>
@@ -77,7 +79,7 @@ function NicRow({ nic: { vm, mac, network, host, state, tap, reason } }: { reado
       </td>
       <td>{cell(tap)}</td>
       <td class="muted">
-        <bdi>{shortened(reason)}</bdi>
+        <bdi>{printable(reason)}</bdi>
       </td>
     </tr>
   );

@@ -2,6 +2,7 @@ import { allNetworksOf } from '@metad/kv-store/internal/host-model';
 import type { MetadManageClient, RosterHost } from '@metad/metad-api/client';
 import { HOST_MEMBERS } from '@metad/metad-api/internal/host-members';
 import { orderOf, sortKeyOf } from '@metad/metad-api/internal/host-order';
+import { vmNameOf } from '../../shared/hosts/conditions.ts';
 import { csvLine } from '../../shared/spreadsheet-cells.ts';
 import { explainGuestStatus } from '../delivery/states.ts';
 import type { HostFilter } from '../state/route.ts';
@@ -31,7 +32,7 @@ const COLUMNS: Readonly<Record<string, (host: RosterHost) => string>> = {
     ),
   ),
   profiles: ({ profiles = [] }) => profiles.join(' '),
-  enrolled_vm: ({ enrolled }) => enrolled?.vm ?? '',
+  enrolled_vm: (host) => vmNameOf(host) ?? '',
 };
 
 /**

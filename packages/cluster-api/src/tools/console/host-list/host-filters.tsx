@@ -10,6 +10,7 @@ import { download, exportHosts } from './host-export.ts';
 
 /** How often the networks and tenants in the drop-down lists are read. They rarely change. */
 const CHOICES = { everyMs: 30_000 };
+const MAX_PROFILES = 1000;
 const MAX_CHOICE_CHARACTERS = 60;
 
 /** The toolbar of the host list: search, filters and export. Each change of a filter navigates to a new link. */
@@ -22,7 +23,16 @@ export function HostFilters({
 }) {
   const { client } = useSession();
   const { value: states } = useRead('choices', (options) => client.fleet.states(options), CHOICES);
-  const choice = (part: 'network' | 'tenant' | 'state', label: string, names: readonly string[] = []) => {
+  const { value: profiles } = useRead(
+    'profiles',
+    (options) => client.profiles.page({ ...options, pageSize: MAX_PROFILES }),
+    CHOICES,
+  );
+  const choice = (
+    part: 'network' | 'profile' | 'tenant' | 'state',
+    label: string,
+    names: readonly string[] = [],
+  ) => {
     const options = [...new Set(['', ...names, filter[part]])];
     return (
       <select
@@ -55,6 +65,12 @@ export function HostFilters({
         states?.networks.map(({ name }) => name),
       )}
       {choice('tenant', 'Tenant', states?.tenants)}
+      {Boolean(profiles?.items.length || filter.profile) &&
+        choice(
+          'profile',
+          'Profile',
+          profiles?.items.map(({ name }) => name),
+        )}
       {choice('state', 'State', STATE_FILTERS)}
       {LINKS.hosts(filter) !== LINKS.hosts() && (
         <a class="button" href={LINKS.hosts()}>

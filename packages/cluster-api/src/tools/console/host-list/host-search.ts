@@ -31,6 +31,7 @@ export function hostListOptions({
   query,
   network,
   tenant,
+  profile,
   state,
   sort,
   descending,
@@ -40,6 +41,7 @@ export function hostListOptions({
     search: text || undefined,
     network: typedNetwork.toLowerCase() || network || undefined,
     tenant: tenant || undefined,
+    profile: profile || undefined,
     state: state || undefined,
     sort,
     descending,
@@ -91,7 +93,10 @@ export async function findHosts(
     // The exact match may belong to a later page. Its state is then unknown, so it is added only without a state
     // filter.
     const matchesFilter =
-      exactMatch && filter.state === '' && (listOptions.tenant ?? exactMatch.tenant) === exactMatch.tenant;
+      exactMatch &&
+      filter.state === '' &&
+      !filter.profile &&
+      (listOptions.tenant ?? exactMatch.tenant) === exactMatch.tenant;
     const first: RosterHost[] = matchesFilter
       ? [{ ...exactMatch, standing: null }]
       : hosts.filter(({ name }) => name === exactMatch?.name);

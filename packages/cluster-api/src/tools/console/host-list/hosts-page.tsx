@@ -37,7 +37,9 @@ export function HostsPage({
     (options) => findHosts(client, filter, { ...options, cursor }),
     { keepsLast: true, isCostly: true, everyMs: REQUESTS_REFRESH_MS },
   );
-  const isFiltered = [filter.query, filter.network, filter.tenant, filter.state].some(Boolean);
+  const isFiltered = [filter.query, filter.network, filter.tenant, filter.profile, filter.state].some(
+    Boolean,
+  );
   const openFirst = async () => {
     const found = read.isOutdated
       ? await findHosts(client, filter, {

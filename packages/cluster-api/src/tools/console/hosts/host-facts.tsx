@@ -48,7 +48,12 @@ export function Details({
           ['Hypervisor', vm && <GatewayLink key="gateway" name={vm.gateway} />],
           ['UUID', vm?.uuid],
           ['SMBIOS product', vm?.product && lines([vm.product])],
-          ['Reboot', listed && (vm || host.files.length > 0 || host.profileFiles) && describeReboot(vm)],
+          [
+            'Reboot',
+            listed &&
+              (vm || (!listed.condition?.vm && (host.files.length > 0 || host.profileFiles))) &&
+              describeReboot(vm),
+          ],
           ...members.slice(1),
           ['Audiences', lines(identity?.audiences ?? [])],
           [

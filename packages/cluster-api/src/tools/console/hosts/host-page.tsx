@@ -4,7 +4,13 @@ import type { ComponentChildren } from 'preact';
 import { useState } from 'preact/hooks';
 import { allowedOutsideSelf } from '../../shared/explanation.ts';
 import { grantOfAddress } from '../../shared/hosts/host.ts';
-import { RebootNotice, StateBadges, StatusNotice, useListedHost } from '../delivery/host-status.tsx';
+import {
+  ConditionNotice,
+  RebootNotice,
+  StateBadges,
+  StatusNotice,
+  useListedHost,
+} from '../delivery/host-status.tsx';
 import { Requests } from '../delivery/requests.tsx';
 import { HistoryList } from '../history/history-list.tsx';
 import { Select } from '../parts/controls.tsx';
@@ -74,11 +80,12 @@ export function HostPage({ name, path }: { readonly name: string; readonly path:
   return (
     <>
       <PageHead title={name} parent={PARENT} actions={actions}>
-        {present && <EnrolledLabel of={present} />}
+        {present && <EnrolledLabel of={listed ?? present} />}
         {status && <StateBadges of={status} />}
         {read.value?.report && <ReportBadge report={read.value.report} />}
       </PageHead>
       {status && <StatusNotice of={status} />}
+      {listed?.condition && <ConditionNotice of={listed.condition} />}
       {listed?.vm && <RebootNotice of={listed.vm} />}
       {draft && <HostEditor name={name} draft={draft} onChange={setDraft} />}
       <Loaded read={read}>

@@ -37,6 +37,7 @@ const PARSERS = {
   seconds: numberIn,
   session: (text: string) => text || null,
   switch: Boolean,
+  text: (text: string) => text.trim(),
 };
 
 /** Returns only the settings that the user has changed. */
@@ -140,6 +141,7 @@ function controlOf(setting: NetworkSetting, text: string, set: (text: string) =>
     );
   }
   const field = { label, hint, value: text, onInput: set };
+  if (type === 'text') return <Field {...field} limit={MAX_NAME_CHARACTERS} />;
   if (type === 'proxies' || type === 'profiles') return <Field {...field} limit={MAX_LIST_CHARACTERS} />;
   return <Field {...field} limit={MAX_NUMBER_CHARACTERS} fault={findNumberFault(type, text.trim())} />;
 }

@@ -20,7 +20,13 @@ const MAX_ROWS = 50;
 const FIRST = ['proxies', 'session', 'reports', 'neutron'];
 const placeOf = (name: string) => (FIRST.includes(name) ? FIRST.indexOf(name) : FIRST.length);
 /** These settings share the last column, which is shown only if a network has one of them. */
-const ENROLLMENT: readonly (keyof ManagedNetwork)[] = ['enroll', 'enrollChoices', 'enrollLimit'];
+const ENROLLMENT: readonly (keyof ManagedNetwork)[] = [
+  'enroll',
+  'enrollChoices',
+  'enrollLimit',
+  'enrollFqdn',
+  'tenant',
+];
 const COLUMNS = NETWORK_SETTINGS.filter(([name]) => !ENROLLMENT.includes(name)).sort(
   ([a], [b]) => placeOf(a) - placeOf(b),
 );
@@ -143,7 +149,11 @@ export function NetworksPage() {
   );
 }
 
-function EnrollmentCell({ of: { enroll, enrollChoices, enrollLimit } }: { readonly of: ManagedNetwork }) {
+function EnrollmentCell({
+  of: { enroll, enrollChoices, enrollLimit, enrollFqdn, tenant },
+}: {
+  readonly of: ManagedNetwork;
+}) {
   return (
     <td>
       {enroll ? <ProfileLinks of={enroll} /> : <span class="muted">off</span>}
@@ -153,6 +163,12 @@ function EnrollmentCell({ of: { enroll, enrollChoices, enrollLimit } }: { readon
         </div>
       )}
       {enrollLimit && <div class="muted">at most {count(enrollLimit, 'host')}</div>}
+      {enrollFqdn && <div class="muted">names are FQDNs</div>}
+      {tenant && (
+        <div class="muted">
+          tenant: <Text of={tenant} />
+        </div>
+      )}
     </td>
   );
 }

@@ -1,5 +1,6 @@
 import { canonicalPath } from '@metad/kv-store/internal/path';
 import type { ManagedHost } from '@metad/metad-api/client';
+import { conditionLabel, vmNameOf } from '../../shared/hosts/conditions.ts';
 import { ago, printable } from '../../shared/text.ts';
 import { LINKS } from '../state/route.ts';
 import { mayAccess } from '../state/scopes.ts';
@@ -79,17 +80,19 @@ export function ProfileLinks({ of }: { readonly of: readonly string[] }) {
   ));
 }
 
-/** Says that a host is enrolled, with the name of its VM. It shows nothing for other hosts. */
-export function EnrolledLabel({ of: { enrolled } }: { readonly of: ManagedHost }) {
-  if (enrolled === undefined) return null;
+/** Says that a host is enrolled, with the name and the condition of its VM. It shows nothing for other hosts. */
+export function EnrolledLabel({ of: host }: { readonly of: ManagedHost }) {
+  const [name, { condition }] = [vmNameOf(host), host];
+  if (name === undefined) return null;
   return (
     <div class="muted">
       enrolled
-      {enrolled.vm !== '' && (
+      {name !== '' && (
         <>
-          : <Text of={enrolled.vm} />
+          : <Text of={name} />
         </>
       )}
+      {condition && condition.code !== 'running' && ` (${conditionLabel(condition)})`}
     </div>
   );
 }

@@ -1,6 +1,7 @@
 import { profilePathOf } from '@metad/kv-store/internal/host-model';
 import type { ManagedProfile } from '@metad/metad-api/client';
 import { useState } from 'preact/hooks';
+import { enrollmentProfilesOf, readNetworksIfAllowed } from '../../shared/hosts/held-networks.ts';
 import { BootFiles } from '../hosts/boot-files.tsx';
 import { FileEditor, useFileDraft } from '../hosts/edit-boot-file.tsx';
 import { Removal } from '../hosts/edit-host.tsx';
@@ -9,15 +10,16 @@ import { type ProfileDraft, planProfileRemoval } from '../hosts/profile-plans.ts
 import { Pages } from '../parts/controls.tsx';
 import { Card, Facts, PageHead } from '../parts/layout.tsx';
 import { Empty, Loaded, Warnings } from '../parts/notice.tsx';
-import { count, DataLink, EnrolledLabel, MachineLink, Text } from '../parts/text.tsx';
+import { count, DataLink, EnrolledLabel, MachineLink, shortened, Text } from '../parts/text.tsx';
 import { useDraft } from '../state/drafts.ts';
 import { LINKS } from '../state/route.ts';
-import { hasScope } from '../state/scopes.ts';
+import { hasScope, mayAccess } from '../state/scopes.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 import { ProfileEditor } from './edit-profile.tsx';
 
 const PAGE_HOSTS = 20;
+const MAX_VALUES = 50;
 
 /** The page of one profile: its boot files, hosts and history, with their editors. */
 export function ProfilePage({ name }: { readonly name: string }) {
@@ -70,6 +72,7 @@ export function ProfilePage({ name }: { readonly name: string }) {
                   {fileEditor || (
                     <BootFiles owner={path} of={profile} mayChange={isAdmin} onEdit={setFileDraft} />
                   )}
+                  <Values path={path} />
                 </div>
                 <Details of={profile} />
               </div>
@@ -90,8 +93,14 @@ function Details({ of: { name, tenant, hosts } }: { readonly of: ManagedProfile 
   const [cursors, setCursors] = useState<readonly string[]>([]);
   const cursor = cursors.at(-1);
   const { value } = useRead(`${cursor} ${name}`, (options) =>
-    client.hosts.page({ ...options, profile: name, cursor, pageSize: PAGE_HOSTS }),
+    client.hosts.page({ ...options, profile: name, conditions: true, cursor, pageSize: PAGE_HOSTS }),
   );
+  const { value: networks = [] } = useRead('networks', ({ signal }) =>
+    readNetworksIfAllowed({ client, signal }),
+  );
+  const enrolling = networks
+    .filter((one) => enrollmentProfilesOf(one).includes(name))
+    .map((one) => (one.enroll?.includes(name) ? one.name : `${one.name} (by tag)`));
   const links = value?.items.map((host) => (
     <div key={host.name}>
       <MachineLink of={{ host: host.name, address: null, range: null }} />
@@ -104,10 +113,40 @@ function Details({ of: { name, tenant, hosts } }: { readonly of: ManagedProfile 
         rows={[
           ['Tenant', tenant && <Text key="tenant" of={tenant} />],
           ['Data', <DataLink key="data" path={profilePathOf(name)} />],
+          [
+            'Networks',
+            enrolling.length > 0 ? (
+              <a key="networks" href={LINKS.networks}>
+                {shortened(enrolling.join(', '))}
+              </a>
+            ) : null,
+          ],
           [hosts > PAGE_HOSTS ? count(hosts, 'host') : 'Hosts', hosts === 0 ? 'none' : links],
         ]}
       />
       <Pages cursors={cursors} next={value?.cursor ?? null} onChange={setCursors} />
+    </Card>
+  );
+}
+
+/** The first values of the profile. It shows nothing if there are none, or if the user may not read them. */
+function Values({ path }: { readonly path: string }) {
+  const { client, scopes } = useSession();
+  const { value } = useRead(path, async (options) =>
+    mayAccess(scopes, 'read', path)
+      ? await client.data.firstLeaves(path, { ...options, pageSize: MAX_VALUES })
+      : null,
+  );
+  if (!value?.leaves.length) return null;
+  return (
+    <Card title="Values">
+      <Facts
+        rows={value.leaves.map(([at, text]) => [
+          shortened(at.slice(path.length + 1)),
+          <Text key={at} of={text} />,
+        ])}
+      />
+      {!value.isComplete && <footer class="muted">The first {MAX_VALUES}. The page Data has all.</footer>}
     </Card>
   );
 }

@@ -31,6 +31,7 @@ export interface HostFilter {
   readonly query: string;
   readonly network: string;
   readonly tenant: string;
+  readonly profile: string;
   readonly state: StateFilter | '';
   readonly sort: RosterSort;
   readonly descending: boolean;
@@ -82,13 +83,14 @@ export const LINKS = {
     withQuery('#/history', { kind: kind === 'all' ? '' : kind, name, author }),
   version: (version: number) => `#/history/${version}`,
   hosts: (
-    { query: q, network, tenant, state, sort, descending }: Partial<HostFilter> = {},
+    { query: q, network, tenant, profile, state, sort, descending }: Partial<HostFilter> = {},
     cursors: readonly string[] = [],
   ) =>
     withQuery('#/hosts', {
       q,
       network,
       tenant,
+      profile,
       state,
       sort: sort === 'name' ? '' : sort,
       order: descending ? 'desc' : '',
@@ -144,6 +146,7 @@ function hostFilterOf(given: (parameter: string) => string): HostFilter {
     query: given('q'),
     network: given('network'),
     tenant: given('tenant'),
+    profile: given('profile'),
     state: STATE_FILTERS.find((one) => one === given('state')) ?? '',
     sort: HOST_LIST_SORTS.find((one) => one === given('sort')) ?? 'name',
     descending: given('order') === 'desc',

@@ -111,6 +111,7 @@ export async function apply(
   if (session.output === 'table' && reachReport.reach !== undefined)
     session.print(formatReachReport(reachReport, plan.parts.length > 1 ? 'at least' : 'about'));
   warnOf(plan.warnings, session);
+  warnOf(plan.spared.warnings, session);
   warnOf(previewWarnings, session);
   const willWrite = changes.length > 0 && !flags.dry_run;
   if (willWrite && !flags.yes) {
@@ -122,7 +123,14 @@ export async function apply(
   // The writes repeat the warnings of the preview, so only the new ones are printed.
   const writeWarnings = joinWarnings(nodeWarnings, results).slice(nodeWarnings.length);
   warnOf(writeWarnings, session);
-  const warnings = [...desired.warnings, ...plan.warnings, ...previewWarnings, ...writeWarnings];
+  const warnings = [
+    ...desired.warnings,
+    ...plan.warnings,
+    ...plan.spared.warnings,
+    ...previewWarnings,
+    ...writeWarnings,
+  ];
+  const unchanged = plan.spared.warnings.length > 0 ? 'Nothing else to change.' : 'Nothing to change.';
   session.show(
     {
       version: versions.at(-1) ?? null,
@@ -134,15 +142,13 @@ export async function apply(
       ...(fixedNames.length > 0 && { fixedNames }),
     },
     {
-      table: () => (changes.length === 0 ? 'Nothing to change.' : describeResults(results, willWrite)),
+      table: () => (changes.length === 0 ? unchanged : describeResults(results, willWrite)),
       value: () => versions.join('\n'),
     },
   );
-  if (flags.exit_code && changes.length > 0)
-    throw new CommandError(
-      `the cluster differs from the files in ${plural(changes.length, 'place')}`,
-      EXIT.differs,
-    );
+  const places = changes.length + plan.spared.differing;
+  if (flags.exit_code && places > 0)
+    throw new CommandError(`the cluster differs from the files in ${plural(places, 'place')}`, EXIT.differs);
   return willWrite || changes.length === 0;
 }
 

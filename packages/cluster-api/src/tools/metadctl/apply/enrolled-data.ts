@@ -1,6 +1,7 @@
 import { isAtOrBelow } from '@metad/kv-store';
-import { mayBeEnrolledName } from '@metad/kv-store/internal';
-import { isForbidden } from '../data/selection.ts';
+import { allNetworksOf, dataPathOf, mayBeEnrolledName } from '@metad/kv-store/internal';
+import { plural, printable } from '../../shared/text.ts';
+import { isForbidden, matcherOf } from '../data/selection.ts';
 import type { DesiredState } from '../desired-state/desired-state.ts';
 import { nullIfUnsupported } from '../framework/feature-level.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
@@ -43,4 +44,51 @@ export async function findSparedHosts(
     );
     return spared;
   }
+}
+
+/** What `--prune` would remove if no host were enrolled. */
+export interface Spared {
+  readonly warnings: readonly string[];
+  /** How many of the values differ from the files: these have data for their host, or `--prune` names that host. */
+  readonly differing: number;
+}
+
+const MAX_NAMED = 3;
+
+/** `prune` has paths and networks. `hosts` is the result of `findSparedHosts`. */
+export function describeSpared(
+  desired: DesiredState,
+  actual: ActualState,
+  prune: readonly string[],
+  hosts: ReadonlySet<string>,
+): Spared {
+  const isExcluded = matcherOf(desired.exclude);
+  const paths = [...(hosts.size === 0 ? [] : actual.values.keys())].filter(
+    (path) =>
+      hosts.has(possiblyEnrolledOwner(path)) &&
+      !desired.data.values.has(path) &&
+      !isExcluded(path) &&
+      prune.some((root) => isAtOrBelow(path, root)),
+  );
+  const differing = paths.filter((path) => {
+    const branch = dataPathOf(possiblyEnrolledOwner(path));
+    return desired.data.branches.has(branch) || prune.some((root) => isAtOrBelow(root, branch));
+  });
+  const records = [...actual.hosts.values()].filter(
+    (host) =>
+      host.enrolled &&
+      !desired.hosts.has(host.name) &&
+      allNetworksOf(host).every((one) => prune.includes(one)),
+  );
+  const named = (differing.length > 0 ? differing : paths).slice(0, MAX_NAMED).map(printable).join(', ');
+  const warnings: string[] = [];
+  if (paths.length > 0)
+    warnings.push(
+      `--prune spares ${plural(paths.length, 'value')} of enrolled hosts, such as ${named}; to remove one, use metadctl delete PATH, or list its host under "hosts" in the files`,
+    );
+  if (records.length > 0)
+    warnings.push(
+      `--prune spares ${plural(records.length, 'enrolled host')}; metadctl host prune removes those whose VM is gone`,
+    );
+  return { warnings, differing: differing.length };
 }

@@ -9,7 +9,7 @@ import type { DesiredState } from '../desired-state/desired-state.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import type { ActualState } from './actual-state.ts';
-import { findSparedHosts, possiblyEnrolledOwner } from './enrolled-data.ts';
+import { possiblyEnrolledOwner } from './enrolled-data.ts';
 import { checkExcludedItems } from './excluded-items.ts';
 import { PART_LIMITS, PHASE, type Step, unchanged } from './steps.ts';
 
@@ -63,12 +63,12 @@ interface AllChanges extends ChangeGroup {
 export async function planData(
   desired: DesiredState,
   actual: ActualState,
-  prune: readonly string[],
+  { prune, spared }: { readonly prune: readonly string[]; readonly spared: ReadonlySet<string> },
   session: ManageSession,
 ): Promise<(depth: number) => Map<string, Step[]>> {
   const { client, signal, warn } = session;
   checkExcludedItems(desired, actual.values).forEach(warn);
-  const changes = compare(desired, actual, prune, await findSparedHosts(desired, actual, prune, session));
+  const changes = compare(desired, actual, prune, spared);
   // A value must not be pruned only because the file that would state it is empty or was skipped.
   for (const { place: path } of changes.pruned) desired.expectSafeToPrune(`/data${path}`, path);
   const { values, branches, lists } = desired.data;

@@ -20,6 +20,7 @@ import { CommandError, EXIT } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { warningsOfUnreached } from '../hosts/unreached-networks.ts';
 import { type ActualState, type ReadScope, readActualState, rootsOf } from './actual-state.ts';
+import { describeSpared, findSparedHosts, type Spared } from './enrolled-data.ts';
 import { planData } from './plan-data.ts';
 import { HostPlanner, stepOf } from './plan-hosts.ts';
 import { planProfiles, prunedProfilePaths } from './plan-profiles.ts';
@@ -75,6 +76,7 @@ export interface Plan {
   /** The version at which the cluster was read for this plan. */
   readonly version: number;
   readonly parts: readonly Part[];
+  readonly spared: Spared;
   readonly warnings: readonly string[];
 }
 
@@ -136,7 +138,8 @@ export async function makePlan(
     ...hostSteps,
     ...planRanges(desired, actual, fullyPrunedNetworks),
   ];
-  const dataStepsAt = await planData(desired, actual, prunedPaths, session);
+  const spared = await findSparedHosts(desired, actual, prunedPaths, session);
+  const dataStepsAt = await planData(desired, actual, { prune: prunedPaths, spared }, session);
   const stepsAt = (depth: number) => mergeSteps(recordSteps, dataStepsAt(depth));
   // The changes of the data are grouped by branches with two segments, such as /nodes/web-1.
   let steps = stepsAt(2);
@@ -165,6 +168,7 @@ export async function makePlan(
   });
   return {
     version: actual.version,
+    spared: describeSpared(desired, actual, options.prune, spared),
     parts: [...early, ...batches, ...late, ...last],
     warnings: [
       ...planner.warnings,

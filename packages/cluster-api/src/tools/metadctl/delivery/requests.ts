@@ -10,7 +10,7 @@ import {
   withClient,
 } from '../framework/manage-command.ts';
 import { formatTable } from '../framework/output.ts';
-import { selectHost } from '../hosts/find-host.ts';
+import { OR_BY_VM, selectHost } from '../hosts/find-host.ts';
 import { suggestHosts } from './suggest-hosts.ts';
 
 interface RequestFlags {
@@ -82,7 +82,7 @@ async function readRequests(
   return await client.audience.requests({ host: text, limit, signal }).catch(async (error: unknown) => {
     if (statusOf(error) !== 404) throw error;
     if (clientInAnySpelling(text) !== null) return await readByAddress();
-    const { host } = await selectHost(text, session);
+    const { host } = await selectHost(text, session, OR_BY_VM);
     return await client.audience.requests({ host: host.name ?? text, limit, signal });
   });
 }

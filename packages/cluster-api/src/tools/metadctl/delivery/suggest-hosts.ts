@@ -2,30 +2,51 @@ import { isMacClient } from '@metad/kv-store/internal/host-model';
 import type { GuestRequest } from '@metad/metad-api/client';
 import { addressOf, canonicalClient, isBootFile } from '@metad/metad-api/internal';
 import { enrollmentAdvice } from '@metad/metad-api/internal/not-enrolled';
+import { conditionLines } from '../../shared/hosts/conditions.ts';
 import { hostNameFor } from '../../shared/hosts/vm-names.ts';
 import { printable, shellWord } from '../../shared/text.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
+import { readCondition } from '../hosts/find-host.ts';
 
 const REBOOT = 'Then reboot a VM that has stopped waiting for its boot files, as Debian 12 does.';
 
-/**
- * Returns the lines that show how to make hosts of the unknown NICs. A VM's owner may choose its name, and `host add`
- * gives a NIC the data of an existing host. So a command with a name that is taken is only a comment.
- */
+/** Returns the lines that show how to give the unknown NICs their hosts. */
 export async function suggestHosts(
   requests: readonly GuestRequest[],
-  { client, signal }: ManageSession,
+  session: ManageSession,
 ): Promise<string[]> {
   // An invited learner may report any text as an address. Valid names and addresses need no quotes in a shell.
   const nics = requests.filter(({ address }) => canonicalClient(address) === address && isMacClient(address));
-  // Such a VM may have a host already, and a second one would set it up anew. A NIC has a row for each reason.
-  const toBind = new Set(
-    nics.filter((request) => enrollmentAdvice(request)?.mayHaveHost).map(({ address }) => address),
+  // A host from `host add` would lack the network's profiles, or be the VM's second. A NIC has a row for each reason.
+  const enrolling = new Set(nics.filter(enrollmentAdvice).map(({ address }) => address));
+  const others = nics.filter(({ address }) => !enrolling.has(address));
+  return [...(await suggestRemedies(nics, session)), ...(await suggestNew(others, session))];
+}
+
+async function suggestRemedies(nics: readonly GuestRequest[], session: ManageSession): Promise<string[]> {
+  const commands = nics.flatMap(({ address, notEnrolled }) =>
+    notEnrolled?.cause === 'notAsked' ? `  metadctl host enroll ${address}` : [],
   );
+  const lines =
+    commands.length === 0 ? [] : ['', "To give a VM a host with its network's profiles:", ...commands];
+  for (const host of new Set(nics.flatMap(({ notEnrolled }) => notEnrolled?.host ?? []))) {
+    const condition = await readCondition(host, session, 'local');
+    if (condition?.remedy) lines.push('', ...conditionLines(host, condition));
+  }
+  return lines;
+}
+
+/**
+ * A VM's owner may choose its name, and `host add` gives a NIC the data of an existing host. So a command with a name that
+ * is taken is only a comment.
+ */
+async function suggestNew(
+  nics: readonly GuestRequest[],
+  { client, signal }: ManageSession,
+): Promise<string[]> {
   const suggested = new Set<string>();
   const lines: string[] = [];
   for (const { address, path, vm = '', uuid } of nics) {
-    if (toBind.has(address)) continue;
     const options = { consistency: 'local', signal } as const;
     // The MAC address of another VM's enrolled host is listed too. Its note has the remedy.
     if ((await client.hosts.page({ address, pageSize: 1, ...options })).items.length > 0) continue;

@@ -31,6 +31,7 @@ export const OTHER_FIELDS = {
     'name',
     'id',
     'enrolled',
+    'condition',
     'addresses',
     'macs',
     'mapping',
@@ -113,6 +114,7 @@ const BY_TYPE = {
   seconds: orNull(SECONDS),
   session: SESSION,
   switch: SWITCH,
+  text: MEMBER_SCHEMAS.text,
 };
 export const NETWORK_SCHEMAS = Object.fromEntries(
   NETWORK_SETTINGS.map(([name, { type }]) => [name, BY_TYPE[type]]),

@@ -28,6 +28,8 @@ interface Plan {
   readonly differences: readonly Difference[];
   /** Asks the user even if little is removed. */
   readonly needsConsent?: boolean;
+  /** Replaces "Nothing to change.", for a plan that spares something. */
+  readonly whenUnchanged?: string;
   /** Replaces the question that counts the values. */
   readonly consentQuestion?: string;
   /**
@@ -218,9 +220,11 @@ function showResult(
   );
 }
 
-function resultText({ differences, reachReport = {} }: Plan, result: WriteResult | null): string {
-  if (result === null)
-    return differences.length === 0 ? 'Nothing to change.' : formatReachReport(reachReport);
+function resultText(
+  { differences, reachReport = {}, whenUnchanged = 'Nothing to change.' }: Plan,
+  result: WriteResult | null,
+): string {
+  if (result === null) return differences.length === 0 ? whenUnchanged : formatReachReport(reachReport);
   // `from` is undefined if the old value could not be read. Such a write may have changed nothing, and then returns the
   // version of an earlier write. The advice to undo that version would be wrong.
   const mayBeUnchanged = differences.some(({ from }) => from === undefined);

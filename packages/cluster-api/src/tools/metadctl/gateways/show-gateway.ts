@@ -9,6 +9,7 @@ import {
   faultOf,
   isStatusUnavailable,
   labelOf,
+  nicStateOf,
   shortDigest,
   stateOf,
   summaryOf,
@@ -104,8 +105,10 @@ function statusCells(status: GatewayStatus): string[] {
 
 export function formatGateway(gateway: GatewayDetails): string {
   const facts = factsOf(gateway).map(([label, text]) => [`  ${label.toLowerCase()}:`, text]);
-  const nics = gateway.nics.map(({ vm, mac, network, tap, state, host, reason }) =>
-    [vm, mac, network, host, state, tap, reason].map((cell) => printable(cell || '-')),
+  const nics = gateway.nics.map((nic) =>
+    [nic.vm, nic.mac, nic.network, nic.host, nicStateOf(nic), nic.tap, nic.reason].map((cell) =>
+      printable(cell || '-'),
+    ),
   );
   const warnings = gateway.problems
     .map((problem) => faultOf(gateway, problem))

@@ -21,7 +21,7 @@ import {
   withClient,
 } from '../framework/manage-command.ts';
 import { formatTable } from '../framework/output.ts';
-import { HOST_ARGUMENT, type SelectedHost, selectHost } from './find-host.ts';
+import { HOST_ARGUMENT, OR_BY_VM, type SelectedHost, selectHost } from './find-host.ts';
 import { filesWithOrigins } from './profiles.ts';
 
 // The terms of the output. A grant is the mapping and the access rules of an address. A mapping key with layers merges
@@ -35,7 +35,7 @@ export function explainCommand(options: ProgramOptions): Command {
     .argument('[path]', 'Path that the host reads. Default: everything that it may see')
     .action((name: string, path: string | undefined, _flags: unknown, command: Command) =>
       withClient(command, options, async (session) => {
-        const { host, addressGrants } = expectAddress(await selectHost(name, session));
+        const { host, addressGrants } = expectAddress(await selectHost(name, session, OR_BY_VM));
         const views: ClientView[] = [];
         for (const one of addressGrants) views.push(await readView(host, one, path, session));
         if (session.output === 'value') for (const view of views) warnOfRefusals(view, session);
@@ -68,7 +68,7 @@ export async function addressToAsk(text: string, session: ManageSession): Promis
 async function findAddress(text: string, session: ManageSession): Promise<string | undefined> {
   const address = canonicalClient(text);
   if (address !== null && !address.includes('@')) return address;
-  const { addressGrants } = expectAddress(await selectHost(text, session));
+  const { addressGrants } = expectAddress(await selectHost(text, session, OR_BY_VM));
   // A host with a MAC address asks through a gateway, and only that client is shown its NICs.
   const first = (addressGrants.find((one) => isMacClient(one.address)) ?? addressGrants[0])?.address;
   if (grantsDiffer(addressGrants))

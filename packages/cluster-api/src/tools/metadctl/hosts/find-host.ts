@@ -1,6 +1,7 @@
-import type { HostListOptions } from '@metad/metad-api/client';
+import type { HostCondition, HostListOptions, ManagedHost } from '@metad/metad-api/client';
 import { canonicalClient, clientInAnySpelling } from '@metad/metad-api/internal';
 import type { Grant, Target } from '../../shared/grant.ts';
+import { vmNameOf } from '../../shared/hosts/conditions.ts';
 import {
   type AddressGrant,
   exists,
@@ -35,11 +36,21 @@ const MAX_LABEL_CHARACTERS = 1024;
 
 export const HOST_ARGUMENT = ['<host>', 'Name, address or id'] as const;
 
+/** A VM's owner chooses its name. So only a command that shows or waits may pass this. */
+export const OR_BY_VM = { takesVmName: true };
+
+/** No host has this name, and neither has the VM of one. */
+export class UnknownName extends CommandError {}
+
 /**
  * Finds a host by its name, its id or an address. A MAC address without colons may also be a name, and the name wins.
  * Throws a CommandError for an unknown name, but not for an address.
  */
-export async function selectHost(text: string, session: ManageSession): Promise<SelectedHost> {
+export async function selectHost(
+  text: string,
+  session: ManageSession,
+  { takesVmName = false } = {},
+): Promise<SelectedHost> {
   const address = canonicalClient(text);
   if (address !== null) return selectAddress(address, session);
   const hostByName = await readHost(text, session);
@@ -54,28 +65,57 @@ export async function selectHost(text: string, session: ManageSession): Promise<
     // The node's release has no MAC addresses, so the text can only be a name.
     if (!(error instanceof CommandError)) throw error;
   }
-  const advice =
-    (!hostByName.isLegacyCluster && (await describeLabel(text, session))) ||
-    'metadctl host list shows all hosts';
-  throw new CommandError(`no host is called "${printable(text)}"; ${advice}`, EXIT.notFound);
+  const named = hostByName.isLegacyCluster ? [] : await findByVmName(text, session);
+  // A VM that is unreported or transient may be deleted, and a new one may have its name.
+  const [only, ...others] = named.filter(
+    ({ condition }) => condition?.vm?.own && condition.code !== 'transient',
+  );
+  if (takesVmName && only !== undefined && others.length === 0) {
+    process.stderr.write(`The VM "${printable(text)}" has the host ${printable(only.name)}.\n`);
+    return selectHost(only.name, session);
+  }
+  const message = `no host is called "${printable(text)}"; ${describeNamed(named) ?? 'metadctl host list shows all hosts'}`;
+  throw new (only === undefined ? UnknownName : CommandError)(message, EXIT.notFound);
 }
 
-/**
- * Names the enrolled hosts whose VM had this name. Returns null if there is none, or if the credential may not list
- * hosts. The owner of a VM chooses that label, so it never selects a host.
- */
-export async function describeLabel(text: string, { client, signal }: ManageSession): Promise<string | null> {
-  if (text === '' || text.length > MAX_LABEL_CHARACTERS) return null;
-  const names: string[] = [];
+/** Finds no host if the credential may not list hosts. */
+async function findByVmName(text: string, { client, signal }: ManageSession): Promise<ManagedHost[]> {
+  if (text === '' || text.length > MAX_LABEL_CHARACTERS) return [];
+  const hosts: ManagedHost[] = [];
   try {
-    for await (const { name, enrolled } of client.hosts.list({ search: text, signal }))
-      if (enrolled?.vm === text) names.push(name);
+    for await (const host of client.hosts.list({ search: text, conditions: true, signal }))
+      if (vmNameOf(host) === text) hosts.push(host);
   } catch (error) {
     if (statusOf(error) !== 403) throw error;
   }
+  return hosts;
+}
+
+/** Names the enrolled hosts whose VM has this name. Returns null if there is none. */
+export async function describeLabel(text: string, session: ManageSession): Promise<string | null> {
+  return describeNamed(await findByVmName(text, session));
+}
+
+function describeNamed(hosts: readonly ManagedHost[]): string | null {
+  const names = hosts.map(({ name }) => name);
   if (names.length === 0) return null;
   const more = names.length > MAX_NAMED ? ` and ${names.length - MAX_NAMED} more` : '';
   return `that is the name of the VM of ${names.slice(0, MAX_NAMED).join(', ')}${more}`;
+}
+
+export async function readCondition(
+  name: string,
+  { client, signal }: ManageSession,
+  consistency?: 'local',
+): Promise<HostCondition | undefined> {
+  const { items } = await client.hosts.page({
+    prefix: name,
+    pageSize: 1,
+    conditions: true,
+    consistency,
+    signal,
+  });
+  return items.find((host) => host.name === name)?.condition;
 }
 
 async function selectAddress(address: string, session: ManageSession): Promise<SelectedHost> {
@@ -88,8 +128,12 @@ async function selectAddress(address: string, session: ManageSession): Promise<S
 }
 
 /** Like `selectHost`, but also throws for an unknown address. */
-export async function selectExistingHost(text: string, session: ManageSession): Promise<SelectedHost> {
-  const selected = await selectHost(text, session);
+export async function selectExistingHost(
+  text: string,
+  session: ManageSession,
+  how?: typeof OR_BY_VM,
+): Promise<SelectedHost> {
+  const selected = await selectHost(text, session, how);
   if (exists(selected.host)) return selected;
   throw new CommandError(
     `${text} has neither a mapping nor rules; add it with metadctl host add NAME ${text}`,

@@ -21,6 +21,7 @@ import { editCommand } from './host-edit.ts';
 import { TAKE_OVER } from './host-flags.ts';
 import { listCommand } from './host-list.ts';
 import { pruneCommand } from './host-prune.ts';
+import { enrollCommand, reattachCommand } from './host-remedies.ts';
 import { removeCommand } from './host-remove.ts';
 import { REPORT_COMMANDS } from './host-reports.ts';
 import { showCommand } from './host-show.ts';
@@ -35,6 +36,8 @@ export function hostCommand(options: ProgramOptions): Command {
     editCommand,
     removeCommand,
     pruneCommand,
+    enrollCommand,
+    reattachCommand,
     bindCommand,
     releaseCommand,
     ...REPORT_COMMANDS,

@@ -9,8 +9,8 @@ import { isHostName } from '../framework/argument-parsers.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { withoutControls } from '../framework/output.ts';
 
-// The formats of `host list --format`: a CSV table that `apply` can read back, and an Ansible inventory. A host is the
-// cluster's record of a machine, and its data lie at /nodes/NAME. That path has nothing to do with the nodes of the
+// The formats of `host list --format`: a CSV table that `apply` can read back, an Ansible inventory, and an ssh_config.
+// A host is the cluster's record of a machine, and its data lie at /nodes/NAME. That path has nothing to do with the nodes of the
 // cluster.
 
 /** A host with the addresses to list. */
@@ -18,6 +18,8 @@ export interface ListedHost {
   readonly name: string;
   /** The name of its VM, if it is enrolled. */
   readonly label: string | undefined;
+  /** The default host name of its guest, if it is enrolled. The VM's owner has chosen it. */
+  readonly guestName: string | undefined;
   /** Each is an IP or MAC address, with `@NETWORK` outside the default network. The IP addresses come first. */
   readonly addresses: readonly string[];
 }
@@ -36,11 +38,12 @@ type Cells = ReadonlyMap<string, ReadonlyMap<string, string>>;
  * slash.
  */
 export async function hostPrinter(
-  format: 'csv' | 'ansible',
+  format: 'csv' | 'ansible' | 'ssh',
   columns: readonly string[],
   hasLabels: boolean,
   session: ManageSession,
 ): Promise<HostPrinter> {
+  if (format === 'ssh') return sshPrinter(session);
   const cells = await readCells(columns, session);
   const printerOf = format === 'csv' ? csvPrinter : inventoryPrinter;
   if (!hasLabels || columns.includes(LABEL_COLUMN)) return printerOf(columns, cells, session);
@@ -141,6 +144,27 @@ function ansibleText(value: string): string {
   return /[{[]|#jinja2/.test(value) ? `!unsafe ${quoted}` : quoted;
 }
 
+/**
+ * A guest's name may lead to any machine. So ssh must find the key that this host has reported, and must not share a
+ * connection that was opened for another.
+ */
+function sshOptionsOf(host: string): string[] {
+  return [`HostKeyAlias=${host}`, 'StrictHostKeyChecking=yes', `ControlPath=~/.ssh/metad-${host}-%r`];
+}
+
+/** Makes ssh reach each host by the host's name. */
+function sshPrinter({ print, warn }: ManageSession): HostPrinter {
+  const add = (hosts: readonly ListedHost[]): void => {
+    for (const { name, guestName, addresses } of hosts) {
+      const target = addresses.find((one) => !isMacClient(one))?.split('@')[0] ?? guestName ?? name;
+      const options = guestName === undefined ? [] : sshOptionsOf(name);
+      if (isHostName(name)) print([`Host ${name}`, `HostName=${target}`, ...options].join('\n  '));
+      else warn(`left out ${JSON.stringify(name)}: ssh could take this name for a pattern`);
+    }
+  };
+  return { add, end: () => undefined };
+}
+
 /** A YAML inventory with a group for each network. */
 function inventoryPrinter(
   columns: readonly string[],
@@ -155,7 +179,7 @@ function inventoryPrinter(
   print('all:\n  hosts:');
   return {
     add(hosts) {
-      const lines = hosts.flatMap(({ name, addresses: [first, ...others] }) => {
+      const lines = hosts.flatMap(({ name, guestName, addresses: [first, ...others] }) => {
         if (first === undefined) return [];
         if (!isHostName(name)) {
           warn(`left out ${JSON.stringify(name)}: Ansible could take this name for a pattern`);
@@ -164,10 +188,15 @@ function inventoryPrinter(
         for (const group of [first, ...others].map(networkNameOf))
           groups.set(group, (groups.get(group) ?? new Set()).add(name));
         // Ansible connects to the first IP address, without its `@NETWORK`, or else resolves the name.
-        const [ip] = first.split('@');
+        const target = isMacClient(first) ? guestName : first.split('@')[0];
+        const checks = [
+          '      ansible_host_key_checking: true',
+          `      ansible_ssh_common_args: "-o ${sshOptionsOf(name).join(' -o ')}"`,
+        ];
         return [
           `    "${name}":`,
-          ...(isMacClient(first) ? [] : [`      ansible_host: "${ip}"`]),
+          ...(target ? [`      ansible_host: "${target}"`] : []),
+          ...(guestName && isMacClient(first) ? checks : []),
           ...[...(cells.get(name) ?? [])].map(variable),
         ];
       });

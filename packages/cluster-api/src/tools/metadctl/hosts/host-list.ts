@@ -1,9 +1,10 @@
 import { canonicalPath } from '@metad/kv-store';
 import { DEFAULT_NETWORK, networkNameOf } from '@metad/kv-store/internal';
 import type { RebootState, RosterHost, StateFilter } from '@metad/metad-api/client';
-import { REBOOT_STATES, STATE_FILTERS } from '@metad/metad-api/internal';
+import { guestNameOf, REBOOT_STATES, STATE_FILTERS } from '@metad/metad-api/internal';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { grantOf } from '../../shared/grant.ts';
+import { conditionLabel, vmNameOf } from '../../shared/hosts/conditions.ts';
 import { readNetworksIfAllowed } from '../../shared/hosts/held-networks.ts';
 import { type AddressGrant, firstGrant, type Host, hostOf, nameIn } from '../../shared/hosts/host.ts';
 import { describeReboot } from '../../shared/hosts/reboots.ts';
@@ -43,7 +44,7 @@ interface ListFlags {
   readonly reboot?: RebootState;
   readonly limit?: number;
   readonly cursor?: ListPosition;
-  readonly format?: 'csv' | 'ansible';
+  readonly format?: 'csv' | 'ansible' | 'ssh';
   readonly column?: readonly string[];
 }
 
@@ -81,10 +82,10 @@ export function listCommand(options: ProgramOptions): Command {
     .option('--limit <number>', 'Maximum number of hosts', parseLimit)
     .option('--cursor <cursor>', 'Continue a list that --limit has ended', parsePosition)
     .addOption(
-      new Option('--format <format>', 'Print a table for spreadsheets and apply, or an inventory').choices([
-        'csv',
-        'ansible',
-      ]),
+      new Option(
+        '--format <format>',
+        'Print a table for spreadsheets and apply, an inventory, or an ssh_config',
+      ).choices(['csv', 'ansible', 'ssh']),
     )
     .option(
       '--column <key>',
@@ -100,6 +101,8 @@ async function listHosts(flags: ListFlags, session: ManageSession): Promise<void
   if (flags.profile !== undefined) await readExistingProfile(flags.profile, session);
   if (flags.column !== undefined && flags.format === undefined)
     throw new CommandError('--column needs --format', EXIT.usage);
+  if (flags.column !== undefined && flags.format === 'ssh')
+    throw new CommandError('--format ssh has no columns', EXIT.usage);
   let printer: Awaited<ReturnType<typeof printerFor>> | undefined;
   let left = flags.limit ?? Number.POSITIVE_INFINITY;
   let position: ListPosition | null = flags.cursor ?? { list: 'hosts', cursor: null };
@@ -159,7 +162,8 @@ async function printerFor(flags: ListFlags, hasLabels: boolean, session: ManageS
         : [
             {
               name,
-              label: record?.enrolled?.vm,
+              label: record ? vmNameOf(record) : undefined,
+              guestName: record?.enrolled && (guestNameOf(record.enrolled) || name),
               addresses: inNetwork(addressGrants, networkFilter).map(({ address }) => address),
             },
           ];
@@ -169,7 +173,7 @@ async function printerFor(flags: ListFlags, hasLabels: boolean, session: ManageS
     'NAME',
     'ADDRESS',
     ...(flags.reboot ? ['VM', 'UUID', 'REBOOT'] : GRANT_HEADINGS),
-    ...(hasLabels ? ['ENROLLED VM'] : []),
+    ...(hasLabels ? ['CONDITION', 'ENROLLED VM'] : []),
   ]);
   const isFiltered =
     (flags.prefix ??
@@ -209,7 +213,17 @@ async function readPage(
     };
   }
   const page = await nullIfUnsupported(
-    client.hosts.page({ prefix, search, network, profile, instanceId, cursor, pageSize, signal }),
+    client.hosts.page({
+      prefix,
+      search,
+      network,
+      profile,
+      instanceId,
+      conditions: true,
+      cursor,
+      pageSize,
+      signal,
+    }),
   );
   if (page === null) return { hosts: await readHostsBelowLevel3(flags, session), next: null };
   const hosts = page.items.map((record) => hostOf(record, page.version));
@@ -221,8 +235,8 @@ async function readPage(
 }
 
 /**
- * Reads a page of `/v1/roster`, which can filter by tenant, state and reboot. It has no filters by prefix, profile or
- * instance id, so those are applied here.
+ * Reads a page of `/v1/roster`, which can filter by tenant, state and reboot. The filters by prefix, profile and
+ * instance id are applied here.
  */
 async function readPageWithStates(
   cursor: string | null,
@@ -291,7 +305,8 @@ function inNetwork(
 
 /** Returns one list entry for each address of a host, or a single entry if it has no address. */
 function entriesOf(host: Host, { network, reboot }: ListFlags, hasLabels: boolean) {
-  const vm = reboot && (host.record as RosterHost | null)?.vm;
+  const { record } = host;
+  const vm = reboot && (record as RosterHost | null)?.vm;
   const vmCells = () =>
     [vm ? `${vm.name} on ${vm.gateway}` : '-', vm?.uuid ?? '-', describeReboot(vm)].map(printable);
   const addressGrants = inNetwork(host.addressGrants, network);
@@ -301,7 +316,12 @@ function entriesOf(host: Host, { network, reboot }: ListFlags, hasLabels: boolea
       printable(host.name ?? '-'),
       grant?.address ?? '-',
       ...(reboot ? vmCells() : grantCells(grant ?? firstGrant(host))),
-      ...(hasLabels ? [printable(host.record?.enrolled?.vm || '-')] : []),
+      ...(hasLabels
+        ? [
+            record?.condition ? conditionLabel(record.condition) : '-',
+            printable((record && vmNameOf(record)) || '-'),
+          ]
+        : []),
     ];
     return { document: { ...document, ...(vm && { vm }) }, cells, value: grant?.address ?? null };
   });

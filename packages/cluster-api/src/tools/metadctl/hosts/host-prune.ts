@@ -1,6 +1,7 @@
 import type { OrphanList } from '@metad/metad-api/client';
 import type { Command } from 'commander';
 import { enrolledText } from '../../shared/differences.ts';
+import { conditionLines } from '../../shared/hosts/conditions.ts';
 import { plural, printable } from '../../shared/text.ts';
 import { targetOf } from '../../shared/values.ts';
 import { parseNetwork } from '../framework/argument-parsers.ts';
@@ -32,6 +33,7 @@ async function prune(flags: PruneFlags, session: ManageSession): Promise<void> {
   const list = await askGateways(flags, session);
   const hosts = list.hosts.slice(0, MAX_PRUNED);
   const left = list.hosts.length - hosts.length;
+  const { doubtful = [], uuidsOnly = [] } = list;
   if (session.output === 'table') {
     session.print(`Enrolled hosts whose VM is gone: ${list.hosts.length} of ${list.enrolled}.`);
     const rows = hosts.map(({ name, enrolled: { network, uuid, vm } }) => [
@@ -41,10 +43,23 @@ async function prune(flags: PruneFlags, session: ManageSession): Promise<void> {
       printable(vm),
     ]);
     if (rows.length > 0) session.print(`${formatTable([['NAME', 'NETWORK', 'UUID', 'VM'], ...rows])}\n`);
+    if (doubtful.length > 0) session.print(`Doubtful hosts, which stay: ${doubtful.length}.`);
+    for (const { name, condition } of doubtful) session.print(conditionLines(name, condition).join('\n'));
   }
+  const warnings =
+    left > 0 ? [`one write removes ${MAX_PRUNED} hosts; run this again for the other ${left}`] : [];
+  if (hosts.length > 0 && uuidsOnly.length > 0)
+    warnings.push(
+      `the gateway ${uuidsOnly[0]} lists only UUIDs, so a stopped VM there looks gone if it is transient or has another UUID; upgrade it, or check the list`,
+    );
+  if (session.output !== 'table')
+    warnings.push(
+      ...doubtful.map(({ name, condition }) => `${name} is doubtful, and stays: ${condition.message}`),
+    );
   const plan: PlannedWrite = {
     ...planPruning(hosts, list.version),
-    warnings: left > 0 ? [`one write removes ${MAX_PRUNED} hosts; run this again for the other ${left}`] : [],
+    warnings,
+    ...(doubtful.length > 0 && { whenUnchanged: 'No host was removed.' }),
     consentQuestion: `Remove ${plural(hosts.length, 'host')}, with all data and files?`,
     // A VM may have been restored while the user was thinking.
     afterConsent: async () => {

@@ -3,6 +3,7 @@ import type { HostReport } from '@metad/metad-api/client';
 import { addressOf, canonicalClient } from '@metad/metad-api/internal';
 import { type Command, Option } from 'commander';
 import { duration, formatMs } from '../../../common/values/values.ts';
+import { readNetworksIfAllowed } from '../../shared/hosts/held-networks.ts';
 import { printable } from '../../shared/text.ts';
 import { parseNetwork } from '../framework/argument-parsers.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
@@ -16,7 +17,7 @@ import {
 } from '../framework/manage-command.ts';
 import { formatTable } from '../framework/output.ts';
 import { waitUntil } from '../framework/progress.ts';
-import { HOST_ARGUMENT, selectExistingHost } from './find-host.ts';
+import { HOST_ARGUMENT, OR_BY_VM, selectExistingHost, UnknownName } from './find-host.ts';
 
 const WAIT_MS = { standard: 600_000, min: 1000, max: 86_400_000 };
 
@@ -34,7 +35,8 @@ function waitCommand(options: ProgramOptions): Command {
     )
     .action((text: string, flags: { password?: true; timeout: number }, command: Command) =>
       withClient(command, options, async (session) => {
-        const name = await nameOf(text, session);
+        const endsAt = performance.now() + flags.timeout;
+        const name = await awaitName(text, flags.timeout, session);
         const part = flags.password ? 'password' : 'boot';
         const findObstacle = (report: HostReport): string | null => {
           if (report[part] !== null) return null;
@@ -42,11 +44,10 @@ function waitCommand(options: ProgramOptions): Command {
           return `${printable(name)} has not reported its ${part}`;
         };
         // One read may take as long as the whole wait, so that the command outlasts a lost quorum.
-        const endsAt = performance.now() + flags.timeout;
         const read = () => readReport(name, session, Math.max(endsAt - performance.now(), LAST_READ_MS));
         const report = await waitUntil(read, findObstacle, {
           signal: session.signal,
-          patienceMs: flags.timeout,
+          patienceMs: endsAt - performance.now(),
           giveUp: (obstacle) => new CommandError(`${obstacle} within ${formatMs(flags.timeout)}`),
         });
         showReport(report, session);
@@ -56,12 +57,31 @@ function waitCommand(options: ProgramOptions): Command {
 
 const LAST_READ_MS = 5000;
 
+/** A VM that has just started has no host yet. So if a network enrolls, an unknown name is worth the wait. */
+async function awaitName(text: string, patienceMs: number, session: ManageSession): Promise<string> {
+  const read = () =>
+    nameOf(text, session, OR_BY_VM).catch(async (error: unknown) => {
+      if (error instanceof UnknownName && (await readNetworksIfAllowed(session)).some(({ enroll }) => enroll))
+        return '';
+      throw error;
+    });
+  return await waitUntil(
+    read,
+    (name) => (name === '' ? `no host or enrolled VM is called "${printable(text)}"` : null),
+    {
+      signal: session.signal,
+      patienceMs,
+      giveUp: (obstacle) => new CommandError(`${obstacle} after ${formatMs(patienceMs)}`, EXIT.notFound),
+    },
+  );
+}
+
 function reportCommand(options: ProgramOptions): Command {
   return manageCommand('report', 'Show what a host has reported.')
     .argument(...HOST_ARGUMENT)
     .action((text: string, _flags: unknown, command: Command) =>
       withClient(command, options, async (session) =>
-        showReport(await readReport(await nameOf(text, session), session), session),
+        showReport(await readReport(await nameOf(text, session, OR_BY_VM), session), session),
       ),
     );
 }
@@ -71,7 +91,7 @@ function passwordCommand(options: ProgramOptions): Command {
     .argument(...HOST_ARGUMENT)
     .action((text: string, _flags: unknown, command: Command) =>
       withClient(command, options, async (session) => {
-        const { name, password } = await readReport(await nameOf(text, session), session);
+        const { name, password } = await readReport(await nameOf(text, session, OR_BY_VM), session);
         if (password === null)
           throw new CommandError(`${printable(name)} has not reported a password`, EXIT.notFound);
         const print = () => printable(password.encrypted);
@@ -146,9 +166,9 @@ function knownHostsOf(
   return names.length === 0 ? [] : (boot?.keys ?? []).map((key) => ({ names, key }));
 }
 
-async function nameOf(text: string, session: ManageSession): Promise<string> {
+async function nameOf(text: string, session: ManageSession, how?: typeof OR_BY_VM): Promise<string> {
   await expectLevel('a report', session);
-  const { name } = (await selectExistingHost(text, session)).host;
+  const { name } = (await selectExistingHost(text, session, how)).host;
   if (name === null) throw new CommandError(`${text} belongs to no host`, EXIT.notFound);
   return name;
 }

@@ -1,10 +1,11 @@
 import { allNetworksOf } from '@metad/kv-store/internal';
 import type { HostVm, ManagedHost } from '@metad/metad-api/client';
-import { hostnameOf } from '@metad/metad-api/internal';
+import { guestNameOf } from '@metad/metad-api/internal';
 import { HOST_MEMBERS, membersOf } from '@metad/metad-api/internal/host-members';
 import type { Command } from 'commander';
 import { enrolledText } from '../../shared/differences.ts';
 import { type Grant, releasedGrantsOf } from '../../shared/grant.ts';
+import { conditionLabel, conditionLines } from '../../shared/hosts/conditions.ts';
 import { type AddressGrant, firstGrant, grantsDiffer, type Host } from '../../shared/hosts/host.ts';
 import { identityFields } from '../../shared/hosts/host-changes.ts';
 import { withProfileKey } from '../../shared/hosts/profile-changes.ts';
@@ -17,7 +18,7 @@ import {
   withClient,
 } from '../framework/manage-command.ts';
 import { formatTable } from '../framework/output.ts';
-import { HOST_ARGUMENT, selectExistingHost } from './find-host.ts';
+import { HOST_ARGUMENT, OR_BY_VM, readCondition, selectExistingHost } from './find-host.ts';
 import { formatGrant, shownGrant } from './grant-output.ts';
 import { formatLastRequest, type LastRequest, readLastRequest } from './last-request.ts';
 import { filesWithOrigins } from './profiles.ts';
@@ -28,8 +29,10 @@ export function showCommand(options: ProgramOptions): Command {
     .argument(...HOST_ARGUMENT)
     .action((text: string, _flags: unknown, command: Command) =>
       withClient(command, options, async (session) => {
-        const { host: listed, addressGrants } = await selectExistingHost(text, session);
-        const host = { ...listed, record: await withBootDetails(listed, session) };
+        const { host: listed, addressGrants } = await selectExistingHost(text, session, OR_BY_VM);
+        const record = await withBootDetails(listed, session);
+        const condition = record && (await readCondition(record.name, session));
+        const host = { ...listed, record: condition ? { ...record, condition } : record };
         const warnings = [...(host.record?.warnings ?? []), ...(host.record?.macWarnings ?? [])];
         const [last, vm] = await Promise.all([readLastRequest(host, session), readVm(host, session)]);
         const risk = vm?.reboot === 'at-risk' ? [`${REBOOT_RISK}; ${vm.remedy}`] : [];
@@ -44,6 +47,7 @@ export function showCommand(options: ProgramOptions): Command {
             [
               formatHost(host, { last, vm }),
               ...[...warnings, ...risk].map((one) => `warning: ${printable(one)}`),
+              ...(condition?.remedy ? ['', ...conditionLines(host.name ?? '', condition)] : []),
             ].join('\n'),
           value: () => addressGrants.map(({ address }) => address).join('\n'),
         });
@@ -91,6 +95,7 @@ export function documentsOf(host: Host, addressGrants: readonly AddressGrant[]):
     ...membersOf(record),
     identity: record.identity ?? null,
     ...(record.enrolled && { enrolled: record.enrolled }),
+    ...(record.condition && { condition: record.condition }),
     addresses: record.addresses,
     ...(record.macs && { macs: record.macs }),
     networks: allNetworksOf(record),
@@ -136,7 +141,7 @@ function formatHost(host: Host, seen: Seen): string {
 function formatRecord({ record }: Host, { last, vm }: Seen): string[] {
   const lastAsked = last === null ? '' : formatLastRequest(last);
   if (record === null) return lastAsked === '' ? [] : [`  last asked:  ${printable(lastAsked)}`];
-  const { id, profiles = [] } = record;
+  const { id, condition, profiles = [] } = record;
   const files = filesWithOrigins(record.files, record.profileFiles);
   const members = Object.entries(membersOf(record)).map(([name, value]) => {
     const member = HOST_MEMBERS.find(([one]) => one === name)?.[1];
@@ -147,8 +152,12 @@ function formatRecord({ record }: Host, { last, vm }: Seen): string[] {
   const rows = Object.entries({
     id,
     enrolled: record.enrolled ? `for ${enrolledText(record.enrolled)}` : '',
+    condition:
+      condition && record.enrolled
+        ? conditionLabel(condition) + (condition.remedy ? '' : `: ${condition.message}`)
+        : '',
     'host name': record.enrolled
-      ? `${hostnameOf(record.enrolled.vm) || record.name}, unless meta-data sets one`
+      ? `${guestNameOf(record.enrolled) || record.name}, unless meta-data sets one`
       : '',
     ...Object.fromEntries(members),
     audiences: audiences.join(' '),
@@ -159,7 +168,7 @@ function formatRecord({ record }: Host, { last, vm }: Seen): string[] {
     vm: vm ? `${vm.name} on ${vm.gateway}` : '',
     uuid: vm?.uuid ?? '',
     product: vm?.product ?? '',
-    reboot: vm || files.length > 0 ? describeReboot(vm) : '',
+    reboot: vm || (files.length > 0 && !condition?.vm) ? describeReboot(vm) : '',
     'last asked': lastAsked,
   }).filter(([, value]) => value !== '');
   return [formatTable(rows.map(([label, value]) => [`  ${label}:`, printable(value)]))];

@@ -64,6 +64,7 @@ function setCommand(options: ProgramOptions): Command {
 function optionsOf({ type, flag, description, help = description }: NetworkSetting): Option[] {
   if (type === 'proxies') return proxyOptions(flag, help);
   if (type === 'session') return [sessionOption(flag, help)];
+  if (type === 'text') return [new Option(`${flag} <name>`, help)];
   if (type === 'count') return [new Option(`${flag} <count>`, help).argParser(parseCount)];
   if (type === 'profiles') {
     const parse = (text: string, earlier?: string[]) => parseProfiles(text, earlier, MAX_LISTED_PROFILES);
@@ -80,10 +81,10 @@ async function planSettings(name: string, flags: SetFlags, session: ManageSessio
   for (const [setting, { type, flag }] of NETWORK_SETTINGS) {
     const given = Reflect.get(flags, flag.slice(2));
     if (given !== undefined && type !== 'proxies')
-      others[setting] = typeof given === 'string' && given in FLAG_VALUES ? FLAG_VALUES[given] : given;
+      others[setting] =
+        type !== 'text' && typeof given === 'string' && given in FLAG_VALUES ? FLAG_VALUES[given] : given;
   }
-  if (NETWORK_SETTINGS.some(([one, { since }]) => since?.level === ENROLLMENT_LEVEL && one in others))
-    await expectEnrollment(session);
+  await expectLevels(Object.keys(others), session);
   const after = changedNetwork(before, { proxies, ...others });
   const onlyIf = before === null ? 'absent' : { version };
   // `--remove-proxies` on a network without settings must not create an empty record for it.
@@ -108,10 +109,13 @@ async function planSettings(name: string, flags: SetFlags, session: ManageSessio
 }
 
 /** Otherwise the user would hear of a missing profile, or of an unknown key. Without a status, the write decides. */
-async function expectEnrollment({ client, signal }: ManageSession): Promise<void> {
-  const status = await nullIfUnsupported(client.cluster.status({ signal }));
-  if (status !== null && status.feature_level < ENROLLMENT_LEVEL)
-    throw needsUpgrade('enrollment', ENROLLMENT_LEVEL);
+async function expectLevels(settings: readonly string[], { client, signal }: ManageSession): Promise<void> {
+  const needs = NETWORK_SETTINGS.flatMap(([name, { since }]) =>
+    since && since.level >= ENROLLMENT_LEVEL && settings.includes(name) ? since : [],
+  );
+  const status = needs.length === 0 ? null : await nullIfUnsupported(client.cluster.status({ signal }));
+  const unmet = status && needs.find(({ level }) => status.feature_level < level);
+  if (unmet) throw needsUpgrade(unmet.feature, unmet.level);
 }
 
 function removeCommand(options: ProgramOptions): Command {
@@ -197,7 +201,7 @@ function noSettings(name: string): CommandError {
 /** Returns the headings and the rows. A column of enrollment is there only if a network has that setting. */
 function tableOf(networks: readonly ManagedNetwork[]): string[][] {
   const columns = COLUMNS.filter(
-    ([name, { since }]) => since?.level !== ENROLLMENT_LEVEL || networks.some((one) => name in one),
+    ([name, { since }]) => (since?.level ?? 0) < ENROLLMENT_LEVEL || networks.some((one) => name in one),
   );
   const headings = columns.map(
     ([, one]) => one.column ?? one.flag.slice(2).replaceAll('_', ' ').toUpperCase(),

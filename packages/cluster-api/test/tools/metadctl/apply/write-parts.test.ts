@@ -25,7 +25,12 @@ function cluster(faults: Record<string, Error> = {}) {
       send: send(name),
       ...(at > 0 && { sendEarly: send(`early ${name}`) }),
     }) as unknown as Part;
-  const planOf = (names: string): Plan => ({ version, parts: [...names].map(partOf), warnings: [] });
+  const planOf = (names: string): Plan => ({
+    version,
+    parts: [...names].map(partOf),
+    warnings: [],
+    spared: { warnings: [], differing: 0 },
+  });
   const write = (names: string, rest = '') => writeParts(planOf(names), async () => planOf(rest), SESSION);
   return { sent, write };
 }

@@ -1,7 +1,9 @@
 import { createRoute } from '@hono/zod-openapi';
 import type { StateView } from '@metad/kv-store';
+import { networkNameOf } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { GuestRequest, GuestRequests } from '../../../client/delivery.ts';
+import { describeRefusal } from '../../../client/not-enrolled.ts';
 import type {
   ClusterRequests,
   SeenClient,
@@ -12,8 +14,9 @@ import { NOT_ENROLLED } from '../../../delivery/peer-queries/request-page.ts';
 import { REQUEST_KINDS, UNIDENTIFIED } from '../../../delivery/request-log/client-record.ts';
 import { HELD_GUEST } from '../../../delivery/request-log/reasons.ts';
 import { isRegistered } from '../../../delivery/request-log/request-log.ts';
-import { isOtherVm, readHolder } from '../../../hosts/enrollment.ts';
-import { clientInAnySpelling } from '../../../http/client-name.ts';
+import { explainNotEnrolled, isOtherVm, readHolder } from '../../../hosts/enrollment.ts';
+import { readNetwork } from '../../../hosts/networks.ts';
+import { canonicalClient, clientInAnySpelling } from '../../../http/client-name.ts';
 import { badRequest, type Checked, ok, refuse } from '../../../http/problem.ts';
 import { addRoute } from '../../../routing/add-route.ts';
 import type { PortApp } from '../../../routing/context.ts';
@@ -210,8 +213,23 @@ function requestOf(view: StateView, request: SeenRequest): GuestRequest {
     count,
     reason,
     ...(request.notEnrolled && { notEnrolled: request.notEnrolled }),
+    ...hintToEnroll(view, request),
     ...(request.claims && { claim: request.claims.latest }),
   };
+}
+
+/** A VM that could be enrolled must not be added by hand: that host would lack the network's profiles and tenant. */
+function hintToEnroll(
+  view: StateView,
+  { client: nic, place, notEnrolled }: SeenRequest,
+): Partial<GuestRequest> {
+  if (!place?.uuid || notEnrolled || canonicalClient(nic) !== nic) return {};
+  if (!readNetwork(view, networkNameOf(nic))?.enroll || isRegistered(view, nic)) return {};
+  const refusal = explainNotEnrolled(view, nic, { uuid: place.uuid, nics: [nic], tags: [] }) ?? {
+    cause: 'notAsked',
+    nic,
+  };
+  return { notEnrolled: refusal, reason: describeRefusal(refusal) };
 }
 
 /** Lists, for each member, the times before which requests may be missing from its log. */

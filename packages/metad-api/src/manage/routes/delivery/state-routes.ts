@@ -22,7 +22,7 @@ import type { GuestStates } from '../../../delivery/states/guest-states.ts';
 import { findRows, type HostListQuery, needsStates } from '../../../delivery/states/host-page.ts';
 import { addressesIn } from '../../../delivery/states/host-scan.ts';
 import { MAX_TENANTS } from '../../../delivery/states/state-counts.ts';
-import { MAX_NETWORKS } from '../../../hosts/networks.ts';
+import { MAX_NETWORKS, PROFILE } from '../../../hosts/networks.ts';
 import { EXPECTED_NETWORK, NETWORK_NAME } from '../../../http/client-name.ts';
 import { type Checked, ok } from '../../../http/problem.ts';
 import { type Document, documentOf, record } from '../../../render/document.ts';
@@ -138,6 +138,7 @@ const HOST_LIST = createRoute({
         ),
         network: z.string().regex(NETWORK_NAME, EXPECTED_NETWORK).optional(),
         tenant: TEXT.optional(),
+        profile: PROFILE.optional(),
         state: oneOf(STATE_FILTERS),
         reboot: oneOf(REBOOT_STATES),
         sort: oneOf(HOST_LIST_SORTS),
@@ -195,7 +196,7 @@ export function stateRoutes(app: PortApp, parts: ManageParts): void {
   addRoute(app, HOST_LIST, async (c) => {
     const problem = await ensureReadable(c.var, parts);
     if (problem !== null) return respond(c, problem);
-    const { name, search, network, tenant, state, reboot, sort, order, natural, limit, cursor } =
+    const { name, search, network, tenant, profile, state, reboot, sort, order, natural, limit, cursor } =
       c.req.valid('query');
     const after = cursor === undefined ? null : parseWithSchema(SORT_KEY, nameIn(cursor));
     const query: HostListQuery = {
@@ -203,6 +204,7 @@ export function stateRoutes(app: PortApp, parts: ManageParts): void {
       search,
       network,
       tenant,
+      profile,
       state,
       reboot,
       sort,
@@ -230,7 +232,7 @@ function* readHostListPage(
   vms: HeardGateways,
 ): Steps<Checked<Document>> {
   const { rows, total } = yield* findRows(view, query, states, vms);
-  const reader = new HostReader(view);
+  const reader = new HostReader(view, vms.vms);
   const hosts: Document[] = [];
   for (const { sortKey, host: stored } of rows) {
     if (hosts.length === query.limit || reader.isPageFull) break;

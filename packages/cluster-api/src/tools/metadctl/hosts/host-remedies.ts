@@ -1,0 +1,108 @@
+import { isMacClient, REATTACH_LEVEL } from '@metad/kv-store/internal';
+import { UUID } from '@metad/metad-api/internal';
+import { type Command, InvalidArgumentError } from 'commander';
+import { recordDifferences } from '../../shared/differences.ts';
+import { printable } from '../../shared/text.ts';
+import { targetOf } from '../../shared/values.ts';
+import { collect, parseAddress } from '../framework/argument-parsers.ts';
+import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
+import { needsUpgrade, nullIfUnsupported } from '../framework/feature-level.ts';
+import {
+  type ManageSession,
+  manageCommand,
+  type ProgramOptions,
+  withClient,
+} from '../framework/manage-command.ts';
+import { type PlannedWrite, type WriteFlags, writeCommand, writeRetrying } from '../framework/write.ts';
+import { HOST_ARGUMENT, readCondition, readOwner, selectExistingHost } from './find-host.ts';
+
+// The commands that give a running VM a host: a new one, or the one that it had.
+
+export function enrollCommand(options: ProgramOptions): Command {
+  return manageCommand('enroll', 'Enroll a running VM that has no host, as after a restore.')
+    .argument('<nic>', 'A NIC of the VM, as MAC@NETWORK', parseNic)
+    .action((nic: string, _flags: unknown, command: Command) =>
+      withClient(command, options, async (session) => {
+        const { version, warnings = [] } = await session.client.hosts
+          .enroll(nic, { signal: session.signal })
+          .catch((error: unknown) => {
+            if (statusOf(error) === 404)
+              throw new CommandError('this node is too old for host enroll; upgrade it');
+            throw error instanceof Error && statusOf(error) === 409
+              ? new CommandError(printable(error.message), EXIT.conflict)
+              : error;
+          });
+        warnings.forEach(session.warn);
+        const { name = '', profiles = [] } = (await readOwner(nic, session)).record ?? {};
+        const text = `${nic} has the host ${name}, with the profiles: ${profiles.join(', ') || 'none'}.`;
+        session.show(
+          { version, name, profiles },
+          { table: () => printable(text), value: () => printable(name) },
+        );
+      }),
+    );
+}
+
+export function reattachCommand(options: ProgramOptions): Command {
+  return writeCommand('reattach', 'Give a VM with a new NIC or UUID its enrolled host back.')
+    .argument(...HOST_ARGUMENT)
+    .argument('<uuid>', 'The present UUID of the VM', parseUuid)
+    .argument('<nics...>', "Its NICs, as MAC@NETWORK. They replace the host's", collect(parseNic))
+    .action((text: string, uuid: string, nics: string[], flags: WriteFlags, command: Command) =>
+      withClient(command, options, (session) =>
+        writeRetrying(() => planReattach(text, { uuid, nics }, session), flags, session),
+      ),
+    );
+}
+
+async function planReattach(
+  text: string,
+  { uuid, nics }: { readonly uuid: string; readonly nics: readonly string[] },
+  session: ManageSession,
+): Promise<PlannedWrite> {
+  const status = await nullIfUnsupported(session.client.cluster.status({ signal: session.signal }));
+  if (status !== null && status.feature_level < REATTACH_LEVEL)
+    throw needsUpgrade('host reattach', REATTACH_LEVEL);
+  const { record, conditions } = (await selectExistingHost(text, session)).host;
+  if (!record?.enrolled)
+    throw new CommandError(`${printable(text)} is not enrolled; use metadctl host bind`, EXIT.conflict);
+  const { name, enrolled, macs = [], instanceId } = record;
+  const found = (await readCondition(name, session))?.vm;
+  const vm = found?.uuid === uuid && nics.every((nic) => found.nics.includes(nic)) ? found : null;
+  const proof = vm?.proof || undefined;
+  const warnings = vm
+    ? []
+    : [`no gateway has confirmed this UUID and these NICs; check them with metadctl host show ${name}`];
+  if (uuid !== enrolled.uuid && uuid !== instanceId)
+    warnings.push(
+      'the instance id stays, so the guest is not set up anew. Its reboots need the cluster until you follow docs/operations/reboots.md#protect-existing-vms',
+    );
+  return {
+    warnings,
+    differences: recordDifferences(
+      `host ${name}`,
+      { uuid: enrolled.uuid, macs, proof: enrolled.proof },
+      { uuid, macs: nics, proof },
+    ),
+    batch: {
+      if: conditions,
+      do: [
+        {
+          patch: targetOf('/v1/hosts', `/${name}`),
+          value: { macs: nics, reattach: { uuid, ...(proof && { proof }) } },
+        },
+      ],
+    },
+  };
+}
+
+function parseUuid(text: string): string {
+  if (UUID.test(text.toLowerCase())) return text.toLowerCase();
+  throw new InvalidArgumentError('Expected a UUID, as metadctl host show prints it.');
+}
+
+function parseNic(text: string): string {
+  const nic = parseAddress(text);
+  if (isMacClient(nic)) return nic;
+  throw new InvalidArgumentError('Expected a MAC address, such as 52:54:00:00:00:13@lan.');
+}

@@ -1,0 +1,132 @@
+import type { HostRecord } from '@metad/kv-store/internal';
+import { unreachable } from '@metad/raft-core';
+import type { HostCondition } from '../../client/delivery-vms.ts';
+import { hostArgument } from '../../client/not-enrolled.ts';
+import { quote } from '../../render/quote.ts';
+import type { SeenVm } from './vm-index.ts';
+
+// The message and the one remedy of each condition. A command has only checked values, and never the name of a VM. Unless it
+// is safe, it has placeholders, so that it can't be run without a decision.
+
+/** The code and the facts of a condition. */
+export interface Verdict {
+  readonly code: HostCondition['code'];
+  readonly vm?: SeenVm;
+  readonly isOwn?: boolean;
+  /** Whether the VM can get the host without joining two VMs or two tenants. */
+  readonly isSafe?: boolean | undefined;
+  /** The NICs that the host would get. */
+  readonly nics?: readonly string[];
+  /** A further NIC of a VM that the host serves. */
+  readonly added?: string;
+  /** Another host that has the VM's UUID, or one of its NICs. */
+  readonly blocker?: string | undefined;
+  /** Another running VM with the host's UUID or MAC address. */
+  readonly rival?: SeenVm | undefined;
+  readonly tenants?: readonly [ofHost: string, ofVm: string];
+  readonly unheard?: readonly string[] | undefined;
+}
+
+type Words = [message: string, remedy?: string, command?: string];
+
+const NAMED_GATEWAYS = 5;
+const OFFLINE =
+  'If the guest is offline, cloud-init has pinned its old MAC address: give the NIC that address back, or see docs/operations/enrollment.md#a-new-nic';
+
+export function describeCondition(name: string, host: HostRecord, verdict: Verdict): HostCondition {
+  const { code, vm, rival, isOwn: own = false } = verdict;
+  const [message, remedy = null, command = null] = wordsOf(hostArgument(name), host, verdict);
+  return {
+    code,
+    message: rival ? `${message}; ${titleOf(rival)} is not served by it, and has ${factsOf(rival)}` : message,
+    remedy,
+    command,
+    vm: vm
+      ? {
+          gateway: vm.source.name,
+          name: vm.name,
+          uuid: vm.uuids[0] ?? '',
+          proof: vm.proof,
+          nics: vm.nics,
+          own,
+        }
+      : null,
+  };
+}
+
+function wordsOf(name: string, host: HostRecord, verdict: Verdict): Words {
+  const { code, vm, unheard, tenants: [ofHost, ofVm] = ['', ''] } = verdict;
+  if (code === 'gone') return ['no hypervisor has its VM', 'run metadctl host prune', 'metadctl host prune'];
+  if (code === 'unknown' || vm === undefined)
+    return unheard
+      ? [
+          `its VM may have moved to a gateway that has sent no list: ${unheard.slice(0, NAMED_GATEWAYS).join(', ')}`,
+          'start or upgrade that gateway, or remove it if it is retired',
+        ]
+      : ['no gateway reports its VM', 'metadctl host prune --dry-run tells whether the VM is gone'];
+  const title = titleOf(vm);
+  const state = vm.nics.length > 0 ? 'runs' : 'is stopped, or has no served NIC';
+  switch (code) {
+    case 'running':
+    case 'stopped':
+      return [`${title} ${state}`];
+    case 'renamed':
+      return [`${title} ${state}; it was enrolled as ${quote(host.enrolled?.vm ?? '')}`];
+    case 'transient':
+      return [
+        `${title} has run without a definition, so it may be stopped or deleted`,
+        'if it is deleted, use metadctl host remove HOST',
+      ];
+    case 'noUuid':
+      return [
+        `${title} may be its VM, but has no UUID`,
+        `if it is, give it the UUID ${host.enrolled?.uuid} again`,
+      ];
+    case 'otherTenant':
+      return [
+        `the host belongs to the tenant ${quote(ofHost)}, but ${title} is in a network of ${quote(ofVm)}, with ${factsOf(vm)}`,
+        verdict.isOwn
+          ? 'move the VM back, or hand it over without its data with metadctl host remove HOST'
+          : 'move the VM back, or give it a UUID and a MAC address of its own',
+      ];
+    case 'otherNic':
+    case 'otherUuid':
+      return wordsOfChange(name, host, vm, verdict);
+    default:
+      return unreachable(code);
+  }
+}
+
+function wordsOfChange(name: string, host: HostRecord, vm: SeenVm, verdict: Verdict): Words {
+  const { code, isOwn, isSafe, added, blocker, nics = [] } = verdict;
+  const doubt = isOwn ? '' : '; nothing proves that it is the same VM';
+  const message = `${titleOf(vm)} has ${added ? `the further NIC ${added}` : factsOf(vm)}${doubt}`;
+  const hasOldMac = host.addresses.some((one) => vm.macs.some((mac) => one.startsWith(mac)));
+  const note = hasOldMac ? '' : `. ${OFFLINE}`;
+  if (vm.nics.length === 0) return [message, 'start the VM, and look again'];
+  if (blocker !== undefined)
+    return [
+      `${message}; the host ${quote(blocker)} has one of these`,
+      'give the VM a UUID and MAC addresses that no other host has',
+    ];
+  if (isSafe) {
+    const command = `metadctl host ${added ? `bind ${name} ${added}` : `reattach ${name} ${vm.uuids[0]} ${nics.join(' ')}`}`;
+    return [message, `run ${command}${note}`, command];
+  }
+  const owner = host.tenant === '' ? '' : ` of the tenant ${quote(host.tenant)}`;
+  const join = host.enrolled && !added ? 'reattach HOST UUID NIC' : 'bind HOST NIC';
+  const part =
+    code === 'otherNic' ? 'give it a new UUID' : 'free the MAC address with metadctl host release HOST NIC';
+  return [
+    message,
+    `if it is the same VM${owner}, name both in metadctl host ${join}. Otherwise ${part}${note}`,
+  ];
+}
+
+function titleOf({ name, source }: SeenVm): string {
+  return `${name === '' ? 'a VM' : `the VM ${quote(name)}`} on ${source.name}`;
+}
+
+function factsOf({ uuids: [uuid], nics, macs }: SeenVm): string {
+  return `${uuid ? `the UUID ${uuid}` : 'no UUID'} and the NIC ${(nics.length > 0 ? nics : macs).join(', ')}`;
+}

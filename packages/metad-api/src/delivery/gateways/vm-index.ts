@@ -1,0 +1,80 @@
+import { Groups } from '../../compact-set.ts';
+import { MAX_FACTS } from '../../hosts/gateways.ts';
+import { addressOf } from '../../http/client-name.ts';
+import type { GatewayReport, ListedVm } from './gateway-report.ts';
+
+/** A VM that a hypervisor has. Unless it runs, it has no `nics`. */
+export interface SeenVm extends Readonly<ListedVm> {
+  /** The gateway, and when it last confirmed its list. */
+  readonly source: { readonly name: string; readonly confirmedAt: number };
+  /** Its served NICs, as clients. */
+  readonly nics: readonly string[];
+  /** Present if the hypervisor has said that these NICs belong to one VM. */
+  readonly key?: string | undefined;
+  readonly tags?: readonly string[] | undefined;
+}
+
+/** Finds the VMs that have one of these UUIDs, MAC addresses or proofs. */
+export interface VmLookup {
+  find(marks: readonly string[]): SeenVm[];
+}
+
+function runningVmsOf(source: SeenVm['source'], { served }: GatewayReport): SeenVm[] {
+  // Without a key, the UUID and the name are close enough for an explanation.
+  const groups = Map.groupBy(served, ([nic, { key, uuid, name }]) =>
+    key ? `${key} ${uuid}` : `${uuid || nic} ${name}`,
+  );
+  return [...groups.values()].map((rows) => {
+    const { name = '', uuid, key, proof = '', tags } = rows[0]?.[1] ?? {};
+    const nics = rows.slice(0, MAX_FACTS).map(([nic]) => nic);
+    const [uuids, macs] = [uuid ? [uuid] : [], nics.map(addressOf)];
+    return {
+      source,
+      name,
+      key,
+      proof,
+      uuids,
+      macs,
+      nics,
+      transient: false,
+      tags: tags?.split(',', MAX_FACTS),
+    };
+  });
+}
+
+/** The VMs of some gateways. */
+export class VmIndex implements VmLookup {
+  readonly #bySource = new Map<SeenVm['source'], readonly SeenVm[]>();
+  readonly #byMark = new Groups<string, SeenVm>();
+  readonly #isRecent: (time: number) => boolean;
+
+  constructor(isRecent: (time: number) => boolean = () => true) {
+    this.#isRecent = isRecent;
+  }
+
+  /** Replaces the VMs of a source. */
+  set(source: SeenVm['source'], report: GatewayReport | null, listed = report?.body.stopped ?? []): void {
+    for (const vm of this.#bySource.get(source) ?? [])
+      for (const mark of marksOf(vm)) this.#byMark.delete(mark, vm);
+    const vms = [
+      ...(report ? runningVmsOf(source, report) : []),
+      ...listed.map((vm) => ({ ...vm, source, nics: [] })),
+    ];
+    for (const vm of vms) for (const mark of marksOf(vm)) this.#byMark.add(mark, vm);
+    if (vms.length === 0) this.#bySource.delete(source);
+    else this.#bySource.set(source, vms);
+  }
+
+  find(marks: readonly string[]): SeenVm[] {
+    const found = new Set(marks.flatMap((mark) => [...this.#byMark.get(mark)]));
+    return [...found].filter(({ source }) => this.#isRecent(source.confirmedAt));
+  }
+
+  *all(): Iterable<SeenVm> {
+    for (const [{ confirmedAt }, vms] of this.#bySource) if (this.#isRecent(confirmedAt)) yield* vms;
+  }
+}
+
+function marksOf({ uuids, macs, proof }: SeenVm): Set<string> {
+  return new Set([...uuids, ...macs, ...(proof ? [proof] : [])]);
+}

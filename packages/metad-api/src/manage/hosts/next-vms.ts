@@ -1,0 +1,193 @@
+import type { Operations, StateView } from '@metad/kv-store';
+import {
+  bootPathOf,
+  DEFAULT_ENROLL_LIMIT,
+  fileOwnerOf,
+  type HostRecord,
+  isRecordKind,
+  MAX_HOST_PROFILES,
+  networkNameOf,
+  profileNameOf,
+  profilePathOf,
+  type RecordKind,
+} from '@metad/kv-store/internal';
+import { BOOT_FILES } from '@metad/kv-store/internal/host-model';
+import { listsIn } from '../../boot/user-data/lists.ts';
+import { allows, type Identity } from '../../credentials/credential.ts';
+import { countEnrolled } from '../../delivery/gateways/refused-vms.ts';
+import { type Network, type Networks, parseNetwork, readNetwork } from '../../hosts/networks.ts';
+import { quote } from '../../render/quote.ts';
+import type { Steps } from '../../steps.ts';
+import type { ChangeFeed } from '../../wait/change-feed.ts';
+
+// Nobody reviews the write that enrolls a VM. So each write that changes a network, one of its profiles or its number of
+// hosts is checked for what the network's next VM would get. The checks see the state after the write, so the order of the
+// writes doesn't matter.
+
+const MAX_WARNINGS = 6;
+
+/** A record, and its text after the write. */
+type Edit = readonly [kind: RecordKind, name: string, text: string | null];
+
+interface Profile {
+  readonly name: string;
+  readonly tenant: string;
+  /** The boot files that the sender may read, each with the keys that have a list. */
+  readonly files: ReadonlyMap<string, ReadonlySet<string>>;
+}
+
+export function mayAffectNextVms(operations: Operations): boolean {
+  return operations.some(
+    ({ type }) =>
+      type === 'setNetwork' ||
+      type === 'putProfile' ||
+      type === 'undo' ||
+      type === 'enrollHost' ||
+      type === 'reattachHost',
+  );
+}
+
+/** Must run before the write. The sender must be allowed to read networks. */
+export function* warningsOfNextVms(
+  operations: Operations,
+  sender: Identity,
+  { feed, networks }: { readonly feed: ChangeFeed; readonly networks: Networks },
+): Steps<string[]> {
+  const edits = feed.read((view) => operations.flatMap((one) => editsOf(view, one)));
+  const texts = new Map(edits.map(([kind, name, text]) => [`${kind} ${name}`, text]));
+  const after = (kind: RecordKind, name: string): string | null => {
+    const text = texts.get(`${kind} ${name}`);
+    return text === undefined ? feed.read((view) => view.registry().row(kind, name)?.value ?? null) : text;
+  };
+  const all = new Map(networks.enrolling);
+  for (const [kind, name, text] of edits) if (kind === 'network') all.set(name, parseNetwork(text));
+  const edited = new Set(
+    edits.map(([kind, name]) =>
+      kind === 'file' ? profileNameOf(fileOwnerOf(name)) : kind === 'profile' && name,
+    ),
+  );
+  const growth = feed.read((view) => growthOf(view, operations, edits));
+  const [warnings, profiles] = [[] as string[], new Map<string, Profile>()];
+  for (const [name, network] of all) {
+    const { enroll = [], enrollChoices = [] } = network;
+    const names = [...new Set([...enroll, ...enrollChoices])];
+    const isEdited = texts.has(`network ${name}`) || names.some((one) => edited.has(one));
+    if (warnings.length >= MAX_WARNINGS || !(isEdited || growth.has(name))) continue;
+    warnings.push(...feed.read((view) => [...checkHosts(view, name, network, growth.get(name) ?? 0)]));
+    if (!isEdited || enroll.length === 0) continue;
+    for (const one of names) {
+      if (!profiles.has(one)) profiles.set(one, readProfile(one, sender, after));
+      yield;
+    }
+    warnings.push(
+      ...checkProfiles(
+        name,
+        network,
+        names.flatMap((one) => profiles.get(one) ?? []),
+      ),
+    );
+  }
+  return warnings.slice(0, MAX_WARNINGS);
+}
+
+function editsOf(view: StateView, operation: Operations[number]): Edit[] {
+  if (operation.type === 'undo') {
+    const { version } = operation;
+    const entry = view.history({ before: version, limit: 1 }).find((one) => one.version === version);
+    return [...(entry?.changes ?? view.kept().records(version))].flatMap(({ kind, path, before }) =>
+      isRecordKind(kind) ? [[kind, path, before] as const] : [],
+    );
+  }
+  if (operation.type === 'setNetwork') {
+    const { name, value } = operation;
+    return [
+      ['network', name, value ? JSON.stringify({ ...readNetwork(view, name), ...JSON.parse(value) }) : null],
+    ];
+  }
+  if (operation.type !== 'putProfile') return [];
+  const { name, tenant, files } = operation;
+  const ofFiles = (files ? BOOT_FILES : []).map(
+    (file): Edit => ['file', `${profilePathOf(name)}/${file}`, new Map(files).get(file) ?? null],
+  );
+  return tenant === undefined ? ofFiles : [...ofFiles, ['profile', name, JSON.stringify({ tenant })]];
+}
+
+/** By network: how many enrolled hosts the write adds. */
+function growthOf(view: StateView, operations: Operations, edits: readonly Edit[]): Map<string, number> {
+  const homeOf = (name: string) => view.registry().host(name)?.enrolled?.network;
+  const entered = edits.flatMap(([kind, name, text]) => {
+    const host: HostRecord | null = kind === 'host' ? JSON.parse(text ?? 'null') : null;
+    return host?.enrolled && host.enrolled.network !== homeOf(name) ? host.enrolled.network : [];
+  });
+  const reattached = new Set(operations.map((one) => one.type === 'reattachHost' && one.name));
+  for (const one of operations) {
+    if (one.type === 'enrollHost') entered.push(one.network);
+    if (one.type !== 'putHost' || !reattached.has(one.name)) continue;
+    const networks = one.macs?.map(networkNameOf) ?? [];
+    if (!networks.includes(homeOf(one.name) ?? '')) entered.push(...networks.slice(0, 1));
+  }
+  return new Map([...Map.groupBy(entered, String)].map(([network, { length }]) => [network, length]));
+}
+
+function readProfile(
+  name: string,
+  sender: Identity,
+  after: (kind: RecordKind, name: string) => string | null,
+): Profile {
+  const [path, files] = [profilePathOf(name), new Map<string, Set<string>>()];
+  for (const file of allows(sender, 'read', bootPathOf(path)) ? BOOT_FILES : []) {
+    // The `meta-data` of all profiles are merged.
+    const base64 = file === 'meta-data' ? null : after('file', `${path}/${file}`);
+    if (base64 !== null) files.set(file, new Set(listsIn(Buffer.from(base64, 'base64'))));
+  }
+  return { name, files, tenant: JSON.parse(after('profile', name) ?? '{}').tenant ?? '' };
+}
+
+function* checkHosts(
+  view: StateView,
+  name: string,
+  { enroll, enrollLimit, tenant = '' }: Network,
+  added: number,
+): Iterable<string> {
+  const [hosts, limit] = [countEnrolled(view, name), enrollLimit ?? DEFAULT_ENROLL_LIMIT];
+  if (enroll?.length && hosts + added >= limit)
+    yield `the network ${quote(name)} has its limit of ${limit} enrolled hosts, so its next VM is refused; run metadctl host prune, or raise the limit`;
+  if (hosts > 0 && tenant !== (readNetwork(view, name)?.tenant ?? ''))
+    yield `the hosts that are already enrolled in ${quote(name)} keep their tenant; change it with metadctl host edit HOST... --tenant NAME`;
+}
+
+/** `profiles` are in the order in which a VM gets them. It gets those of `enroll`, and any of the others. */
+function* checkProfiles(
+  name: string,
+  { enroll = [], tenant = '' }: Network,
+  profiles: readonly Profile[],
+): Iterable<string> {
+  const vmWith = (...some: Profile[]) => {
+    const tags = some.filter((one) => !enroll.includes(one.name)).map((one) => quote(one.name));
+    return `a new VM in the network ${quote(name)}${tags.length > 0 ? ` that is tagged ${tags.join(' and ')}` : ''}`;
+  };
+  for (const one of profiles)
+    if (one.tenant !== '' && one.tenant !== tenant)
+      yield `any new VM in the network ${quote(name)} can read the profile ${quote(one.name)} of the tenant ${quote(one.tenant)}`;
+  if (enroll.length === MAX_HOST_PROFILES && profiles.length > enroll.length)
+    yield `${vmWith()} is refused if a tag chooses a profile, because a host can have only ${MAX_HOST_PROFILES}`;
+  const having = (file: string) => profiles.filter(({ files }) => files.has(file));
+  const lastFixed = (some: readonly Profile[]) => some.findLast((one) => enroll.includes(one.name));
+  for (const file of BOOT_FILES)
+    for (const [at, winner] of having(file).entries()) {
+      const earlier = having(file).slice(0, at);
+      const loser = lastFixed(earlier) ?? (at === 1 ? earlier[0] : undefined);
+      if (loser)
+        yield `${vmWith(loser, winner)} loses the ${file} of the profile ${quote(loser.name)}, because that of ${quote(winner.name)} replaces it; see docs/operations/enrollment.md#warnings`;
+    }
+  const winners = (file: string) =>
+    having(file).filter((one, _, all) => !enroll.includes(one.name) || one === lastFixed(all));
+  for (const vendor of winners('vendor-data'))
+    for (const user of winners('user-data')) {
+      const lost = [...(vendor.files.get('vendor-data') ?? [])].filter((key) =>
+        user.files.get('user-data')?.has(key),
+      );
+      if (lost.length > 0 && user !== vendor)
+        yield `${vmWith(vendor, user)} loses ${quote(lost.join(', '))} in the vendor-data of ${quote(vendor.name)}, because the user-data of ${quote(user.name)} has that list too; put all entries into one file`;
+    }
+}

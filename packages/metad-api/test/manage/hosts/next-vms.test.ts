@@ -1,0 +1,48 @@
+import { expect, test } from 'vitest';
+import { WARNING_HEADER } from '../../../src/http/headers.ts';
+import { GatewayCluster } from '../../support/gateway-cluster.ts';
+import { versionOf } from '../../support/test-node.ts';
+
+const having = (file: string, text: string) => ({ cloudInit: { [file]: `#cloud-config\n${text}\n` } });
+const BASE = having('user-data', 'packages: [a]\nntp:\n  enabled: true\n  servers:\n  - a');
+const CHOICE = { enroll: ['base'], enrollChoices: ['web'] };
+
+test.for<[profile: object, network: object, warning: RegExp]>([
+  [having('user-data', 'runcmd: [a]'), CHOICE, /tagged "web" loses the user-data of the profile "base"/],
+  [
+    having('vendor-data', 'packages: [b]'),
+    { enroll: ['base', 'web'] },
+    /"lan" loses "packages" in the vendor-data of "web"/,
+  ],
+  [having('vendor-data', 'ntp: {servers: [b]}'), CHOICE, /loses "ntp.servers"/],
+  [{ tenant: 'red' }, { ...CHOICE, tenant: 'blue' }, /can read the profile "web" of the tenant "red"/],
+  [
+    { tenant: 'red', ...having('vendor-data', 'ntp:\n  pools: [b]\nx: |\n  packages: [b]') },
+    { ...CHOICE, tenant: 'red' },
+    /^$/,
+  ],
+])(
+  'the last write warns of %j, be it of the network, of the profile, or an undo',
+  async ([profile, network, warning]) => {
+    const cluster = new GatewayCluster();
+    const warningsOf = async (...request: [string, string, object]) => {
+      const response = await cluster.manage(...request);
+      expect(response.status).toBe(200);
+      return JSON.parse(response.headers.get(WARNING_HEADER) ?? '[]').join();
+    };
+    await cluster.manage('PUT', '/v1/profiles/base', BASE);
+    await cluster.manage('PUT', '/v1/profiles/web', profile);
+    expect(await warningsOf('PUT', '/v1/networks/lan', network)).toMatch(warning);
+    const mend = () => cluster.manage('PUT', '/v1/profiles/web', { tenant: '', cloudInit: {} });
+    expect((await mend()).headers.get(WARNING_HEADER)).toBeNull();
+    expect(await warningsOf('PUT', '/v1/profiles/web', profile)).toMatch(warning);
+    expect(await warningsOf('POST', '/v1/undo', { version: versionOf(await mend()) })).toMatch(warning);
+  },
+);
+
+test('a host shows a nested list that both of its files have', async () => {
+  const cluster = new GatewayCluster();
+  const cloudInit = { ...BASE.cloudInit, ...having('vendor-data', 'ntp:\n    servers: [b]').cloudInit };
+  await cluster.manage('PUT', '/v1/hosts/a', { addresses: [], cloudInit });
+  expect(await (await cluster.manage('GET', '/v1/hosts/a')).text()).toContain('ignores its ntp.servers');
+});
