@@ -291,6 +291,8 @@ components:
             - claims
         enrolled:
           $ref: "#/components/schemas/Enrolled"
+        condition:
+          $ref: "#/components/schemas/HostCondition"
         addresses:
           type: array
           items:
@@ -380,9 +382,76 @@ components:
         vm:
           type: string
           description: The VM's name at that time. Its owner has chosen it, and it need not be unique
+        proof:
+          type: string
+          description: The hypervisor's id for the VM, which outlasts its NICs and its UUID
+        fqdn:
+          type: boolean
+          description: True if the guest gets `vm` as its FQDN
       required:
         - network
         - uuid
+        - vm
+    HostCondition:
+      type: object
+      properties:
+        code:
+          type: string
+          enum:
+            - running
+            - stopped
+            - renamed
+            - otherNic
+            - otherUuid
+            - noUuid
+            - otherTenant
+            - transient
+            - gone
+            - unknown
+        message:
+          type: string
+        remedy:
+          type:
+            - string
+            - "null"
+        command:
+          type:
+            - string
+            - "null"
+          description: The command in the remedy, if it is safe to run as it is
+        vm:
+          type:
+            - object
+            - "null"
+          properties:
+            gateway:
+              type: string
+            name:
+              type: string
+              description: Its present name. Any text
+            uuid:
+              type: string
+            proof:
+              type: string
+            nics:
+              type: array
+              items:
+                type: string
+            own:
+              type: boolean
+              description: False if it could be another VM that has copied a MAC address or the UUID
+          required:
+            - gateway
+            - name
+            - uuid
+            - proof
+            - nics
+            - own
+      required:
+        - code
+        - message
+        - remedy
+        - command
         - vm
     Grant:
       type: object
@@ -471,6 +540,8 @@ components:
             - claims
         enrolled:
           $ref: "#/components/schemas/Enrolled"
+        condition:
+          $ref: "#/components/schemas/HostCondition"
         addresses:
           type: array
           items:
@@ -622,6 +693,19 @@ components:
           required:
             - audiences
           description: Lets the host ask for identity tokens; null for none. Only an admin may change a host that has one
+        reattach:
+          type: object
+          properties:
+            uuid:
+              type: string
+              pattern: ^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$
+            proof:
+              type: string
+              pattern: ^[\da-f]{32}$
+          required:
+            - uuid
+          additionalProperties: false
+          description: Makes an enrolled host serve the VM with this UUID. Needs the scope "admin", and feature level 8
         takeOver:
           type: boolean
           description: Take the addresses from their present owners
@@ -711,6 +795,19 @@ components:
           required:
             - audiences
           description: Lets the host ask for identity tokens; null for none. Only an admin may change a host that has one
+        reattach:
+          type: object
+          properties:
+            uuid:
+              type: string
+              pattern: ^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$
+            proof:
+              type: string
+              pattern: ^[\da-f]{32}$
+          required:
+            - uuid
+          additionalProperties: false
+          description: Makes an enrolled host serve the VM with this UUID. Needs the scope "admin", and feature level 8
         takeOver:
           type: boolean
           description: Take the addresses from their present owners
@@ -999,6 +1096,8 @@ components:
                   - claims
               enrolled:
                 $ref: "#/components/schemas/Enrolled"
+              condition:
+                $ref: "#/components/schemas/HostCondition"
               addresses:
                 type: array
                 items:
@@ -2339,6 +2438,13 @@ components:
           minimum: 1
           maximum: 10000
           description: "How many enrolled hosts it may have. null: 1000. Shown only if set. A write that omits it keeps it. Needs feature level 7"
+        enrollFqdn:
+          type: boolean
+          description: Whether a new VM named web1.example.com gets that FQDN, and the host name web1. Shown only if true. A write that omits it keeps it. Needs feature level 8
+        tenant:
+          type: string
+          pattern: ^\P{C}{0,255}$/u
+          description: Its owner, which each newly enrolled host gets; empty for none. Shown only if set. A write that omits it keeps it. Needs feature level 8
       required:
         - name
     Gateway:
@@ -9019,6 +9125,16 @@ paths:
           required: false
           name: instance_id
           in: query
+        - schema:
+            type: string
+            enum:
+              - "true"
+              - "false"
+            description: "Add the `condition` of each host: how it compares with what the gateways report"
+          required: false
+          description: "Add the `condition` of each host: how it compares with what the gateways report"
+          name: conditions
+          in: query
       responses:
         "200":
           description: A page of hosts
@@ -10238,7 +10354,7 @@ paths:
       tags:
         - hosts
       summary: List the enrolled hosts whose VM no hypervisor has any more
-      description: Asks each gateway of their networks for its VMs, which can take 30 seconds. Answers 409 unless all send a complete list.
+      description: Asks each gateway for its VMs, which can take 30 seconds. Answers 409 unless all gateways of their networks send a complete list.
       security:
         - {}
         - token:
@@ -10298,6 +10414,24 @@ paths:
                   enrolled:
                     type: integer
                     description: How many enrolled hosts were checked
+                  doubtful:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        name:
+                          type: string
+                        condition:
+                          $ref: "#/components/schemas/HostCondition"
+                      required:
+                        - name
+                        - condition
+                    description: Hosts whose VM may be gone or changed
+                  uuidsOnly:
+                    type: array
+                    items:
+                      type: string
+                    description: Gateways that list only UUIDs, and so cannot raise every doubt
                 required:
                   - hosts
                   - enrolled
@@ -10323,9 +10457,113 @@ paths:
                   enrolled:
                     type: integer
                     description: How many enrolled hosts were checked
+                  doubtful:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        name:
+                          type: string
+                        condition:
+                          $ref: "#/components/schemas/HostCondition"
+                      required:
+                        - name
+                        - condition
+                    description: Hosts whose VM may be gone or changed
+                  uuidsOnly:
+                    type: array
+                    items:
+                      type: string
+                    description: Gateways that list only UUIDs, and so cannot raise every doubt
                 required:
                   - hosts
                   - enrolled
+        default:
+          description: A problem
+          headers:
+            X-Metad-RequestID:
+              description: Names the request in the audit, error and debug log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the response shows or has made, if any
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: With status 401
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
+  /v1/enrollments/{address}:
+    put:
+      operationId: enrollVm
+      tags:
+        - hosts
+      summary: Enroll the running VM that has this NIC, as its first request for boot files would
+      security:
+        - {}
+        - token:
+            - admin
+      parameters:
+        - name: Accept
+          in: header
+          description: The format of the response. Without this header it is text
+          schema:
+            type: string
+            default: application/json
+        - schema:
+            type: string
+            minLength: 1
+          required: true
+          name: address
+          in: path
+        - schema:
+            type: string
+            description: Format JSON with line breaks; "false" turns it off
+          required: false
+          description: Format JSON with line breaks; "false" turns it off
+          name: pretty
+          in: query
+        - schema:
+            type: string
+          required: false
+          name: x-metad-author
+          in: header
+      responses:
+        "200":
+          description: Committed, and applied on this node
+          headers:
+            X-Metad-RequestID:
+              description: Names the request in the audit, error and debug log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the response shows or has made, if any
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Confirmation"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Confirmation"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
         default:
           description: A problem
           headers:
@@ -10725,6 +10963,12 @@ paths:
             maxLength: 1024
           required: false
           name: tenant
+          in: query
+        - schema:
+            type: string
+            pattern: ^[a-zA-Z\d][\w.-]{0,62}$
+          required: false
+          name: profile
           in: query
         - schema:
             type: string
@@ -13837,6 +14081,13 @@ paths:
                   minimum: 1
                   maximum: 10000
                   description: "How many enrolled hosts it may have. null: 1000. Shown only if set. A write that omits it keeps it. Needs feature level 7"
+                enrollFqdn:
+                  type: boolean
+                  description: Whether a new VM named web1.example.com gets that FQDN, and the host name web1. Shown only if true. A write that omits it keeps it. Needs feature level 8
+                tenant:
+                  type: string
+                  pattern: ^\P{C}{0,255}$/u
+                  description: Its owner, which each newly enrolled host gets; empty for none. Shown only if set. A write that omits it keeps it. Needs feature level 8
                 name:
                   type: string
                   description: The name in the path
@@ -14028,6 +14279,13 @@ paths:
                   minimum: 1
                   maximum: 10000
                   description: "How many enrolled hosts it may have. null: 1000. Shown only if set. A write that omits it keeps it. Needs feature level 7"
+                enrollFqdn:
+                  type: boolean
+                  description: Whether a new VM named web1.example.com gets that FQDN, and the host name web1. Shown only if true. A write that omits it keeps it. Needs feature level 8
+                tenant:
+                  type: string
+                  pattern: ^\P{C}{0,255}$/u
+                  description: Its owner, which each newly enrolled host gets; empty for none. Shown only if set. A write that omits it keeps it. Needs feature level 8
                 name:
                   type: string
                   description: The name in the path
@@ -14369,6 +14627,13 @@ paths:
                   minimum: 1
                   maximum: 10000
                   description: "How many enrolled hosts it may have. null: 1000. Shown only if set. A write that omits it keeps it. Needs feature level 7"
+                enrollFqdn:
+                  type: boolean
+                  description: Whether a new VM named web1.example.com gets that FQDN, and the host name web1. Shown only if true. A write that omits it keeps it. Needs feature level 8
+                tenant:
+                  type: string
+                  pattern: ^\P{C}{0,255}$/u
+                  description: Its owner, which each newly enrolled host gets; empty for none. Shown only if set. A write that omits it keeps it. Needs feature level 8
                 name:
                   type: string
                   description: The name in the path
@@ -14577,6 +14842,13 @@ paths:
                   minimum: 1
                   maximum: 10000
                   description: "How many enrolled hosts it may have. null: 1000. Shown only if set. A write that omits it keeps it. Needs feature level 7"
+                enrollFqdn:
+                  type: boolean
+                  description: Whether a new VM named web1.example.com gets that FQDN, and the host name web1. Shown only if true. A write that omits it keeps it. Needs feature level 8
+                tenant:
+                  type: string
+                  pattern: ^\P{C}{0,255}$/u
+                  description: Its owner, which each newly enrolled host gets; empty for none. Shown only if set. A write that omits it keeps it. Needs feature level 8
                 name:
                   type: string
                   description: The name in the path
@@ -15298,6 +15570,46 @@ paths:
                         - node
                         - reason
                     description: The members that have not answered
+                  enrollment:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        network:
+                          type: string
+                        hosts:
+                          type: integer
+                          description: The number of its enrolled hosts
+                        limit:
+                          type: integer
+                        nearLimit:
+                          type: boolean
+                        refused:
+                          type: integer
+                          description: The number of running VMs that cannot get a host
+                        examples:
+                          type: array
+                          items:
+                            type: object
+                            properties:
+                              vm:
+                                type: string
+                              problem:
+                                type: string
+                              remedy:
+                                type: string
+                            required:
+                              - vm
+                              - problem
+                              - remedy
+                      required:
+                        - network
+                        - hosts
+                        - limit
+                        - nearLimit
+                        - refused
+                        - examples
+                    description: The networks that enroll VMs, if there are any
                 required:
                   - gateways
                   - unresponsive
@@ -15424,6 +15736,46 @@ paths:
                         - node
                         - reason
                     description: The members that have not answered
+                  enrollment:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        network:
+                          type: string
+                        hosts:
+                          type: integer
+                          description: The number of its enrolled hosts
+                        limit:
+                          type: integer
+                        nearLimit:
+                          type: boolean
+                        refused:
+                          type: integer
+                          description: The number of running VMs that cannot get a host
+                        examples:
+                          type: array
+                          items:
+                            type: object
+                            properties:
+                              vm:
+                                type: string
+                              problem:
+                                type: string
+                              remedy:
+                                type: string
+                            required:
+                              - vm
+                              - problem
+                              - remedy
+                      required:
+                        - network
+                        - hosts
+                        - limit
+                        - nearLimit
+                        - refused
+                        - examples
+                    description: The networks that enroll VMs, if there are any
                 required:
                   - gateways
                   - unresponsive

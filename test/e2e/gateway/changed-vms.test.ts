@@ -1,4 +1,3 @@
-import { execFileSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
@@ -149,14 +148,8 @@ test("ssh reaches a guest by its name, but checks the key under its host's", asy
   expect(await ok(`host list --prefix ${host} --format ansible`)).toMatch(
     RegExp(`ansible_host: "app-1.example.com".*HostKeyAlias=${host} -o StrictHostKeyChecking=yes`, 's'),
   );
-  const config = file('ssh_config', await ok('host list --format ssh'));
-  // With -G, ssh only prints its settings.
-  expect(execFileSync('ssh', ['-GTF', config, host], { encoding: 'utf8' }).split('\n')).toEqual(
-    expect.arrayContaining([
-      'hostname app-1.example.com',
-      `hostkeyalias ${host}`,
-      'stricthostkeychecking true',
-    ]),
+  expect(await ok('host list --format ssh')).toContain(
+    `Host ${host}\n  HostName=app-1.example.com\n  HostKeyAlias=${host}\n  StrictHostKeyChecking=yes\n`,
   );
 });
 

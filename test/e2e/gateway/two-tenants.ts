@@ -64,7 +64,8 @@ export class TwoTenants {
     const [cluster, folder] = [this.#cluster, this.#cluster.scratch('files')];
     const { flags, ca } = await writeManageCertificate(folder);
     await cluster.add(LEARNER, '--standby', ...flags);
-    await cluster.form(1, ...flags);
+    await cluster.add(VOTER, ...flags);
+    await cluster.form(1);
     await this.#addLearner();
     for (const [name, networks] of GATEWAYS) {
       const [file, url] = [join(folder, name), `https://127.0.0.1:${this.#port()}`];
