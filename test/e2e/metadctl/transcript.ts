@@ -74,6 +74,8 @@ export const CHAPTERS: readonly Chapter[] = [
       'metadctl history /base --tree profile',
       'metadctl host remove web-1',
       'metadctl host prune --dry-run',
+      'metadctl host enroll 52:54:00:00:00:14@lan',
+      'metadctl host reattach app-1 0f8fad5b-d9cb-469f-a165-70867728950e 52:54:00:00:00:14@lan',
       'metadctl profile remove base --data',
     ],
   },

@@ -15,7 +15,7 @@ export const PROBE_INTERVAL_MS = 5000;
 export const SILENCE_MS = 4 * PROBE_INTERVAL_MS;
 /** The maximum number of addresses from which one gateway is heard. */
 const MAX_SENDERS = 4;
-/** The text of all reports together: about 350,000 served NICs. Invited learners can fill only half of it. */
+/** The text of all reports together: about 250,000 served NICs. Invited learners can fill only half of it. */
 const MAX_TOTAL_SIZE = 64 * 1024 * 1024;
 /** A VM may ask before its gateway has reported it. This many such NICs are remembered for one sender. */
 const MAX_UNREPORTED_NICS = 100;

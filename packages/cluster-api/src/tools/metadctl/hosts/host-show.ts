@@ -168,7 +168,7 @@ function formatRecord({ record }: Host, { last, vm }: Seen): string[] {
     vm: vm ? `${vm.name} on ${vm.gateway}` : '',
     uuid: vm?.uuid ?? '',
     product: vm?.product ?? '',
-    reboot: vm || (files.length > 0 && !condition?.vm) ? describeReboot(vm) : '',
+    reboot: vm || (files.length > 0 && !(record.enrolled && condition?.vm)) ? describeReboot(vm) : '',
     'last asked': lastAsked,
   }).filter(([, value]) => value !== '');
   return [formatTable(rows.map(([label, value]) => [`  ${label}:`, printable(value)]))];
