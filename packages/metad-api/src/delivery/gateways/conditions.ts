@@ -82,8 +82,10 @@ function findMatches(view: StateView, name: string, host: HostRecord, vms: VmLoo
       : [];
   });
   const rankOf = ({ vm, fits, isProven, hasUuid, hasMac }: Match): number => {
-    const runs = vm.nics.length > 0;
-    const signs = [fits && runs, !vm.transient, isProven && runs, fits, isProven, hasUuid, hasMac, runs];
+    const [runs, exists] = [vm.nics.length > 0, !vm.transient];
+    // Each sign outweighs all later ones.
+    const ofOwn = [fits && runs, isProven && runs, fits && exists, isProven && exists];
+    const signs = [...ofOwn, hasUuid, exists, hasMac, runs];
     return signs.reduce((rank, sign) => 2 * rank + Number(sign), 0);
   };
   const running = matches.filter(({ vm }) => vm.nics.length > 0);

@@ -156,3 +156,12 @@ test('a node has few rounds at once, and ends them when it stops', async () => {
   cluster.clock.advance(50);
   expect((await Promise.all(asking)).map(({ status }) => status).sort()).toEqual([429, 503, 503, 503, 503]);
 });
+
+test('a VM with the MAC address of a stopped transient domain does not hide that domain', async () => {
+  const { cluster, first } = await twoGateways();
+  const domain = { name: 'guest3', proof: '', uuids: [uuidOf(3)], macs: [], transient: true };
+  first.report = { ...reportOf(vmOf(4, { nics: [nicOf(3)] })), stopped: [domain] };
+  await cluster.pass(5000);
+  const hosts = await cluster.hosts('search=guest3&conditions=true');
+  expect(hosts).toMatchObject([{ condition: { code: 'transient', command: null } }]);
+});
