@@ -4,6 +4,7 @@ import type { GatewayKey } from '../../credentials/gateway-keys.ts';
 import { isOtherVm } from '../../hosts/enrollment.ts';
 import type { Clock } from '../../wait/deadlines.ts';
 import { type GatewayReport, type ServedNic, shortened } from './gateway-report.ts';
+import { VmIndex } from './vm-index.ts';
 
 // A gateway is the metadata proxy on a hypervisor. It probes the nodes, and reports its running VMs to them. This file
 // keeps those reports, indexed by gateway and by NIC. A NIC is identified by its client name.
@@ -14,7 +15,7 @@ export const PROBE_INTERVAL_MS = 5000;
 export const SILENCE_MS = 4 * PROBE_INTERVAL_MS;
 /** The maximum number of addresses from which one gateway is heard. */
 const MAX_SENDERS = 4;
-/** The text of all reports together: about 350,000 served NICs. Invited learners can fill only half of it. */
+/** The text of all reports together: about 250,000 served NICs. Invited learners can fill only half of it. */
 const MAX_TOTAL_SIZE = 64 * 1024 * 1024;
 /** A VM may ask before its gateway has reported it. This many such NICs are remembered for one sender. */
 const MAX_UNREPORTED_NICS = 100;
@@ -59,6 +60,7 @@ export class Sender {
 
 /** The last contact and the last report of each gateway. They are kept only in this node's memory. */
 export class HeardGateways {
+  readonly vms = new VmIndex((time) => this.isRecent(time));
   readonly #clock: Clock;
   readonly #byName = new Map<string, Sender[]>();
   readonly #byNic = new Groups<string, Sender>();
@@ -150,6 +152,7 @@ export class HeardGateways {
     sender.report = report !== null && this.#size + report.size > limit ? shortened(report) : report;
     this.#size += sender.report?.size ?? 0;
     sender.confirmedAt = confirmedAt;
+    this.vms.set(sender, sender.report);
     const { presentSince, askedSince } = sender;
     for (const client of new Set([...presentSince.keys(), ...askedSince.keys()])) {
       if (sender.report?.served.has(client)) continue;

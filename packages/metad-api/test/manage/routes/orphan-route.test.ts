@@ -54,11 +54,14 @@ test('a VM that moves between the lists of one round is found in the next', asyn
   expect(await orphans(cluster)).toEqual([]);
 });
 
-test('a VM that runs behind a gateway of another network is no orphan, and that gateway need not send a list', async () => {
+test('a gateway of another network raises a doubt unless it sends a list or reports its stopped VMs', async () => {
   const { cluster } = await twoGateways();
   const other = cluster.start(await cluster.addKey('hv3', null, ['blue']));
+  await cluster.pass(5000);
+  expect(await orphans(cluster)).toEqual([]);
+  other.report = { stopped: [] };
   expect(await orphans(cluster)).toEqual(['guest3']);
-  other.report = reportOf(vmOf(3, { nics: [nicOf(3, 'blue')] }));
+  other.report = { stopped: [], ...reportOf(vmOf(3, { nics: [nicOf(3, 'blue')] })) };
   expect(await orphans(cluster)).toEqual([]);
 });
 
@@ -152,4 +155,13 @@ test('a node has few rounds at once, and ends them when it stops', async () => {
   cluster.apps(1).stop();
   cluster.clock.advance(50);
   expect((await Promise.all(asking)).map(({ status }) => status).sort()).toEqual([429, 503, 503, 503, 503]);
+});
+
+test('a VM with the MAC address of a stopped transient domain does not hide that domain', async () => {
+  const { cluster, first } = await twoGateways();
+  const domain = { name: 'guest3', proof: '', uuids: [uuidOf(3)], macs: [], transient: true };
+  first.report = { ...reportOf(vmOf(4, { nics: [nicOf(3)] })), stopped: [domain] };
+  await cluster.pass(5000);
+  const hosts = await cluster.hosts('search=guest3&conditions=true');
+  expect(hosts).toMatchObject([{ condition: { code: 'transient', command: null } }]);
 });
