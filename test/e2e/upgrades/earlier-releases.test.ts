@@ -22,9 +22,9 @@ import { buildMetadctl, buildRelease, RELEASES, type Release, whyNoReleases } fr
 // Clusters of earlier releases are upgraded under load, one node at a time, and go back on the way.
 
 const ALL = Object.keys(RELEASES) as Release[];
-/** The short pass takes only the last release, and the last one with a lower feature level. */
+/** The short pass takes only the last two releases, and the last one with a lower feature level. */
 const lastBelow = ALL.findLastIndex((release) => RELEASES[release].level < MAX_FEATURE_LEVEL);
-const releases = isShortPass ? ALL.filter((_, i) => i === lastBelow || i === ALL.length - 1) : ALL;
+const releases = isShortPass ? ALL.filter((_, i) => i === lastBelow || i >= ALL.length - 2) : ALL;
 const timeout = 20 * 60_000;
 const WITH_RELEASES = { ...skipFor(isLong ? whyNoReleases() : LONG_RUN), timeout };
 const ROLLING = { ...skipFor(isLong || isShortPass ? whyNoReleases() : LONG_RUN), timeout };
