@@ -32,8 +32,8 @@ type Port struct {
 	releaseFloors     func()
 	// When the guest last got OpenStack's meta_data.json, or nil.
 	bootBeganAt atomic.Pointer[time.Time]
-	// When the guest last made a read without a lease or let a lease expire, or nil.
-	readAt atomic.Pointer[time.Time]
+	// When the guest last made a request without a lease or let a lease expire, or nil.
+	activeAt atomic.Pointer[time.Time]
 	// The moment in each limits.idlePeriod at which the guest's standing polls end.
 	idlePhase time.Duration
 
@@ -117,8 +117,8 @@ func (p *Port) serve(w http.ResponseWriter, incoming *http.Request) {
 		p.refuse(w, incoming, *refused)
 		return
 	}
-	if request.method == http.MethodGet && request.lease == 0 && !request.isHealthCheck {
-		p.readAt.Store(new(time.Now()))
+	if request.lease == 0 && !request.isHealthCheck {
+		p.activeAt.Store(new(time.Now()))
 	}
 	p.relay.awaitStart()
 	ctx, cancel := context.WithCancel(p.ctx)
@@ -133,6 +133,7 @@ func (p *Port) serve(w http.ResponseWriter, incoming *http.Request) {
 		request.named.keepIn(w.Header())
 		w.WriteHeader(http.StatusNoContent)
 		p.relay.metrics.countResponse(http.StatusNoContent, "")
+		p.noteRenewal()
 		return
 	}
 	if err != nil {
@@ -199,6 +200,12 @@ func (p *Port) noteResponse(r *response) {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	p.last = Answer{Time: time.Now(), Status: r.StatusCode, Host: r.host(), Reason: r.reason()}
+}
+
+func (p *Port) noteRenewal() {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	p.last.Time, p.last.Status, p.last.Problem = time.Now(), http.StatusNoContent, ""
 }
 
 func (p *Port) noteRefusal(r refusal) {

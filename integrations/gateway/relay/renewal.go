@@ -65,11 +65,11 @@ func (p *Port) forwardRenewable(ctx context.Context, r *request) (*response, err
 }
 
 // mayIdle tells whether the guest may have a standing poll, and returns the URL of its preferred node, if any. A node must be
-// current, or silence would prove nothing. And the guest must have made no other read lately, because a rollout needs a claim
-// that is newer than such a read.
+// current, or silence would prove nothing. And the guest must have made no other request lately: a rollout needs a claim
+// that is newer than other reads, and after a new session token the request log must show a success.
 func (p *Port) mayIdle(lease time.Duration) (preferred string, isIdle bool) {
 	n, state := p.relay.healthiest(p.rank, nil)
-	if readAt := p.readAt.Load(); n == nil || state.health != current || readAt != nil && time.Since(*readAt) < lease {
+	if activeAt := p.activeAt.Load(); n == nil || state.health != current || activeAt != nil && time.Since(*activeAt) < lease {
 		return "", false
 	}
 	if state.isPreferred {
@@ -107,7 +107,7 @@ func (p *Port) park(key string, poll *standingPoll, limit time.Duration) bool {
 	}
 	p.parked[key] = poll
 	poll.expiry = time.AfterFunc(limit, func() {
-		p.readAt.Store(new(time.Now()))
+		p.activeAt.Store(new(time.Now()))
 		poll.cancel()
 		p.mutex.Lock()
 		defer p.mutex.Unlock()
