@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"reflect"
 	"runtime"
+	"runtime/debug"
 	"time"
 
 	"metad/integrations/client"
@@ -17,6 +18,8 @@ type nextFunc = func(context.Context, client.Claim, time.Duration) (client.State
 // runAgents makes every guest behind a gateway follow /self. It returns when all have made their first read.
 func (f *fleet) runAgents() {
 	log := slog.New(slog.NewTextHandler(errorCounter{f}, nil))
+	// One collection of this heap takes seconds, and holds up all guests.
+	debug.SetGCPercent(300)
 	f.turn = make(chan struct{})
 	go f.giveTurns()
 	f.inTurns(func(g *guest) {

@@ -9,14 +9,17 @@ import { LIMIT_MS, type Node, type Site, untilCalm } from './gateway-site.ts';
 /** By the names of the rows. */
 export type Figures = Map<string, number>;
 
-/** Prints a column for each name. The rows are those of the last one. */
+/** Prints a column for each name. */
 export function printFigures(title: string, columns: ReadonlyMap<string, Figures>): void {
   const all = [...columns.values()];
   const cell = (value?: number): string =>
     value === undefined ? '' : digits(value, Number.isInteger(value) ? 0 : value < 1 ? 3 : 2);
   printTable(
     [title, ...columns.keys()],
-    [...(all.at(-1)?.keys() ?? [])].map((row) => [row, ...all.map((figures) => cell(figures.get(row)))]),
+    [...new Set(all.toReversed().flatMap((figures) => [...figures.keys()]))].map((row) => [
+      row,
+      ...all.map((figures) => cell(figures.get(row))),
+    ]),
   );
 }
 

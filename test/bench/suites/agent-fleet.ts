@@ -8,8 +8,10 @@ import { printRatios } from '../report.mjs';
 import { COMPARED_RELEASE } from './last-release.ts';
 
 const THIRD_OF_GUESTS = 10_000;
-/** No long poll times out in the first 20 seconds after a wake. */
-const SETTLE_MS = 30_000;
+/** After its first read, an agent makes ordinary long polls for up to 40 seconds. */
+const SETTLE_MS = 45_000;
+/** On an overloaded machine, the guests' retries may keep a step from ever ending. */
+const STEP_LIMIT_MS = 240_000;
 /** Three of the agent's waits. */
 const IDLE_MS = 60_000;
 
@@ -25,7 +27,7 @@ export async function measureAgentFleet(options: SuiteOptions): Promise<void> {
   const own = await measure(options, guests);
   const earlier = await measure(options, guests, COMPARED_RELEASE);
   printFigures(`${guests} agents`, new Map(Object.entries({ metad: own, [COMPARED_RELEASE]: earlier })));
-  const ratio = (of = 0, to = 0): number => of / (to || 1);
+  const ratio = (of = 0, to = 0): number => (to === 0 ? 0 : of / to);
   printRatios([
     ...Object.values(ROWS).map((row) => ({
       name: `${row}: metad / ${COMPARED_RELEASE}`,
@@ -46,19 +48,32 @@ async function measure(
   await site.restart();
   const smallWake = await wakeThird(site, guests, passes);
   using fleet = await site.openFleet();
-  await fleet.runVms(GUESTS_PER_GATEWAY);
-  await fleet.runAgents();
   const waiting = new WaitingFleet(site, fleet, guests);
-  const { seconds, cpuMs } = await waiting.measureWakes(passes);
-  await sleep(SETTLE_MS * scale);
-  const idle = (await site.cpuOf(() => sleep(IDLE_MS * scale))) / (IDLE_MS * scale) / site.nodes.length;
-  const { figures } = waiting;
-  figures.set(ROWS.idle, idle).set(ROWS.smallWake, smallWake).set(ROWS.wake, cpuMs);
-  figures.set('one write wakes all, s', seconds).set('errors so far', (await fleet.report()).errors);
-  await site.addLearner();
-  await site.addLearner();
-  await waiting.crash('the leader');
-  await waiting.restartInTurns();
+  const figures = waiting.figures.set(ROWS.smallWake, smallWake);
+  const steps = {
+    start: () => fleet.runVms(GUESTS_PER_GATEWAY).then(() => fleet.runAgents()),
+    async idle() {
+      await sleep(SETTLE_MS * scale);
+      const cpuMs = await site.cpuOf(() => sleep(IDLE_MS * scale));
+      figures.set(ROWS.idle, cpuMs / (IDLE_MS * scale) / site.nodes.length);
+      figures.set('errors until then', (await fleet.report()).errors);
+    },
+    async wakes() {
+      const { seconds, cpuMs } = await waiting.measureWakes(passes);
+      figures.set(ROWS.wake, cpuMs).set('one write wakes all, s', seconds);
+      figures.set('errors after the wakes', (await fleet.report()).errors);
+    },
+    learners: () => site.addLearner().then(() => site.addLearner()),
+    crash: () => waiting.crash('the leader'),
+    'rolling restart': () => waiting.restartInTurns(),
+  };
+  for (const [name, step] of Object.entries(steps)) {
+    const isDone = await Promise.race([step().then(() => true), sleep(STEP_LIMIT_MS, false, { ref: false })]);
+    console.error(
+      `${release ?? 'metad'}, ${name}: ${isDone ? `done, ${(await fleet.report()).errors} errors so far` : 'given up'}`,
+    );
+    if (!isDone) break;
+  }
   return figures;
 }
 
