@@ -2,13 +2,13 @@ import { withMembers } from '../bootstrap/cluster-plan.ts';
 import { SCRIPTS } from '../remote/scripts.ts';
 import { recordBefore } from '../setup/cluster-record.ts';
 import type { KnownCluster } from './known-cluster.ts';
-import { addressesIn, planAbandon } from './plans/restore-plan.ts';
+import { planAbandon } from './plans/restore-plan.ts';
 import { Machines } from './survey.ts';
 
 /** `cluster restore --abandon`. */
 export async function abandonRestore(cluster: KnownCluster): Promise<void> {
   const { record } = cluster;
-  const machines = await Machines.survey(addressesIn(record), cluster);
+  const machines = await Machines.survey([], cluster);
   const plan = planAbandon(machines, record);
   if (!(await cluster.agreesTo(plan, machines))) return;
   for (const address of plan.empty) await machines.at(address).setDataAside(cluster.options.print);

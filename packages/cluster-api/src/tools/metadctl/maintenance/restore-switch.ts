@@ -134,9 +134,7 @@ export async function finishRestore(
   cluster.print(
     `The backup has these gateways: ${gateways}. Any other, and any with a newer key, needs metadctl gateway add.`,
   );
-  const unseen = (cluster.record.not_retired ?? []).filter((one) => !machines.addresses.includes(one));
-  const left = [...unseen, ...notRetired];
-  await cluster.save({ restore, not_retired: left.length > 0 ? left : undefined });
+  await cluster.save({ restore, not_retired: notRetired.length > 0 ? [...notRetired] : undefined });
   cluster.print(
     `restored ${printable(restore.source)}. Copy ${cluster.keys.shown()} to your other site again, and make new tokens for people and for Prometheus.`,
   );

@@ -12,7 +12,7 @@ import { SCRIPTS } from '../remote/scripts.ts';
 import { type RecordedNode, votersOf } from '../setup/cluster-record.ts';
 import { InstalledNode, planSetup } from './installed-node.ts';
 import type { KnownCluster } from './known-cluster.ts';
-import { addressesIn, canContinue, planRestore, type RestorePlan } from './plans/restore-plan.ts';
+import { canContinue, planRestore, type RestorePlan } from './plans/restore-plan.ts';
 import { membersIn, readMachine } from './read-machine.ts';
 import { type Backup, type SourceFlags, withBackup } from './restore-source.ts';
 import { finishRestore, noteProgress, switchClusters } from './restore-switch.ts';
@@ -38,7 +38,7 @@ export async function restore(
   cluster: KnownCluster,
 ): Promise<void> {
   const last = cluster.record.restore;
-  const recorded = addressesIn(cluster.record);
+  const recorded = cluster.record.nodes.map(({ address }) => address);
   const member = await findMember(
     cluster.record,
     cluster,

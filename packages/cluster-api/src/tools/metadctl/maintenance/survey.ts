@@ -9,7 +9,7 @@ import { CommandError, EXIT } from '../framework/command-error.ts';
 import { hideProgress, showProgress } from '../framework/progress.ts';
 import { InstalledNode } from './installed-node.ts';
 import type { KnownCluster } from './known-cluster.ts';
-import { addressesNamedBy, describeSurvey, isRelated, type NodeFacts, type Survey } from './plans/facts.ts';
+import { addressesIn, addressesNamedBy, describeSurvey, isRelated, type NodeFacts, type Survey } from './plans/facts.ts';
 import { refuseReplaced } from './plans/plan.ts';
 import { BLANK, factsInStatus, readMachine } from './read-machine.ts';
 
@@ -28,38 +28,20 @@ export class Machines implements Survey {
   readonly installed = new Map<string, InstalledNode>();
   readonly #cluster: KnownCluster;
 
-  private constructor(cluster: KnownCluster) {
+  constructor(cluster: KnownCluster) {
     this.#cluster = cluster;
     this.keys = cluster.keys.shown();
   }
 
-  /** Asks and locks the recorded members, these machines, and those that their nodes name. Changes none. */
+  /** The survey of a command that needs no quorum, and so could start a second cluster. */
   static async survey(addresses: readonly string[], cluster: KnownCluster): Promise<Machines> {
     const machines = new Machines(cluster);
-    await machines.include([...cluster.record.nodes.map(({ address }) => address), ...addresses]);
-    await machines.include(await machines.#findRivals());
+    const known = addressesIn(cluster.record, cluster.context.relatedHosts());
+    await machines.include([...known.filter((one) => !machines.#isLearner(one)), ...addresses]);
     return machines;
   }
 
-  /**
-   * Returns the machines at which another cluster answers to these keys: one that an earlier restore could not retire, or one
-   * that another context names. Most such addresses are gone for good, so a silent one is not worth a question each time.
-   */
-  async #findRivals(): Promise<string[]> {
-    const { record, context } = this.#cluster;
-    const hints = [...new Set([...(record.not_retired ?? []), ...context.relatedHosts()])].filter(
-      (one) => !this.addresses.includes(one) && !this.#isLearner(one),
-    );
-    const answers = await askEach(
-      hints.map((address) => endpointOf({ address })),
-      this.#cluster,
-    );
-    // A known cluster may only have another name there, as behind a load balancer.
-    const known = [undefined, ...this.nodes.flatMap(({ runs, data }) => (runs ? [data?.cluster] : []))];
-    return hints.filter((_, at) => !known.includes(factsInStatus(answers[at])?.data?.cluster));
-  }
-
-  /** Extends the survey to further machines. */
+  /** Asks and locks these machines, and those that their nodes name. Changes none. */
   async include(addresses: readonly string[]): Promise<void> {
     const further = [...new Set(addresses)].filter((one) => !this.addresses.includes(one)).sort();
     if (further.length === 0) return;
@@ -128,7 +110,9 @@ export class Machines implements Survey {
 export async function surveyWithQuorum(addresses: () => readonly string[], cluster: KnownCluster) {
   const deadline = performance.now() + QUORUM_PATIENCE_MS;
   await cluster.refresh();
-  const machines = await Machines.survey(addresses(), cluster);
+  const machines = new Machines(cluster);
+  const askMembers = () => machines.include([...cluster.record.nodes.map((one) => one.address), ...addresses()]);
+  await askMembers();
   refuseReplaced(machines, cluster.record.cluster);
   const advice = [
     ...describeSurvey(machines).map((line) => `  ${line}`),
@@ -144,7 +128,7 @@ export async function surveyWithQuorum(addresses: () => readonly string[], clust
       EXIT.unavailable,
     );
   }
-  await machines.include([...cluster.record.nodes.map(({ address }) => address), ...addresses()]);
+  await askMembers();
   const view = await cluster.waitFor(
     ({ hasQuorum, leader }) => (hasQuorum && leader !== null ? null : 'the cluster has no quorum'),
     QUORUM_PATIENCE_MS,

@@ -1,4 +1,4 @@
-import type { RecordedNode } from '../../setup/cluster-record.ts';
+import type { ClusterRecord, RecordedNode } from '../../setup/cluster-record.ts';
 
 // The result of a survey, and what follows from it. Nothing in this folder does I/O.
 
@@ -66,6 +66,12 @@ export function nodeAt({ nodes }: Survey, address: string): NodeFacts | undefine
 export function isRelated(node: NodeFacts, clusters: readonly (string | null | undefined)[]): boolean {
   const isNamed = node.data !== null && clusters.includes(node.data.cluster);
   return !node.isLearner && (node.hasToken || node.hasAuthority || isNamed);
+}
+
+/** The machines that may have a cluster with these keys. Removed members can't have one, so they are left out. */
+export function addressesIn(record: ClusterRecord, contextHosts: readonly string[]): string[] {
+  const nodes = [...record.nodes, ...(record.restore?.unfinished?.old_nodes ?? [])];
+  return [...nodes.map(({ address }) => address), ...(record.not_retired ?? []), ...contextHosts];
 }
 
 /** The further machines that a survey must ask once it has found this node. */

@@ -35,11 +35,6 @@ export interface RestorePlan extends Plan {
   readonly floor: number;
 }
 
-/** The machines with which the survey of a restore begins. Former members are left out, or each restore would ask about them. */
-export function addressesIn({ nodes, restore }: ClusterRecord): string[] {
-  return [...nodes, ...(restore?.unfinished?.old_nodes ?? [])].map(({ address }) => address);
-}
-
 /** Whether the first machine of an unfinished restore still has the restored data, and is to stay a voter. */
 export function canContinue(survey: Survey, record: ClusterRecord, voters: readonly string[]): boolean {
   const first = nodeAt(survey, record.nodes[0]?.address ?? '');
