@@ -33,6 +33,8 @@ export class InstalledNode {
   readonly dataDir: string;
   /** Whether that text has errors. `settings` then has only what could be read, and the node may still run. */
   readonly isBroken: boolean;
+  /** The content of {@link pairFiles}, as the survey has found it. */
+  pair = { certificate: '', key: '' };
 
   constructor(machine: Machine, text: string) {
     const { given, errors } = parseConfigFile(SETTINGS_FILE, text);
@@ -88,11 +90,6 @@ export class InstalledNode {
     await this.machine.write(this.pairFiles.certificate, certificate, ['metad:metad', '644']);
   }
 
-  async readPair(): Promise<{ readonly certificate: string; readonly key: string }> {
-    const { certificate, key } = this.pairFiles;
-    return { certificate: await this.machine.read(certificate), key: await this.machine.read(key) };
-  }
-
   /** Throws a CommandError unless the node would start with them. A node must not be able to change them. */
   async writeSettings(text: string): Promise<void> {
     await this.machine.write(SETTINGS_FILE, text, ['root:metad', '640']);
@@ -122,9 +119,7 @@ export async function planSetup(
     for (const node of nodes) {
       const present = installed.get(node.address);
       // A key directory that was made anew from a voter's files can't sign.
-      if (present && !keys.has('ca.key')) {
-        keys.adopt(node, await present.readPair());
-      }
+      if (present && !keys.has('ca.key')) keys.adopt(node, present.pair);
       await keys.certify(node);
       const file = await keys.makeNodeFile(node, record);
       if (present) {

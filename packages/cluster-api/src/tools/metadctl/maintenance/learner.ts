@@ -57,12 +57,12 @@ export function tellToPrefer(address: string, cluster: KnownCluster): void {
 }
 
 /** Returns the record of the learner on a machine, which may have had another address. */
-export async function recordOf(
+export function recordOf(
   node: InstalledNode | null,
   address: string,
   { record, keys }: KnownCluster,
-): Promise<RecordedLearner | undefined> {
-  const addresses = [node && keys.addressOfLearner(await node.machine.read(node.pairFiles.key)), address];
+): RecordedLearner | undefined {
+  const addresses = [node && keys.addressOfLearner(node.pair.key), address];
   return addresses.flatMap((one) => record.learners?.find((learner) => learner.address === one) ?? [])[0];
 }
 
@@ -74,7 +74,7 @@ export async function setUpLearner(
 ): Promise<void> {
   const { keys } = cluster;
   const { address, reports, tokens } = wanted;
-  const before = await recordOf(present, address, cluster);
+  const before = recordOf(present, address, cluster);
   const machine = present?.machine ?? (await cluster.machineAt(address));
   const text = learnerSettingsOf(wanted, cluster.record, present?.text);
   const node = new InstalledNode(machine, text);

@@ -22,7 +22,7 @@ export async function move(addresses: readonly string[], cluster: KnownCluster):
   const { moved, live } = plan;
   const learners: RecordedLearner[] = [];
   for (const address of plan.learners) {
-    const known = await recordOf(machines.at(address), address, cluster);
+    const known = recordOf(machines.at(address), address, cluster);
     if (known === undefined)
       throw conflict(`the node at ${address} is not a member; metadctl status lists them`);
     learners.push({ ...known, address });

@@ -69,7 +69,7 @@ export async function readMachine(
   const { address } = node.machine;
   const fact = await runSurvey(node, folder);
   const bound = addressIn(node.settings) ?? '';
-  const pair = { certificate: fact.get('certificate') ?? '', key: fact.get('key') ?? '' };
+  node.pair = { certificate: `${fact.get('certificate') ?? ''}\n`, key: `${fact.get('key') ?? ''}\n` };
   const common = {
     ...BLANK,
     address,
@@ -78,13 +78,13 @@ export async function readMachine(
     isEnabled: fact.has('enabled'),
     isHeld: fact.get('selection') === 'hold',
     fault: printable(fact.get('fault')?.replace(/\s+/g, ' ').slice(0, MAX_FAULT_CHARS) ?? '') || null,
-    needsCertificate: !node.isBroken && !keys.accepts(pair),
+    needsCertificate: !node.isBroken && !keys.accepts(node.pair),
     boundAddress: isIP(bound) !== 0 && fact.get('addresses')?.split(/\s+/).includes(bound) ? bound : null,
   };
   const hasToken = sharesClusterToken(keys.path, fact.get('tokens'));
   // A learner can fake its settings, but not the token of a voter.
   if (node.isLearner || (!hasToken && keys.has(`learner-${address}.key`))) {
-    const isKnown = keys.addressOfLearner(pair.key) !== undefined;
+    const isKnown = keys.addressOfLearner(node.pair.key) !== undefined;
     return { ...common, isLearner: true, hasToken: isKnown, hasAuthority: isKnown };
   }
   const { status, data, successor, names } = parseReport(fact.get('node') ?? '');

@@ -20,7 +20,7 @@ export async function renew(
   const found = plan.chosen.map(({ holder }) => ({ holder, node: machines.at(holder.address) }));
   await keys.tentatively(async () => {
     for (const { holder, node } of found)
-      await keys.certify(holder, isInvited(holder) ? { days } : { days, inUse: await node.readPair() });
+      await keys.certify(holder, isInvited(holder) ? { days } : { days, inUse: node.pair });
   });
   const members = found.flatMap(({ holder }) => (isInvited(holder) ? [] : [holder]));
   for (const { holder, node } of found) {
