@@ -102,6 +102,7 @@ export async function readMachine(
         common.fault ??
         `data_dir: ${node.dataDir} lacks the data of the running node; if they are lost, stop the node`,
     }),
+    machine: fact.get('machine'),
     hasToken,
     hasAuthority: trusted.some(({ raw }) => authority?.raw.equals(raw)),
     data: stored && { ...stored, ...membersIn(stored.membership) },

@@ -16,4 +16,6 @@ fault=$(check --data_dir /nonexistent/metad 2>&1) || check 2> /dev/null || echo 
 if systemctl is-active --quiet metad; then echo active; fi
 if systemctl is-enabled --quiet metad; then echo enabled; fi
 dpkg --get-selections metad | cut -f 2- | fact selection
+# Clones have the same files, and containers the same kernel.
+{ cat /proc/sys/kernel/random/boot_id; stat -c %d:%i /run; hostname -I; } | fact machine
 { hostname -I; sed -n 's/.*|-- //p' /proc/net/fib_trie | sort -u; } | fact addresses

@@ -17,6 +17,8 @@ export interface NodeData {
 export interface NodeFacts {
   readonly address: string;
   readonly id: number;
+  /** The same at each address of a machine. Only SSH finds it. */
+  readonly machine?: string | undefined;
   /** An invited learner is untrusted, so it has no data, links or successor here. */
   readonly isLearner: boolean;
   /** Whether it has the cluster token of the key directory, and trusts its CA. A learner has both if its key is there. */
@@ -62,6 +64,15 @@ export function nodeAt({ nodes }: Survey, address: string): NodeFacts | undefine
   return nodes.find((node) => node.address === address);
 }
 
+/** The one address by which plans name a machine that has several, as during a move or behind a load balancer. */
+export function mainAddress(survey: Survey, address: string): string {
+  const { machine, id, data } = nodeAt(survey, address) ?? {};
+  const isSame = (one: NodeFacts) =>
+    machine ? one.machine === machine : data && one.runs && one.data?.cluster === data.cluster;
+  const twins = survey.nodes.filter((one) => one.machine && one.id === id && isSame(one));
+  return twins.map((one) => one.address).sort()[0] ?? address;
+}
+
 /** Whether a node may be of the operator's cluster. The key directory may be older than any one of these signs. */
 export function isRelated(node: NodeFacts, clusters: readonly (string | null | undefined)[]): boolean {
   const isNamed = node.data !== null && clusters.includes(node.data.cluster);
@@ -103,7 +114,7 @@ export function listAddresses(nodes: readonly Pick<NodeFacts, 'address'>[]): str
 
 /** One line for each machine. */
 export function describeSurvey(survey: Survey): string[] {
-  return survey.addresses.map((address) => {
+  return [...Map.groupBy(survey.addresses, (one) => mainAddress(survey, one))].map(([address, all]) => {
     const [node, silence] = [nodeAt(survey, address), survey.unreached.get(address)];
     if (node === undefined) return silence?.split('\n')[0] ?? `${address}: it has no node`;
     const { id, data, runs, successor, isBarred, isUnreadable, portFault, fault } = node;
@@ -111,7 +122,7 @@ export function describeSurvey(survey: Survey): string[] {
     if (node.isLearner) return `${address}: an invited learner ${state}`;
     const content = data && `version ${data.version} of the cluster ${data.cluster}`;
     return (
-      `${address}: node ${id} ${state}, with ${content ?? (isUnreadable ? 'unreadable data' : 'no data')}` +
+      `${all.join(' = ')}: node ${id} ${state}, with ${content ?? (isUnreadable ? 'unreadable data' : 'no data')}` +
       (portFault === null ? '' : `; from here, its manage port gives: ${portFault}`) +
       (fault === null ? '' : `; it would not start: ${fault}`)
     );

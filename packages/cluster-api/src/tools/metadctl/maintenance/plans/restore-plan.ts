@@ -4,6 +4,7 @@ import {
   describeSurvey,
   isRelated,
   listAddresses,
+  mainAddress,
   mayHaveQuorum,
   type NodeFacts,
   nodeAt,
@@ -53,6 +54,7 @@ export function planRestore(survey: Survey, request: RestoreRequest): RestorePla
       (node.staged === 'moving' && node.id === record.nodes[0]?.id));
   const old = survey.nodes.filter(
     (node) =>
+      mainAddress(survey, node.address) === node.address &&
       isRelated(node, [record.cluster, backup?.cluster]) &&
       (node.data !== null || node.isUnreadable) &&
       !isRestored(node),
@@ -73,7 +75,7 @@ export function planRestore(survey: Survey, request: RestoreRequest): RestorePla
   );
   const reached = own.filter(({ address }) => !survey.unreached.has(address));
   const retire = reached.filter(({ runs, successor }) => runs || successor === null);
-  const silent = [...survey.unreached.keys()].filter((one) => !isRestored(nodeAt(survey, one)));
+  const silent = silentIn(survey).filter((one) => !isRestored(nodeAt(survey, one)));
   const foreign = old.filter((node) => !own.includes(node) && !node.isBarred).map(({ address }) => address);
   const empty = voters.filter((address) => !isRestored(nodeAt(survey, address)));
   const open = own.filter(({ successor }) => restored === undefined || successor?.cluster !== restored);
@@ -103,6 +105,10 @@ export function planRestore(survey: Survey, request: RestoreRequest): RestorePla
       'set up the learners and the scheduled backups again, and take a backup',
     ],
   };
+}
+
+function silentIn(survey: Survey): string[] {
+  return [...survey.unreached.keys()].filter((one) => mainAddress(survey, one) === one);
 }
 
 function quorumRefusal(survey: Survey, { restore }: ClusterRecord): CommandError {
@@ -150,10 +156,10 @@ export function planAbandon(survey: Survey, record: ClusterRecord): AbandonPlan 
     if (silence !== undefined) throw new CommandError(silence, EXIT.unavailable);
   }
   const own = survey.nodes.filter(
-    (one) => one.hasToken && !one.isLearner && !survey.unreached.has(one.address),
+    (one) => one.hasToken && one.machine && mainAddress(survey, one.address) === one.address,
   );
   const isBlank = (one: NodeFacts) =>
-    record.nodes.some(({ address }) => address === one.address) && one.data === null && !one.isUnreadable;
+    record.nodes.some(({ address }) => mainAddress(survey, address) === one.address) && one.data === null && !one.isUnreadable;
   const empty = own.filter((one) => isNew(one) || isBlank(one) || one.staged === 'moving');
   const served = own.filter(isNew);
   return {
