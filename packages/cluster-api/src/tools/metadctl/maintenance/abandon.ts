@@ -25,6 +25,7 @@ export async function abandonRestore(cluster: KnownCluster): Promise<void> {
     // Release 0.7.0 has recorded only the old members.
     ...withMembers(record, before?.nodes ?? [...new Map(old_nodes.map((one) => [one.id, one])).values()]),
     cluster: before?.cluster ?? 'unknown',
+    not_retired: plan.notRetired,
     learners: before?.learners ?? record.learners,
     // Guests may have seen the versions of the abandoned cluster, so the next restore must begin above them.
     restore: { source: '', checksum: '', ...earlier, version: record.restore?.version ?? 0 },

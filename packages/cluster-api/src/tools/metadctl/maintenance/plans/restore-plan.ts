@@ -143,6 +143,8 @@ export interface AbandonPlan extends Plan {
   readonly empty: readonly string[];
   /** The machines that get back the data that the restore has retired, if it has. */
   readonly takeBack: readonly string[];
+  /** The machines that may keep the new cluster or an earlier one, so that later commands must ask them. */
+  readonly notRetired: string[];
 }
 
 /** The plan starts no node, because a machine that was not reached may still run the new cluster. */
@@ -151,10 +153,6 @@ export function planAbandon(survey: Survey, record: ClusterRecord): AbandonPlan 
   if (restore?.unfinished === undefined)
     throw conflict(`${survey.keys} has no unfinished restore, so there is nothing to abandon`);
   const isNew = ({ data }: NodeFacts) => data !== null && data.cluster === cluster;
-  for (const { address } of survey.nodes.filter(isNew)) {
-    const silence = survey.unreached.get(address);
-    if (silence !== undefined) throw new CommandError(silence, EXIT.unavailable);
-  }
   const own = survey.nodes.filter(
     (one) => one.hasToken && one.machine && mainAddress(survey, one.address) === one.address,
   );
@@ -165,6 +163,7 @@ export function planAbandon(survey: Survey, record: ClusterRecord): AbandonPlan 
   return {
     empty: empty.map(({ address }) => address),
     takeBack: own.map(({ address }) => address),
+    notRetired: [...new Set([...(record.not_retired ?? []), ...silentIn(survey)])],
     risks: [
       ...(restore.unfinished.before === undefined && served.length > 0
         ? [
@@ -175,8 +174,10 @@ export function planAbandon(survey: Survey, record: ClusterRecord): AbandonPlan 
         ({ address, data }) =>
           `The new cluster has started at ${address} with version ${restore.version}, and has version ${data?.version} now. Its writes will be lost, and guests that have seen it will get lower versions.`,
       ),
-      ...[...survey.unreached.keys()].map(
-        (one) => `${one} was not reached. It may run the new cluster, or stay retired.`,
+      ...silentIn(survey).map((one) =>
+        survey.nodes.some((node) => node.address === one && isNew(node))
+          ? `${one} runs the new cluster, and can't be stopped without SSH. Its writes will be lost. Turn it off before you start an old node, or there will be two clusters.`
+          : `${one} was not reached. It may run the new cluster, or stay retired.`,
       ),
     ],
     steps: [
