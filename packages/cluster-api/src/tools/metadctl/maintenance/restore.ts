@@ -113,11 +113,8 @@ async function agreesTo(
 ): Promise<boolean> {
   const { cluster, accepted } = job;
   const risks = plan.risks.filter((risk) => cluster.flags.dry_run || !accepted.has(risk));
-  const advice = cluster.record.restore?.unfinished
-    ? 'To keep the old cluster instead, run metadctl cluster restore --abandon.'
-    : 'To keep those writes, start the stopped nodes. If that gives no quorum, save the data of the newest with metadctl backup FILE --local --endpoints https://ADDRESS:9611, and restore that file.';
   const isAsked = needsQuestion(plan, job);
-  if (isAsked && !cluster.isForced && !cluster.flags.yes && plan.losses.length > 0) risks.push(advice);
+  if (isAsked && !cluster.isForced && !cluster.flags.yes && plan.advice) risks.push(plan.advice);
   const isAgreed = await cluster.agreesTo(
     { ...plan, risks },
     machines,

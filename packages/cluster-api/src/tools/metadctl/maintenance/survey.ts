@@ -9,7 +9,7 @@ import { CommandError, EXIT } from '../framework/command-error.ts';
 import { hideProgress, showProgress } from '../framework/progress.ts';
 import { InstalledNode } from './installed-node.ts';
 import type { KnownCluster } from './known-cluster.ts';
-import { addressesIn, addressesNamedBy, describeSurvey, isRelated, type NodeFacts, type Survey } from './plans/facts.ts';
+import { addressesIn, addressesNamedBy, describeSurvey, isRelated, listStartable, type NodeFacts, type Survey } from './plans/facts.ts';
 import { refuseReplaced } from './plans/plan.ts';
 import { BLANK, factsInStatus, readMachine } from './read-machine.ts';
 
@@ -114,9 +114,11 @@ export async function surveyWithQuorum(addresses: () => readonly string[], clust
   const askMembers = () => machines.include([...cluster.record.nodes.map((one) => one.address), ...addresses()]);
   await askMembers();
   refuseReplaced(machines, cluster.record.cluster);
+  const stopped = listStartable(machines, cluster.record.cluster);
   const advice = [
     ...describeSurvey(machines).map((line) => `  ${line}`),
-    'Start the stopped nodes with systemctl start metad, and check that no firewall blocks the ports 9611 and 21001',
+    ...(stopped ? [`Start the stopped nodes at ${stopped} with systemctl start metad.`] : []),
+    'Check that no firewall blocks the ports 9611 and 21001',
   ].join('\n');
   // Once more, because another command may have changed the members until this one had the locks.
   while ((await cluster.refresh()) === undefined) {

@@ -112,6 +112,12 @@ export function listAddresses(nodes: readonly Pick<NodeFacts, 'address'>[]): str
   return nodes.map(({ address }) => address).join(', ');
 }
 
+/** The stopped nodes of a cluster that an operator may start. One with links has a process, which is in quarantine. */
+export function listStartable({ nodes }: Survey, cluster: string | undefined): string {
+  const stopped = nodes.filter(({ runs, links, isBarred }) => !runs && links === null && !isBarred);
+  return listAddresses(stopped.filter(({ data }) => data && data.cluster === (cluster ?? data.cluster)));
+}
+
 /** One line for each machine. */
 export function describeSurvey(survey: Survey): string[] {
   return [...Map.groupBy(survey.addresses, (one) => mainAddress(survey, one))].map(([address, all]) => {

@@ -4,6 +4,7 @@ import {
   describeSurvey,
   isRelated,
   listAddresses,
+  listStartable,
   mainAddress,
   mayHaveQuorum,
   type NodeFacts,
@@ -32,6 +33,8 @@ export interface RestorePlan extends Plan {
   readonly notRetired: readonly string[];
   /** The risks that are certain losses: the survey has seen data that the backup lacks. */
   readonly losses: readonly string[];
+  /** How to avoid these losses, if there is a way. */
+  readonly advice: string | null;
   /** The highest version that guests are known to have seen. */
   readonly floor: number;
 }
@@ -79,13 +82,15 @@ export function planRestore(survey: Survey, request: RestoreRequest): RestorePla
   const foreign = old.filter((node) => !own.includes(node) && !node.isBarred).map(({ address }) => address);
   const empty = voters.filter((address) => !isRestored(nodeAt(survey, address)));
   const open = own.filter(({ successor }) => restored === undefined || successor?.cluster !== restored);
-  const losses = open.flatMap((node) => lossAt(node, live.includes(node), backup) ?? []);
+  const losing = open.filter((node) => lossAt(node, live.includes(node), backup));
+  const losses = losing.flatMap((node) => lossAt(node, live.includes(node), backup) ?? []);
   return {
     retire: retire.map(({ address }) => address),
     empty,
     notRetired: [...new Set([...silent, ...foreign])],
     floor: Math.max(record.restore?.version ?? 0, ...own.map(({ data }) => data?.version ?? 0)),
     losses,
+    advice: adviceOn(losing, survey, record),
     risks: [
       ...losses,
       ...open
@@ -105,6 +110,15 @@ export function planRestore(survey: Survey, request: RestoreRequest): RestorePla
       'set up the learners and the scheduled backups again, and take a backup',
     ],
   };
+}
+
+function adviceOn(losing: readonly NodeFacts[], survey: Survey, record: ClusterRecord): string | null {
+  if (losing.length > 0 && record.restore?.unfinished)
+    return 'To keep the old cluster instead, run metadctl cluster restore --abandon.';
+  if (losing.every(({ isBarred }) => isBarred)) return null;
+  const stopped = listStartable(survey, record.cluster);
+  const start = stopped && `start the stopped nodes at ${stopped}. If that gives no quorum, `;
+  return `To keep those writes, ${start}save the data of the newest node with metadctl backup FILE --local --endpoints https://ADDRESS:9611, and restore that file.`;
 }
 
 function silentIn(survey: Survey): string[] {
