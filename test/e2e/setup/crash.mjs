@@ -32,7 +32,9 @@ if (CRASH_AT) {
   }
   const { spawn } = childProcess;
   childProcess.spawn = (program, args, options) => {
-    reach(`runs ${program} ${args[0]} ${hash('md5', args.join())}`);
+    // The holder of a lock has another name in each run.
+    const words = args.join().replace(/[\da-f-]{36} process \d+/, '');
+    reach(`runs ${program} ${args[0]} ${hash('md5', words)}`);
     return spawn(program, args, options);
   };
   syncBuiltinESMExports();

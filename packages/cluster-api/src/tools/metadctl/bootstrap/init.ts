@@ -3,7 +3,7 @@ import { resolve } from 'node:path';
 import { MemberChanges } from '../cluster/member-changes.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import { type ProgramOptions, withConnection } from '../framework/manage-command.ts';
-import type { RecordedNode } from '../setup/cluster-record.ts';
+import { type RecordedNode, readRecord } from '../setup/cluster-record.ts';
 import { ClusterContext, directoryOfContext } from './cluster-context.ts';
 import { findMember, planAdditions, planCluster, updated } from './cluster-plan.ts';
 import { withLock } from './directory-lock.ts';
@@ -20,7 +20,8 @@ import {
 } from './form-cluster.ts';
 import type { Installer } from './installer.ts';
 import { KeyDirectory, lackOfKeys } from './key-directory.ts';
-import { Machine } from './machine.ts';
+import { type Logins, loginsOf } from './logins.ts';
+import { LockedError } from './machine.ts';
 import { MachineInstaller } from './machine-installer.ts';
 import type { NodeFile } from './node-file.ts';
 import { clusterAddressOf, endpointOf, OWN_SETTINGS_ADVICE } from './node-settings.ts';
@@ -61,23 +62,32 @@ export async function init(
   );
   // Before the context is looked at, because that of a personal token would be taken for another cluster's.
   if (flags.add && existsSync(keys.path) && !keys.hasTokens) throw lackOfKeys(keys.path);
-  const installer =
-    ssh === undefined
-      ? null
-      : new MachineInstaller({
-          machineAt: (address) => new Machine(address, ssh, signal),
-          packageFile: flags.package,
-          print,
-        });
-  await withLock(keys.path, signal, async () => {
+  const user = ssh ?? (flags.add && readRecord(keys.path)?.ssh);
+  const logins = loginsOf(keys, user ?? 'root', signal);
+  const installer = ssh ? new MachineInstaller({ ...logins, packageFile: flags.package, print }) : null;
+  const run = async () => {
     const choices = { ...(ssh && { ssh }), ...(listen && { listen }) };
     const job = { keys, options, installer, choices, context: new ClusterContext(keys, flags.context) };
+    if (user !== undefined) {
+      // This plan only finds the members. Another command may change them until this one has the locks.
+      const { record } = await (flags.add ? planAdditions : planCluster)(addresses, job);
+      await lockMachines(record.nodes, ssh ? addresses : [], logins);
+    }
     if (flags.add) return await addNodes(addresses, job);
     const [first] = (await makeCluster(addresses, job)) ?? [];
     if (first === undefined) return;
     print(describeAccess(first, job));
     print('Next, for each hypervisor: metadctl gateway add NAME --network lan=BRIDGE');
-  });
+  };
+  await withLock(keys.path, signal, () => run().finally(logins.unlock));
+}
+
+/** Takes the locks of the `cluster` commands, in their order. A member may be down, unless it is `needed`. */
+async function lockMachines(members: readonly RecordedNode[], needed: readonly string[], logins: Logins) {
+  for (const address of [...members.map((one) => one.address), ...needed].sort())
+    await (await logins.machineAt(address)).lock().catch((error: unknown) => {
+      if (!(error instanceof CommandError) || error instanceof LockedError || needed.includes(address)) throw error;
+    });
 }
 
 /** Returns the nodes when their cluster serves, or null if the operator must set up the machines first. */

@@ -7,7 +7,7 @@ import { type Machine, readPackage } from './machine.ts';
 import { formatNodeFile, type NodeFile } from './node-file.ts';
 
 export interface InstallerOptions {
-  readonly machineAt: (address: string) => Promise<Machine> | Machine;
+  readonly machineAt: (address: string) => Promise<Machine>;
   /** The path of the Debian package. */
   readonly packageFile: string | undefined;
   readonly print: (text: string) => void;

@@ -1,4 +1,5 @@
-import { hash } from 'node:crypto';
+import { hash, randomUUID } from 'node:crypto';
+import { hostname } from 'node:os';
 import { PassThrough } from 'node:stream';
 import { readUserBytes } from '../../../common/files/user-file.ts';
 import { shellWord } from '../../shared/text.ts';
@@ -20,11 +21,13 @@ const ONE_AT_A_TIME = 'set -e; umask 077; exec 9> /run/metadctl.lock; umask 022;
 const BEGIN = '-- metadctl --';
 /** Far below the time after which lock.sh gives up. */
 const HEARTBEAT_MS = 10_000;
+/** Names this command in the locks. Another operator is shown all but the first word. */
+const HOLDER = `${randomUUID()} process ${process.pid} on ${hostname().replace(/[^\w.-]/g, '')}`;
 
 /** The variables of a script. No value is ever written into its text, so that only {@link commandOf} quotes. */
 type Values = Readonly<Record<Uppercase<string>, string | number>>;
 
-/** Another `cluster` command holds the lock of a machine. */
+/** Another command holds the lock of a machine. */
 export class LockedError extends CommandError {}
 
 type Ownership = readonly [owner: `${string}:${string}`, mode: string];
@@ -82,19 +85,19 @@ export class Machine {
     return this.run(SCRIPTS.package, { ACTION: action, SHA256: hash('sha256', bytes) }, bytes);
   }
 
-  /** Keeps other `cluster` commands off this machine, until {@link unlock} or the end of this process. */
-  async lock(holder: string): Promise<void> {
+  /** Keeps `init` and the `cluster` commands of others off this machine, until {@link unlock} or the end of this process. */
+  async lock(): Promise<void> {
     if (this.#lock !== null && this.#lock !== 'lost') return;
     const [input, giveUp] = [new PassThrough(), new AbortController()];
     const heartbeat = setInterval(() => input.write('.'), HEARTBEAT_MS).unref();
     const held = Promise.withResolvers<null>();
     const ended = this.#start(
       SCRIPTS.lock,
-      { HOLDER: holder },
+      { HOLDER },
       {
         input,
         signal: AbortSignal.any([this.#signal, giveUp.signal]),
-        onOutput: (text) => text.includes(holder) && held.resolve(null),
+        onOutput: (text) => text.includes(HOLDER) && held.resolve(null),
       },
     ).finally(() => {
       clearInterval(heartbeat);

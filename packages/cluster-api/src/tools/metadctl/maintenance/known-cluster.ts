@@ -1,10 +1,7 @@
-import { lookup } from 'node:dns/promises';
 import { existsSync, realpathSync } from 'node:fs';
-import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import type { ClusterStatus } from '@metad/metad-api/client';
 import { reasonOf } from '../../../common/process/reason.ts';
-import { isLoopback } from '../../../common/values/address.ts';
 import { type ClusterView, hasCaughtUp, isStuck, listNodes, spareVoters } from '../../shared/cluster-view.ts';
 import { printable } from '../../shared/text.ts';
 import { ClusterContext, directoryOfContext } from '../bootstrap/cluster-context.ts';
@@ -12,7 +9,7 @@ import { findMember, updated } from '../bootstrap/cluster-plan.ts';
 import { withLock } from '../bootstrap/directory-lock.ts';
 import { askEach, connectionTo, isStatus } from '../bootstrap/form-cluster.ts';
 import { KeyDirectory } from '../bootstrap/key-directory.ts';
-import { Machine } from '../bootstrap/machine.ts';
+import { type Logins, loginsOf } from '../bootstrap/logins.ts';
 import { MachineInstaller } from '../bootstrap/machine-installer.ts';
 import { endpointOf, OWN_KEYS } from '../bootstrap/node-settings.ts';
 import { readCluster } from '../cluster/read-cluster.ts';
@@ -88,7 +85,8 @@ export class KnownCluster {
   record: ClusterRecord;
   readonly isForced: boolean;
   readonly flags: ClusterFlags;
-  readonly #machines = new Map<string, Machine>();
+  readonly machineAt: Logins['machineAt'];
+  readonly unlock: Logins['unlock'];
 
   constructor(keys: KeyDirectory, flags: ClusterFlags, options: ProgramOptions) {
     this.keys = keys;
@@ -98,11 +96,9 @@ export class KnownCluster {
     this.context = new ClusterContext(keys, flags.context);
     this.record = { ...(readRecord(keys.path) ?? { nodes: [] }), ...(flags.ssh && { ssh: flags.ssh }) };
     this.isForced = flags.force === true;
-    this.installer = new MachineInstaller({
-      machineAt: (address) => this.machineAt(address),
-      packageFile: flags.package,
-      print: options.print,
-    });
+    const { machineAt, unlock } = loginsOf(keys, this.record.ssh ?? 'root', this.signal);
+    [this.machineAt, this.unlock] = [machineAt, unlock];
+    this.installer = new MachineInstaller({ machineAt, packageFile: flags.package, print: this.options.print });
   }
 
   print(text: string): void {
@@ -123,20 +119,6 @@ export class KnownCluster {
     const isGone = Object(outcome.reason).exitCode === EXIT.unavailable;
     this.warn(`${advice}. The cause: ${isGone ? lines.split('\n')[0] : lines}`);
     return false;
-  }
-
-  /** The machine of `setup` needs no SSH to itself. */
-  async machineAt(address: string): Promise<Machine> {
-    const isLocal = this.keys.path === OWN_KEYS && (await isOwnAddress(address));
-    const machine =
-      this.#machines.get(address) ??
-      new Machine(address, isLocal ? null : (this.record.ssh ?? 'root'), this.signal);
-    this.#machines.set(address, machine);
-    return machine;
-  }
-
-  async unlock(): Promise<void> {
-    await Promise.all([...this.#machines.values()].map((machine) => machine.unlock()));
   }
 
   /**
@@ -255,12 +237,4 @@ export class KnownCluster {
 
 export function isHealthy({ members }: ClusterView, id: number): boolean {
   return members.some((one) => one.id === id && one.isWorking && hasCaughtUp(one) && !isStuck(one));
-}
-
-async function isOwnAddress(host: string): Promise<boolean> {
-  const { address } = await lookup(host).catch(() => ({ address: host }));
-  const own = Object.values(networkInterfaces()).flatMap((all = []) =>
-    all.filter(({ internal }) => !internal),
-  );
-  return isLoopback({ host: address, port: 0 }) || own.some((one) => one.address === address);
 }

@@ -1,5 +1,3 @@
-import { randomUUID } from 'node:crypto';
-import { hostname } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { askEach, isStatus } from '../bootstrap/form-cluster.ts';
@@ -13,8 +11,6 @@ import { addressesIn, addressesNamedBy, describeSurvey, isRelated, listStartable
 import { refuseReplaced } from './plans/plan.ts';
 import { BLANK, factsInStatus, readMachine } from './read-machine.ts';
 
-/** Names this command in the locks. Another operator is shown all but the first word. */
-const HOLDER = `${randomUUID()} process ${process.pid} on ${hostname().replace(/[^\w.-]/g, '')}`;
 const MAX_MACHINES = 2_000;
 /** A node may just have been restarted. */
 const QUORUM_PATIENCE_MS = 15_000;
@@ -75,7 +71,7 @@ export class Machines implements Survey {
     const machine = await cluster.machineAt(address);
     showProgress(`asking ${address}`);
     try {
-      if (!this.#isLearner(address) && !cluster.flags.dry_run) await machine.lock(HOLDER);
+      if (!this.#isLearner(address) && !cluster.flags.dry_run) await machine.lock();
       const node = new InstalledNode(machine, await machine.read(SETTINGS_FILE));
       if (!node.isBroken && isSample(node.settings)) return undefined;
       const facts = await readMachine(node, cluster.keys);
