@@ -4,6 +4,7 @@ import { MemberChanges } from '../cluster/member-changes.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import { type ProgramOptions, withConnection } from '../framework/manage-command.ts';
 import { type RecordedNode, readRecord } from '../setup/cluster-record.ts';
+import { rethrowWith, withFlags } from './advice.ts';
 import { ClusterContext, directoryOfContext } from './cluster-context.ts';
 import { findMember, planAdditions, planCluster, updated } from './cluster-plan.ts';
 import { withLock } from './directory-lock.ts';
@@ -50,15 +51,17 @@ export interface Job extends Access {
 export async function init(
   addresses: readonly string[],
   flags: InitFlags,
-  options: ProgramOptions,
+  program: ProgramOptions,
 ): Promise<void> {
   if (flags.package !== undefined && flags.ssh === undefined)
     throw new CommandError('--package needs --ssh', EXIT.usage);
-  const { ssh, listen } = flags;
-  const { print } = options;
+  const { ssh, listen, dir, context } = flags;
+  const reword = (text: string) => withFlags(text, { dir, context }, { context });
+  const print = (text: string) => program.print(reword(text));
+  const options = { ...program, print };
   const signal = options.interruption();
   const keys = new KeyDirectory(
-    resolve(flags.dir ?? (flags.add && directoryOfContext(flags.context)) ?? 'pki'),
+    resolve(dir ?? (flags.add && directoryOfContext(context)) ?? 'pki'),
   );
   // Before the context is looked at, because that of a personal token would be taken for another cluster's.
   if (flags.add && existsSync(keys.path) && !keys.hasTokens) throw lackOfKeys(keys.path);
@@ -67,7 +70,7 @@ export async function init(
   const installer = ssh ? new MachineInstaller({ ...logins, packageFile: flags.package, print }) : null;
   const run = async () => {
     const choices = { ...(ssh && { ssh }), ...(listen && { listen }) };
-    const job = { keys, options, installer, choices, context: new ClusterContext(keys, flags.context) };
+    const job = { keys, options, installer, choices, context: new ClusterContext(keys, context) };
     if (user !== undefined) {
       // This plan only finds the members. Another command may change them until this one has the locks.
       const { record } = await (flags.add ? planAdditions : planCluster)(addresses, job);
@@ -79,7 +82,7 @@ export async function init(
     print(describeAccess(first, job));
     print('Next, for each hypervisor: metadctl gateway add NAME --network lan=BRIDGE');
   };
-  await withLock(keys.path, signal, () => run().finally(logins.unlock));
+  await withLock(keys.path, signal, () => run().catch(rethrowWith(reword)).finally(logins.unlock));
 }
 
 /** Takes the locks of the `cluster` commands, in their order. A member may be down, unless it is `needed`. */

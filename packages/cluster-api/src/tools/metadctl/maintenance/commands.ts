@@ -4,6 +4,7 @@ import { reasonOf } from '../../../common/process/reason.ts';
 import { identifier, path } from '../../../common/values/values.ts';
 import { printable } from '../../shared/text.ts';
 import { clusterOption, identityOption, parseKeep, parsePeriod } from '../backups/backup-commands.ts';
+import { withFlags } from '../bootstrap/advice.ts';
 import { addAddress, nodeAddress, userName } from '../bootstrap/commands.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import { flagParser } from '../framework/flag-parser.ts';
@@ -197,7 +198,8 @@ export function warningOfRestore(check: Command): Command {
     try {
       refuseDuringRestore(token_file ? readRecord(dirname(token_file)) : null);
     } catch (error) {
-      process.stderr.write(`metadctl: warning: ${printable(reasonOf(error))}\n`);
+      const advice = withFlags(reasonOf(error), { context: command.opts().context });
+      process.stderr.write(`metadctl: warning: ${printable(advice)}\n`);
     }
   });
 }

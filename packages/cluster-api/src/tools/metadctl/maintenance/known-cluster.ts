@@ -4,6 +4,7 @@ import type { ClusterStatus } from '@metad/metad-api/client';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { type ClusterView, hasCaughtUp, isStuck, listNodes, spareVoters } from '../../shared/cluster-view.ts';
 import { printable } from '../../shared/text.ts';
+import { rethrowWith, withFlags } from '../bootstrap/advice.ts';
 import { ClusterContext, directoryOfContext } from '../bootstrap/cluster-context.ts';
 import { findMember, updated } from '../bootstrap/cluster-plan.ts';
 import { withLock } from '../bootstrap/directory-lock.ts';
@@ -54,7 +55,7 @@ export function withCluster(
   const keys = findKeys(flags);
   const run = () => {
     const cluster = new KnownCluster(keys, flags, options);
-    return act(cluster).finally(() => cluster.unlock());
+    return act(cluster).catch(rethrowWith(cluster.withFlags)).finally(cluster.unlock);
   };
   return flags.dry_run ? run() : withLock(keys.path, options.interruption(), run, LOCK_PATIENCE_MS);
 }
@@ -91,7 +92,7 @@ export class KnownCluster {
   constructor(keys: KeyDirectory, flags: ClusterFlags, options: ProgramOptions) {
     this.keys = keys;
     this.flags = flags;
-    this.options = options;
+    this.options = { ...options, print: (text) => options.print(this.withFlags(text)) };
     this.signal = options.interruption();
     this.context = new ClusterContext(keys, flags.context);
     this.record = { ...(readRecord(keys.path) ?? { nodes: [] }), ...(flags.ssh && { ssh: flags.ssh }) };
@@ -101,12 +102,20 @@ export class KnownCluster {
     this.installer = new MachineInstaller({ machineAt, packageFile: flags.package, print: this.options.print });
   }
 
+  /** A copy of the keys has no context until a command has saved one. */
+  readonly withFlags = (text: string): string => {
+    const { dir, context, ssh } = this.flags;
+    const direct = connectionTo(this.record.nodes.map(endpointOf), this.keys);
+    const connection = this.context.endpoints.length > 0 ? { context: (dir ?? context) && this.context.name } : direct;
+    return withFlags(text, { dir, context, ssh }, connection);
+  };
+
   print(text: string): void {
     this.options.print(text);
   }
 
   warn(text: string): void {
-    process.stderr.write(`metadctl: warning: ${text.split('\n').map(printable).join(' ')}\n`);
+    process.stderr.write(`metadctl: warning: ${this.withFlags(text).split('\n').map(printable).join(' ')}\n`);
   }
 
   /** Returns whether a step has worked. If not, it warns, so that the other steps can run. */
