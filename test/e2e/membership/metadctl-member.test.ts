@@ -62,6 +62,11 @@ test('demote and promote change only the vote', async () => {
   });
 });
 
+test('a repeated replace calls no voter a learner', async () => {
+  const { output } = await member('replace', 9, 3, cluster.node(3).addr);
+  expect(output).toMatch(/^node 3 is a voter and has all data\nnode 3 has replaced node 9\n/);
+});
+
 // All machines return with new addresses. The nodes cannot find each other, so no leader can correct the
 // membership.
 describe('move', () => {

@@ -20,6 +20,8 @@ import { readCluster, readStartingCluster } from './read-cluster.ts';
 
 /** How long to wait for a leader, or for a new member that doesn't answer. */
 const PATIENCE_MS = 30_000;
+/** A node that was just added connects within this time. */
+const CONNECT_MS = 3_000;
 /** How long to try to add a node. It may have just been started. */
 const ADD_TIMEOUT_MS = 15_000;
 
@@ -45,12 +47,12 @@ export class MemberChanges {
 
   async add({ id, address, votes }: NewMember): Promise<void> {
     const { client, signal } = this.#session;
-    await this.#waitUntilStable();
+    const { voters } = await this.#waitUntilStable();
     showProgress(`adding node ${id} at ${address}`);
     await client.cluster.addLearner(id, address, { signal, timeoutMs: ADD_TIMEOUT_MS });
     if (votes) return this.promote(id);
     const hasAllData = await this.#waitUntilCaughtUp(id);
-    this.#say(`node ${id} is a learner${hasAllData ? ' and has all data' : ''}`);
+    this.#say(`node ${id} is a ${voters.includes(id) ? 'voter' : 'learner'}${hasAllData ? ' and has all data' : ''}`);
   }
 
   async promote(id: number): Promise<void> {
@@ -189,14 +191,21 @@ export class MemberChanges {
    */
   async #waitUntilCaughtUp(id: number): Promise<boolean> {
     let progressAt = performance.now();
+    let hasWarned = false;
     const last = await this.#until((view) => {
       const member = expectMember(view, id);
       if (hasCaughtUp(member) || isLeaderStatusHidden(view)) return null;
       const { isConnected, lag, status } = member;
       const isBlocked = isStuck(member) || status?.sync_fault || status?.disk_short;
       if (isConnected && !isBlocked) progressAt = performance.now();
-      if (performance.now() - progressAt < PATIENCE_MS)
-        return `node ${id} receives the data${lag === null ? '' : `; ${lag} log entries are missing`}`;
+      const stalledMs = performance.now() - progressAt;
+      if (!isConnected && !hasWarned && stalledMs > CONNECT_MS) {
+        hasWarned = true;
+        hideProgress();
+        this.#session.warn(`node ${id} can't be reached; waiting up to ${PATIENCE_MS / 1000} s for it`);
+      }
+      if (stalledMs < PATIENCE_MS)
+        return `node ${id} ${isConnected ? 'receives the data' : 'is not connected'}${lag === null ? '' : `; ${lag} log entries are missing`}`;
       const found = isConnected ? checkMembers(NOT_CAUGHT_UP, view, [member]) : null;
       const reason = found ? `${found.fault}; ${found.remedy}` : `node ${id} can't be reached; start it`;
       throw new CommandError(printable(`${reason}, and repeat this command`), EXIT.unavailable);
