@@ -2,7 +2,7 @@ import type { NodeIdentity } from '@metad/kv-store';
 import { compareLogId, type LogId, type RaftStatus } from '@metad/raft-core';
 import { checkSameCluster, isExpectedInstance } from '../../peers/handshake/handshake.ts';
 import type { Admission, PeerIdentity } from '../../peers/handshake/peer-identity.ts';
-import { addAdvice, replaceAdvice } from '../../peers/handshake/repair-advice.ts';
+import { addAgainAdvice, replaceAdvice } from '../../peers/handshake/repair-advice.ts';
 
 export type KnownMemberships = Pick<RaftStatus, 'membership' | 'committedMembership'>;
 
@@ -31,7 +31,7 @@ export function admitPeer(self: NodeIdentity, peer: PeerIdentity, known: KnownMe
   if (peer.cluster === null)
     return refuse(`node ${peer.node} is not a member of this cluster yet; add it with metadctl member add`);
   return refuse(
-    `node ${peer.node} is not a member of this cluster, or was removed; to add it, ${addAdvice(peer.node)}`,
+    `node ${peer.node} is not a member of this cluster, or was removed; stop it; or, ${addAgainAdvice(peer.node)}`,
     findRemovalProof(self, peer, known),
   );
 }
