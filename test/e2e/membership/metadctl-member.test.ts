@@ -3,6 +3,7 @@ import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { ManagedCluster } from '../../../packages/metad-api/src/client/managed-cluster.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { metadctl, metadctlOk, type Ran } from '../../harness/metadctl.ts';
+import { METADCTL, ScriptProcess } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { LONG_ONLY } from '../../skips.ts';
 
@@ -62,9 +63,13 @@ test('demote and promote change only the vote', async () => {
   });
 });
 
-test('a repeated replace calls no voter a learner', async () => {
-  const { output } = await member('replace', 9, 3, cluster.node(3).addr);
-  expect(output).toMatch(/^node 3 is a voter and has all data\nnode 3 has replaced node 9\n/);
+test('promote says that it waits for a stopped learner', async () => {
+  expect(await member('demote', 3)).toMatchObject({ code: 0 });
+  await cluster.stop(3);
+  const promote = new ScriptProcess(METADCTL, ['member', 'promote', '3', ...cluster.endpoints(1)]);
+  await waitUntil(() => promote.log.includes("node 3 can't be reached; waiting"), 'the warning');
+  await cluster.start(3);
+  expect(await promote.exited).toMatchObject({ code: 0 });
 });
 
 // All machines return with new addresses. The nodes cannot find each other, so no leader can correct the
@@ -176,7 +181,9 @@ test('replace puts a new node in place of a dead one', async () => {
     output: expect.stringMatching(/node 4 has replaced node 3\nthe cluster can lose 1 more voter\n$/),
   };
   expect(await member('replace', 3, 4, address)).toEqual(replaced);
-  expect(await member('replace', 3, 4, address), 'repeated').toEqual(replaced);
+  const repeated = await member('replace', 3, 4, address);
+  expect(repeated).toEqual(replaced);
+  expect(repeated.output).toMatch(/^node 4 is a voter and has all data\n/);
   expect([await voters(), await members()]).toEqual([[[1, 2, 4]], ['1', '2', '4']]);
 });
 

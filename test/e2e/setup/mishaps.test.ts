@@ -20,6 +20,18 @@ async function expectRefusal(site: Site, args: string, text: RegExp, code = 4): 
   });
 }
 
+/** Restarts a node with a manage port that the operator does not reach, as behind a firewall. */
+async function hideManagePort({ lab }: Site, address: string): Promise<void> {
+  await lab.ok(
+    address,
+    'systemctl kill; sed -i s/:9611/:9612/ /etc/metad/metad.yaml; systemctl enable metad',
+  );
+  await lab.ok(
+    OPERATOR,
+    `metadctl status --wait --endpoints https://${address}:9612 --ca pki/ca.crt --token_file pki/manage-token`,
+  );
+}
+
 async function takeBackup(site: Site): Promise<string> {
   return /checksum +(\w+)/.exec(await site.ok('metadctl backup first.backup'))?.[1] ?? '';
 }
@@ -91,6 +103,38 @@ test('a node that a restore has not reached is not forgotten', SLOW, async () =>
     `metadctl status --wait --endpoints https://${ONE}:9611 --ca pki/ca.crt --token_file pki/manage-token`,
   );
   await expectRefusal(site, 'restore pki/backups --yes', /has a quorum.*10\.0\.0\.1: node 1 runs/s);
+
+  await hideManagePort(site, ONE);
+  await expectRefusal(site, 'restore pki/backups --yes', /has a quorum.*10\.0\.0\.1: node 1 runs/s);
+  await expectRefusal(site, 'renew --yes', /another cluster with the same keys is at 10\.0\.0\.1/);
+
+  // For the old copy, only the context prod names the new cluster.
+  await lab.ok(ONE, 'systemctl kill');
+  await hideManagePort(site, '10.0.0.4');
+  await expectRefusal(site, `restore first.backup --yes ${COPY}`, /has a quorum.*10\.0\.0\.4: node 2 runs/s);
+});
+
+test('a restore is abandoned as advised, without SSH to its first machine', SLOW, async () => {
+  const site = await Site.open(ONE);
+  const { lab } = site;
+  await takeBackup(site);
+  await site.ok('cp -a pki "a copy"');
+  const flags = '--dir "a copy" --context copy';
+  await lab.crash(
+    OPERATOR,
+    `metadctl cluster restore first.backup 10.0.0.4 10.0.0.5 ${PACKAGE} --force --yes ${flags}`,
+    /after cluster.json .*emptied/,
+  );
+  await lab.ok('10.0.0.4', 'echo exit 255 > /etc/forced-command');
+  const abandon = /instead, run (.*)/.exec((await site.run(`metadctl cluster renew ${flags}`)).output)?.[1];
+  expect(await site.run(`${abandon}`)).toEqual({
+    code: 2,
+    output: expect.stringMatching(/10\.0\.0\.4 runs the new cluster.*Turn it off/),
+  });
+  await lab.ok('10.0.0.4', 'systemctl kill');
+  expect(await site.ok(`${abandon} --yes`)).toContain('10.0.0.1 has its old data again');
+  await lab.ok('10.0.0.4', 'rm /etc/forced-command; systemctl enable metad');
+  await expectRefusal(site, `renew --yes ${flags}`, /another cluster with the same keys is at 10\.0\.0\.4/);
 });
 
 test('a fault is named before it replaces what works', SLOW, async () => {
@@ -122,6 +166,11 @@ test('a fault is named before it replaces what works', SLOW, async () => {
     `renew ${COPY}`,
     /another metadctl cluster command works on this machine, that of process \d+/,
   );
+  for (const args of [`--add 10.0.0.2 --ssh admin ${PACKAGE}`, '--add 10.0.0.2', `${ONE} --ssh admin`])
+    expect(await site.run(`metadctl init ${args} ${COPY}`), args).toEqual({
+      code: 4,
+      output: expect.stringContaining('another metadctl cluster command works'),
+    });
   expect(await site.ok('metadctl cluster renew --dry-run')).toContain('1. give 10.0.0.1 a new certificate');
   await site.ok('kill -KILL $(cat pid)');
   expect(await site.files(ONE)).toBe(before);
@@ -153,6 +202,9 @@ test('dry runs and unanswered questions change nothing', LONG, async () => {
   };
   for (const [args, step] of Object.entries(plans))
     expect(await site.ok(`metadctl cluster ${args} --dry-run`)).toContain(step);
+  expect((await site.ok('metadctl cluster move 10.0.0.41 --dry-run')).match(/.*node 1 runs/g)).toEqual([
+    '  10.0.0.1 = 10.0.0.41: node 1 runs',
+  ]);
   const newKey = 'schedule-backups --recipient $(age-keygen -y other.key)';
   await expectRefusal(
     site,
@@ -193,12 +245,14 @@ test('dry runs and unanswered questions change nothing', LONG, async () => {
   );
 
   for (const address of THREE) await lab.ok(address, 'systemctl disable metad');
+  await lab.ok('10.0.0.2', 'echo damaged > /var/lib/metad/quarantined.txt');
   await expectRefusal(
     site,
     `upgrade ${PACKAGE}`,
-    /^(?!.*restore).*node 3 is stopped.*Start the stopped nodes.*firewall/s,
+    /^(?!.*restore).*node 3 is stopped.*Start the stopped nodes at 10\.0\.0\.1, 10\.0\.0\.3 with.*firewall/s,
     5,
   );
+  await lab.ok('10.0.0.2', 'rm /var/lib/metad/quarantined.txt');
   await expectRefusal(site, 'renew', /The service at 10\.0\.0\.1 is disabled/, 2);
 });
 

@@ -1,4 +1,5 @@
 import {
+  addressesIn,
   addressesNamedBy,
   isRelated,
   type NodeFacts,
@@ -47,6 +48,8 @@ export class ModelMachine {
 export interface Keys {
   record: ClusterRecord;
   oldToken: 'manage' | 'cluster' | null;
+  /** The hosts in the contexts of its operator. */
+  contextHosts?: readonly string[];
 }
 
 export function nodeOf(address: string): RecordedNode {
@@ -93,9 +96,12 @@ export class World {
     return runs && hasOpenPort && keys.oldToken !== 'manage';
   }
 
-  /** The machines that an operator could find from these addresses, and ask in some way. It does not use the code under test. */
+  /** The machines that an operator could find from these addresses and the keys, and ask in some way. It does not use the code under test. */
   reachable(start: readonly string[], keys: Keys): ModelMachine[] {
-    const [known, reached] = [new Set(start), [] as ModelMachine[]];
+    // Any address in the record counts, whatever its field, except in the copy for `--abandon`.
+    const written =
+      JSON.stringify(keys, (name, value) => (name === 'before' ? undefined : value)).match(/m\d/g) ?? [];
+    const [known, reached] = [new Set([...start, ...written]), [] as ModelMachine[]];
     for (const address of known) {
       const machine = this.at(address);
       if (!machine.hasSsh && !this.answersPort(machine, keys)) continue;
@@ -106,7 +112,8 @@ export class World {
     return reached;
   }
 
-  survey(start: readonly string[], keys: Keys): Survey {
+  survey(named: readonly string[], keys: Keys): Survey {
+    const start = [...addressesIn(keys.record, keys.contextHosts ?? []), ...named];
     const [addresses, nodes, unreached] = [new Set(start), [] as NodeFacts[], new Map<string, string>()];
     for (const address of addresses) {
       if (!this.at(address).hasSsh) unreached.set(address, `${address}: no route`);
@@ -135,6 +142,7 @@ export class World {
     if (data === null && staged === null && machine.aside.size === 0) return null;
     return {
       ...told,
+      machine: address,
       hasToken: keys.oldToken !== 'cluster',
       isBarred: successor !== null,
       successor,

@@ -12,7 +12,10 @@ const WITH_CONNECTION = /metadctl (status|found|backup(?= FILE)|(check|member|ga
 /** Adds `keys` to the commands in a text that use the key directory, and `connection` to the others. */
 export function withFlags(text: string, keys: Flags, connection: Flags = {}): string {
   const adding = (flags: Flags) => (command: string) =>
-    Object.entries(flags).reduce((all, [name, value]) => (value ? `${all} --${name} ${shellWord(value)}` : all), command);
+    Object.entries(flags).reduce(
+      (all, [name, value]) => (value ? `${all} --${name} ${shellWord(value)}` : all),
+      command,
+    );
   return text.replace(WITH_KEYS, adding(keys)).replace(WITH_CONNECTION, adding(connection));
 }
 

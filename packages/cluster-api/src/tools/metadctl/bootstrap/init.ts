@@ -60,9 +60,7 @@ export async function init(
   const print = (text: string) => program.print(reword(text));
   const options = { ...program, print };
   const signal = options.interruption();
-  const keys = new KeyDirectory(
-    resolve(dir ?? (flags.add && directoryOfContext(context)) ?? 'pki'),
-  );
+  const keys = new KeyDirectory(resolve(dir ?? (flags.add && directoryOfContext(context)) ?? 'pki'));
   // Before the context is looked at, because that of a personal token would be taken for another cluster's.
   if (flags.add && existsSync(keys.path) && !keys.hasTokens) throw lackOfKeys(keys.path);
   const user = ssh ?? (flags.add && readRecord(keys.path)?.ssh);
@@ -89,7 +87,8 @@ export async function init(
 async function lockMachines(members: readonly RecordedNode[], needed: readonly string[], logins: Logins) {
   for (const address of [...members.map((one) => one.address), ...needed].sort())
     await (await logins.machineAt(address)).lock().catch((error: unknown) => {
-      if (!(error instanceof CommandError) || error instanceof LockedError || needed.includes(address)) throw error;
+      if (!(error instanceof CommandError) || error instanceof LockedError || needed.includes(address))
+        throw error;
     });
 }
 

@@ -52,7 +52,9 @@ export class MemberChanges {
     await client.cluster.addLearner(id, address, { signal, timeoutMs: ADD_TIMEOUT_MS });
     if (votes) return this.promote(id);
     const hasAllData = await this.#waitUntilCaughtUp(id);
-    this.#say(`node ${id} is a ${voters.includes(id) ? 'voter' : 'learner'}${hasAllData ? ' and has all data' : ''}`);
+    this.#say(
+      `node ${id} is a ${voters.includes(id) ? 'voter' : 'learner'}${hasAllData ? ' and has all data' : ''}`,
+    );
   }
 
   async promote(id: number): Promise<void> {

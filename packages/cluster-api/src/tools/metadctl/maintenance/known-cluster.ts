@@ -99,14 +99,19 @@ export class KnownCluster {
     this.isForced = flags.force === true;
     const { machineAt, unlock } = loginsOf(keys, this.record.ssh ?? 'root', this.signal);
     [this.machineAt, this.unlock] = [machineAt, unlock];
-    this.installer = new MachineInstaller({ machineAt, packageFile: flags.package, print: this.options.print });
+    this.installer = new MachineInstaller({
+      machineAt,
+      packageFile: flags.package,
+      print: this.options.print,
+    });
   }
 
   /** A copy of the keys has no context until a command has saved one. */
   readonly withFlags = (text: string): string => {
     const { dir, context, ssh } = this.flags;
     const direct = connectionTo(this.record.nodes.map(endpointOf), this.keys);
-    const connection = this.context.endpoints.length > 0 ? { context: (dir ?? context) && this.context.name } : direct;
+    const connection =
+      this.context.endpoints.length > 0 ? { context: (dir ?? context) && this.context.name } : direct;
     return withFlags(text, { dir, context, ssh }, connection);
   };
 

@@ -7,7 +7,15 @@ import { CommandError, EXIT } from '../framework/command-error.ts';
 import { hideProgress, showProgress } from '../framework/progress.ts';
 import { InstalledNode } from './installed-node.ts';
 import type { KnownCluster } from './known-cluster.ts';
-import { addressesIn, addressesNamedBy, describeSurvey, isRelated, listStartable, type NodeFacts, type Survey } from './plans/facts.ts';
+import {
+  addressesIn,
+  addressesNamedBy,
+  describeSurvey,
+  isRelated,
+  listStartable,
+  type NodeFacts,
+  type Survey,
+} from './plans/facts.ts';
 import { refuseReplaced } from './plans/plan.ts';
 import { BLANK, factsInStatus, readMachine } from './read-machine.ts';
 
@@ -107,7 +115,8 @@ export async function surveyWithQuorum(addresses: () => readonly string[], clust
   const deadline = performance.now() + QUORUM_PATIENCE_MS;
   await cluster.refresh();
   const machines = new Machines(cluster);
-  const askMembers = () => machines.include([...cluster.record.nodes.map((one) => one.address), ...addresses()]);
+  const askMembers = () =>
+    machines.include([...cluster.record.nodes.map((one) => one.address), ...addresses()]);
   await askMembers();
   refuseReplaced(machines, cluster.record.cluster);
   const stopped = listStartable(machines, cluster.record.cluster);

@@ -171,7 +171,9 @@ export function planAbandon(survey: Survey, record: ClusterRecord): AbandonPlan 
     (one) => one.hasToken && one.machine && mainAddress(survey, one.address) === one.address,
   );
   const isBlank = (one: NodeFacts) =>
-    record.nodes.some(({ address }) => mainAddress(survey, address) === one.address) && one.data === null && !one.isUnreadable;
+    record.nodes.some(({ address }) => mainAddress(survey, address) === one.address) &&
+    one.data === null &&
+    !one.isUnreadable;
   const empty = own.filter((one) => isNew(one) || isBlank(one) || one.staged === 'moving');
   const served = own.filter(isNew);
   return {

@@ -4,7 +4,6 @@ import { seeds } from '../../../../../../../test/effort.ts';
 import { Random } from '../../../../../../raft-core/simulation/random.ts';
 import { CommandError } from '../../../../../src/tools/metadctl/framework/command-error.ts';
 import {
-  addressesIn,
   canContinue,
   planAbandon,
   planRestore,
@@ -52,6 +51,8 @@ class Story {
     const random = this.#random;
     this.#happen();
     const keys = random.chance(0.6) ? (this.#copies[0] as Keys) : random.pick(this.#copies);
+    const contexts = this.#copies.filter(() => random.chance(0.3));
+    keys.contextHosts = contexts.flatMap(({ record }) => record.nodes.map(({ address }) => address));
     const name = random.pick(['restore', keys.record.restore?.unfinished ? 'abandon' : 'start'] as const);
     try {
       for (const done of this[name](keys)) {
@@ -107,8 +108,8 @@ class Story {
   *start(keys: Keys): Generator<string> {
     const { nodes } = keys.record;
     const addresses = nodes.map(({ address }) => address).filter(() => this.#random.chance(0.8));
-    const survey = this.#world.survey(addressesIn(keys.record), keys);
-    const reachable = this.#world.reachable(addressesIn(keys.record), keys);
+    const survey = this.#world.survey([], keys);
+    const reachable = this.#world.reachable([], keys);
     const chosen = this.#random.chance(0.5)
       ? planRenewal(survey, addresses, keys.record).chosen.map(({ node }) => node)
       : planMove(survey, { addresses, members: nodes, answering: [], isForced: false }).moved;
@@ -127,7 +128,11 @@ class Story {
         ? record.nodes.map(({ address }) => address)
         : ADDRESSES.slice(offset, offset + 3);
     const backup = (repeats && this.#sources.get(record.cluster)) || random.pick(this.#backups);
-    const known = [...addressesIn(record), ...voters, ...backup.voters];
+    const known = [
+      ...[...record.nodes, ...(record.restore?.unfinished?.old_nodes ?? [])].map((one) => one.address),
+      ...voters,
+      ...backup.voters,
+    ];
     const first = world.at(voters[0] ?? '');
     const request = { record, voters, backup, isForced: false, restored: undefined };
     if (repeats && canContinue(world.survey(known, keys), record, voters)) yield 'resumed';
@@ -140,6 +145,7 @@ class Story {
       yield 'staged';
       const unfinished = { old_nodes: [...new Set(known)].map(nodeOf), emptied: [], before: record };
       keys.record = {
+        ...record,
         cluster,
         nodes: voters.map(nodeOf),
         restore: { source: '', checksum: '', version, unfinished },
@@ -202,14 +208,18 @@ class Story {
       for (const one of [...world.groupOf(first), machine]) one.data = joined;
       yield 'joined';
     }
-    keys.record = { ...record, restore: { source: '', checksum: '', version: record.restore?.version ?? 0 } };
+    keys.record = {
+      ...record,
+      not_retired: [...plan.notRetired],
+      restore: { source: '', checksum: '', version: record.restore?.version ?? 0 },
+    };
     yield 'finished';
   }
 
   *abandon(keys: Keys): Generator<string> {
     const [world, { record }] = [this.#world, keys];
     const { cluster = '' } = record;
-    const plan = planAbandon(world.survey(addressesIn(record), keys), record);
+    const plan = planAbandon(world.survey([], keys), record);
     for (const machine of plan.empty.map((address) => world.at(address))) {
       assert(
         machine.data === null || plan.risks.join().includes(machine.address),
@@ -225,7 +235,12 @@ class Story {
       machine.aside.delete(cluster);
       yield 'taken back';
     }
-    keys.record = recordBefore(record) ?? record;
+    for (const { address } of record.nodes) {
+      if (world.at(address).data?.cluster !== cluster || keys.oldToken === 'cluster') continue;
+      assert(plan.risks.join().includes(address), `leaves the new cluster at ${address} unasked`);
+      assert(plan.notRetired.includes(address), `forgets the new cluster at ${address}`);
+    }
+    keys.record = { ...(recordBefore(record) ?? record), not_retired: plan.notRetired };
     yield 'abandoned';
   }
 }
