@@ -77,22 +77,25 @@ export function risksOfStarting(nodes: readonly NodeFacts[], survey: Survey): st
         `the data at ${address} are retired or quarantined, so its node can't start. Name only the other machines. To give this node new data, run metadctl cluster replace ${id}`,
       );
     if (data === null) continue;
-    if (survey.nodes.some((one) => one.data?.cluster === data.cluster && mayHaveQuorum(one, survey)))
-      continue;
+    // A quorum that is only possible is no reason to start a node beside another one.
+    const mayWork = survey.nodes.some(
+      (one) => one.data?.cluster === data.cluster && mayHaveQuorum(one, survey),
+    );
+    if (mayWork && runs) continue;
     // Each restore raises the version, so the higher one belongs to the later cluster.
     const rivals = survey.nodes.filter(
       (one) =>
         one.hasToken &&
         one.data !== null &&
         one.data.cluster !== data.cluster &&
-        (mayHaveQuorum(one, survey) || (!one.isBarred && one.data.version >= data.version)),
+        (mayHaveQuorum(one, survey) || (!mayWork && !one.isBarred && one.data.version >= data.version)),
     );
     if (rivals.length > 0)
       throw conflict(
         `node ${id} at ${address} is of the cluster ${data.cluster}, but another cluster with the same keys is at ${listAddresses(rivals)}. ` +
           `Only one of them may run; to retire the other, ${TAKE_BACK}`,
       );
-    if (!runs && !isEnabled)
+    if (!mayWork && !runs && !isEnabled)
       risks.push(
         `The service at ${address} is disabled, as a restore by release 0.7.0 leaves it. If its cluster was replaced, starting it makes a second one.`,
       );
