@@ -162,7 +162,7 @@ test('a member that is down is named, and its restart leaves its hosts unknown',
 
 test('a removed member takes its requests with it', async () => {
   await ok(`member remove ${cluster.idOf(LEARNER)}`);
-  expect(await ok(`rollout ${version}`)).toMatch(/^unknown +web-1 .*a node was removed/m);
+  expect(await ok(`rollout ${version}`)).toMatch(/^unknown +web-1 .*a node was removed or demoted/m);
 });
 
 test('after a restore, the rollout of an earlier version names that of the restore', async () => {

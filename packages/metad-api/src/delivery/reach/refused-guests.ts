@@ -168,7 +168,7 @@ export class RefusedGuests {
     for (const { id, failureReason, loss } of this.#clusterRequests.nodes) {
       if (failureReason !== null) this.#gaps.add(`node ${id} has not answered`);
       else if (loss === null || loss.time < this.#cutoffTime) continue;
-      else if (loss.cause === 'removal') this.#gaps.add('a node was removed from the cluster');
+      else if (loss.cause === 'removal') this.#gaps.add('a node was removed or demoted');
       else
         this.#gaps.add(
           `node ${id} ${loss.cause === 'restart' ? 'has restarted' : 'has no room for more addresses'}`,

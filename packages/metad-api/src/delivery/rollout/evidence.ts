@@ -139,7 +139,7 @@ export class Evidence {
     if (unresponsive !== undefined) return `node ${unresponsive.id} has not answered`;
     for (const { id, loss } of nodes) {
       if (loss === null || loss.version < born || loss.time < time) continue;
-      if (loss.cause === 'removal') return 'a node was removed from the cluster';
+      if (loss.cause === 'removal') return 'a node was removed or demoted';
       return loss.cause === 'restart'
         ? `node ${id} has restarted`
         : `node ${id} has no room for more addresses`;
