@@ -73,11 +73,8 @@ export async function scheduleBackups(
     );
   for (const machine of machines)
     await machine.run(SCRIPTS.trySchedule, { ACTION: 'check', FOLDER: folderOf(target) }, format(wanted, ''));
-  const present = await opens(ownKey, before.RECIPIENT);
-  if (
-    !(await cluster.agreesTo(planSchedule(survey, { voters, target, opens: { present, planned } }), survey))
-  )
-    return;
+  const losesKey = !planned && (await opens(ownKey, before.RECIPIENT));
+  if (!(await cluster.agreesTo(planSchedule(survey, cluster.record, target, losesKey), survey))) return;
 
   const schedule = { ...wanted, RECIPIENT: recipient ?? (await ownRecipient(cluster)) };
   await cluster.save();

@@ -8,7 +8,7 @@ import { rethrowWith, withFlags } from '../bootstrap/advice.ts';
 import { ClusterContext, directoryOfContext } from '../bootstrap/cluster-context.ts';
 import { findMember, updated } from '../bootstrap/cluster-plan.ts';
 import { withLock } from '../bootstrap/directory-lock.ts';
-import { askEach, connectionTo, isStatus } from '../bootstrap/form-cluster.ts';
+import { connectionTo } from '../bootstrap/form-cluster.ts';
 import { KeyDirectory } from '../bootstrap/key-directory.ts';
 import { type Logins, loginsOf } from '../bootstrap/logins.ts';
 import { MachineInstaller } from '../bootstrap/machine-installer.ts';
@@ -180,15 +180,6 @@ export class KnownCluster {
     nodes: readonly RecordedNode[] = this.record.nodes,
   ): Promise<T> {
     return withConnection(connectionTo(nodes.map(endpointOf), this.keys), this.options, act);
-  }
-
-  /** Returns the nodes that answer at their address, with a status that `fits`. */
-  async answering(
-    nodes: readonly RecordedNode[],
-    fits = (_: ClusterStatus) => true,
-  ): Promise<RecordedNode[]> {
-    const statuses = (await askEach(nodes.map(endpointOf), this)).map((one) => (isStatus(one) ? one : null));
-    return nodes.filter(({ id }, at) => statuses[at]?.id === id && fits(statuses[at]));
   }
 
   /** A text says why there is no view. */

@@ -1,5 +1,5 @@
 import { withMembers } from '../bootstrap/cluster-plan.ts';
-import { waitForNodes } from '../bootstrap/form-cluster.ts';
+import { askEach, waitForNodes } from '../bootstrap/form-cluster.ts';
 import { clusterAddressOf, endpointOf } from '../bootstrap/node-settings.ts';
 import { moveMembers } from '../cluster/member-move.ts';
 import { conflict } from '../framework/command-error.ts';
@@ -17,7 +17,8 @@ export async function move(addresses: readonly string[], cluster: KnownCluster):
   await cluster.refresh(addresses.map((address) => endpointOf({ address })));
   const before = cluster.record.nodes;
   const machines = await Machines.survey(addresses, cluster);
-  const answering = await cluster.answering(before);
+  const answers = await askEach(before.map(endpointOf), cluster);
+  const answering = before.filter(({ id }, at) => typeof answers[at] === 'object' && answers[at].id === id);
   const plan = planMove(machines, { addresses, members: before, answering, isForced: cluster.isForced });
   const { moved, live } = plan;
   const learners: RecordedLearner[] = [];

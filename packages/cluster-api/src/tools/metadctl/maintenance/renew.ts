@@ -40,13 +40,10 @@ export async function renew(
   await cluster.refresh(members.map(endpointOf));
   await cluster.save();
   // With expired certificates, no node answered the first `refresh`, so the record may have lacked some members.
-  const missed = cluster.record.nodes.filter(({ id }) => !members.some((one) => one.id === id));
-  if (addresses.length === 0 && missed.length > 0)
-    return await renew(
-      missed.map(({ address }) => address),
-      days,
-      cluster,
-    );
+  const missed = cluster.record.nodes.flatMap((one) =>
+    members.some(({ id }) => id === one.id) ? [] : one.address,
+  );
+  if (addresses.length === 0 && missed.length > 0) return await renew(missed, days, cluster);
   await cluster.waitUntilHealthy(
     members.filter(({ id }) => cluster.record.nodes.some((one) => one.id === id)),
   );

@@ -27,14 +27,10 @@ export function noteProgress(changes: Partial<Restore['unfinished']>, cluster: K
 }
 
 /**
- * Returns the machines that are not retired. The old nodes stop before the first new one starts. That costs the guests some
+ * The old nodes stop before the first new one starts. That costs the guests some
  * seconds, but no interruption can leave two clusters that take writes.
  */
-export async function switchClusters(
-  plan: RestorePlan,
-  machines: Machines,
-  cluster: KnownCluster,
-): Promise<string[]> {
+export async function switchClusters(plan: RestorePlan, machines: Machines, cluster: KnownCluster) {
   const { nodes, cluster: id = '', restore } = cluster.record;
   const [first, ...others] = nodes as [RecordedNode, ...RecordedNode[]];
   const { machine, dataDir } = machines.at(first.address);
@@ -68,7 +64,8 @@ export async function switchClusters(
     await cluster.withSession((session) => add(new MemberChanges(session)), [first]);
   }
   await cluster.waitUntilHealthy(nodes);
-  return [...plan.notRetired, ...unmarked.filter((address) => !plan.empty.includes(address))];
+  const left = [...plan.notRetired, ...unmarked.filter((address) => !plan.empty.includes(address))];
+  await cluster.save({ not_retired: left.length > 0 ? left : undefined });
 }
 
 /** Each node must stop. But a full or broken disk must not prevent the restore, so this returns the machines that took no mark. */
@@ -94,20 +91,15 @@ async function retire(
   return unmarked;
 }
 
-interface Outcome {
-  readonly schedule: Schedule | null;
-  readonly notRetired: readonly string[];
-  readonly machines: Machines;
-}
-
 /** The cluster works. So what fails here is reported, and does not keep the other steps from running. */
 export async function finishRestore(
-  { schedule, notRetired, machines }: Outcome,
+  schedule: Schedule | null,
+  machines: Machines,
   cluster: KnownCluster,
 ): Promise<void> {
   const { unfinished, ...restore } = cluster.record.restore as Restore;
-  const { nodes, learners = [] } = cluster.record;
-  for (const address of notRetired) {
+  const { nodes, learners = [], not_retired = [] } = cluster.record;
+  for (const address of not_retired) {
     const id = unfinished?.old_nodes.find((old) => old.address === address)?.id;
     cluster.warn(
       `could not stop the old node ${id ? `${id} ` : ''}at ${address} for good, so it is not retired. ` +
@@ -134,7 +126,7 @@ export async function finishRestore(
   cluster.print(
     `The backup has these gateways: ${gateways}. Any other, and any with a newer key, needs metadctl gateway add.`,
   );
-  await cluster.save({ restore, not_retired: notRetired.length > 0 ? [...notRetired] : undefined });
+  await cluster.save({ restore });
   cluster.print(
     `restored ${printable(restore.source)}. Copy ${cluster.keys.shown()} to your other site again, and make new tokens for people and for Prometheus.`,
   );

@@ -88,9 +88,9 @@ export async function restore(
     await agreesTo(rest, now, job);
     await noteProgress({ accepted: [...job.accepted] }, cluster);
     if (isStale) continue;
-    const notRetired = await switchClusters(rest, now, cluster);
+    await switchClusters(rest, now, cluster);
     if (added.length > 0) cluster.print(OWN_SETTINGS_ADVICE);
-    return await finishRestore({ schedule, notRetired, machines: now }, cluster);
+    return await finishRestore(schedule, now, cluster);
   }
 }
 

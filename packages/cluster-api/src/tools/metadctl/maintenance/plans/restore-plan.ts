@@ -152,17 +152,8 @@ function lossAt(node: NodeFacts, isLive: boolean, backup: RestoreRequest['backup
     : null;
 }
 
-export interface AbandonPlan extends Plan {
-  /** The machines that set the data of the new cluster aside. */
-  readonly empty: readonly string[];
-  /** The machines that get back the data that the restore has retired, if it has. */
-  readonly takeBack: readonly string[];
-  /** The machines that may keep the new cluster or an earlier one, so that later commands must ask them. */
-  readonly notRetired: string[];
-}
-
 /** The plan starts no node, because a machine that was not reached may still run the new cluster. */
-export function planAbandon(survey: Survey, record: ClusterRecord): AbandonPlan {
+export function planAbandon(survey: Survey, record: ClusterRecord) {
   const { restore, cluster } = record;
   if (restore?.unfinished === undefined)
     throw conflict(`${survey.keys} has no unfinished restore, so there is nothing to abandon`);
@@ -179,6 +170,7 @@ export function planAbandon(survey: Survey, record: ClusterRecord): AbandonPlan 
   return {
     empty: empty.map(({ address }) => address),
     takeBack: own.map(({ address }) => address),
+    // These may keep the new cluster or an earlier one, so later commands must ask them.
     notRetired: [...new Set([...(record.not_retired ?? []), ...silentIn(survey)])],
     risks: [
       ...(restore.unfinished.before === undefined && served.length > 0

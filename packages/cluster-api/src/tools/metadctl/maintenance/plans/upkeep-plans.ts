@@ -1,6 +1,6 @@
 import { type ClusterView, listNodes } from '../../../shared/cluster-view.ts';
 import { CommandError, conflict } from '../../framework/command-error.ts';
-import type { ClusterRecord, Holder, RecordedNode } from '../../setup/cluster-record.ts';
+import { type ClusterRecord, type Holder, type RecordedNode, votersOf } from '../../setup/cluster-record.ts';
 import type { NodeFacts, Survey } from './facts.ts';
 import { changeable, expectNode, futureVoter, type Plan, risksOfStarting } from './plan.ts';
 
@@ -189,20 +189,14 @@ export function planLearner(
   return { steps, risks: [] };
 }
 
-export interface ScheduleRequest {
-  readonly voters: readonly RecordedNode[];
-  readonly target: string;
-  /** Whether a private key at hand opens the present backups, and whether one opens the planned ones. */
-  readonly opens: { readonly present: boolean; readonly planned: boolean };
-}
-
-export function planSchedule(survey: Survey, { voters, target, opens }: ScheduleRequest): Plan {
+/** `losesKey`: the key in the key directory opens the present backups, but no key at hand opens the planned ones. */
+export function planSchedule(survey: Survey, record: ClusterRecord, target: string, losesKey: boolean): Plan {
   const risk = `${survey.keys}/backup.key opens the present backups, but will not open the new ones. To check your own private key, pass it with --identity.`;
   return {
-    risks: opens.present && !opens.planned ? [risk] : [],
+    risks: losesKey ? [risk] : [],
     steps: [
       `store one backup in ${target} with the new settings`,
-      ...voters.map(({ address }) => `give ${address} these settings, if that has worked`),
+      ...votersOf(record).map(({ address }) => `give ${address} these settings, if that has worked`),
     ],
   };
 }
