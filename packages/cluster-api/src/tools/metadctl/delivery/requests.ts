@@ -147,7 +147,7 @@ function notesOn({ truncated, gaps }: GuestRequests): string[] {
     if (cause === 'restart')
       return `Node ${node} restarted ${ago(time)}, and has forgotten earlier requests.`;
     if (cause === 'limit') return `Node ${node} had no room for a new address ${ago(time)}.`;
-    return 'The requests to removed nodes are lost.';
+    return 'A node was removed or demoted, so the requests to it may be missing.';
   });
   return [...(truncated ? ['There are older requests than these.'] : []), ...new Set(notes)];
 }
