@@ -2,13 +2,13 @@ import { withMembers } from '../bootstrap/cluster-plan.ts';
 import { SCRIPTS } from '../remote/scripts.ts';
 import { recordBefore } from '../setup/cluster-record.ts';
 import type { KnownCluster } from './known-cluster.ts';
-import { addressesIn, planAbandon } from './plans/restore-plan.ts';
+import { planAbandon } from './plans/restore-plan.ts';
 import { Machines } from './survey.ts';
 
 /** `cluster restore --abandon`. */
 export async function abandonRestore(cluster: KnownCluster): Promise<void> {
   const { record } = cluster;
-  const machines = await Machines.survey(addressesIn(record), cluster);
+  const machines = await Machines.survey([], cluster);
   const plan = planAbandon(machines, record);
   if (!(await cluster.agreesTo(plan, machines))) return;
   for (const address of plan.empty) await machines.at(address).setDataAside(cluster.options.print);
@@ -25,6 +25,7 @@ export async function abandonRestore(cluster: KnownCluster): Promise<void> {
     // Release 0.7.0 has recorded only the old members.
     ...withMembers(record, before?.nodes ?? [...new Map(old_nodes.map((one) => [one.id, one])).values()]),
     cluster: before?.cluster ?? 'unknown',
+    not_retired: plan.notRetired,
     learners: before?.learners ?? record.learners,
     // Guests may have seen the versions of the abandoned cluster, so the next restore must begin above them.
     restore: { source: '', checksum: '', ...earlier, version: record.restore?.version ?? 0 },

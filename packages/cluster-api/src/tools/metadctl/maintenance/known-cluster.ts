@@ -1,18 +1,16 @@
-import { lookup } from 'node:dns/promises';
 import { existsSync, realpathSync } from 'node:fs';
-import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import type { ClusterStatus } from '@metad/metad-api/client';
 import { reasonOf } from '../../../common/process/reason.ts';
-import { isLoopback } from '../../../common/values/address.ts';
 import { type ClusterView, hasCaughtUp, isStuck, listNodes, spareVoters } from '../../shared/cluster-view.ts';
 import { printable } from '../../shared/text.ts';
+import { rethrowWith, withFlags } from '../bootstrap/advice.ts';
 import { ClusterContext, directoryOfContext } from '../bootstrap/cluster-context.ts';
 import { findMember, updated } from '../bootstrap/cluster-plan.ts';
 import { withLock } from '../bootstrap/directory-lock.ts';
-import { askEach, connectionTo, isStatus } from '../bootstrap/form-cluster.ts';
+import { connectionTo } from '../bootstrap/form-cluster.ts';
 import { KeyDirectory } from '../bootstrap/key-directory.ts';
-import { Machine } from '../bootstrap/machine.ts';
+import { type Logins, loginsOf } from '../bootstrap/logins.ts';
 import { MachineInstaller } from '../bootstrap/machine-installer.ts';
 import { endpointOf, OWN_KEYS } from '../bootstrap/node-settings.ts';
 import { readCluster } from '../cluster/read-cluster.ts';
@@ -57,7 +55,7 @@ export function withCluster(
   const keys = findKeys(flags);
   const run = () => {
     const cluster = new KnownCluster(keys, flags, options);
-    return act(cluster).finally(() => cluster.unlock());
+    return act(cluster).catch(rethrowWith(cluster.withFlags)).finally(cluster.unlock);
   };
   return flags.dry_run ? run() : withLock(keys.path, options.interruption(), run, LOCK_PATIENCE_MS);
 }
@@ -88,29 +86,41 @@ export class KnownCluster {
   record: ClusterRecord;
   readonly isForced: boolean;
   readonly flags: ClusterFlags;
-  readonly #machines = new Map<string, Machine>();
+  readonly machineAt: Logins['machineAt'];
+  readonly unlock: Logins['unlock'];
 
   constructor(keys: KeyDirectory, flags: ClusterFlags, options: ProgramOptions) {
     this.keys = keys;
     this.flags = flags;
-    this.options = options;
+    this.options = { ...options, print: (text) => options.print(this.withFlags(text)) };
     this.signal = options.interruption();
     this.context = new ClusterContext(keys, flags.context);
     this.record = { ...(readRecord(keys.path) ?? { nodes: [] }), ...(flags.ssh && { ssh: flags.ssh }) };
     this.isForced = flags.force === true;
+    const { machineAt, unlock } = loginsOf(keys, this.record.ssh ?? 'root', this.signal);
+    [this.machineAt, this.unlock] = [machineAt, unlock];
     this.installer = new MachineInstaller({
-      machineAt: (address) => this.machineAt(address),
+      machineAt,
       packageFile: flags.package,
-      print: options.print,
+      print: this.options.print,
     });
   }
+
+  /** A copy of the keys has no context until a command has saved one. */
+  readonly withFlags = (text: string): string => {
+    const { dir, context, ssh } = this.flags;
+    const direct = connectionTo(this.record.nodes.map(endpointOf), this.keys);
+    const connection =
+      this.context.endpoints.length > 0 ? { context: (dir ?? context) && this.context.name } : direct;
+    return withFlags(text, { dir, context, ssh }, connection);
+  };
 
   print(text: string): void {
     this.options.print(text);
   }
 
   warn(text: string): void {
-    process.stderr.write(`metadctl: warning: ${text.split('\n').map(printable).join(' ')}\n`);
+    process.stderr.write(`metadctl: warning: ${this.withFlags(text).split('\n').map(printable).join(' ')}\n`);
   }
 
   /** Returns whether a step has worked. If not, it warns, so that the other steps can run. */
@@ -123,20 +133,6 @@ export class KnownCluster {
     const isGone = Object(outcome.reason).exitCode === EXIT.unavailable;
     this.warn(`${advice}. The cause: ${isGone ? lines.split('\n')[0] : lines}`);
     return false;
-  }
-
-  /** The machine of `setup` needs no SSH to itself. */
-  async machineAt(address: string): Promise<Machine> {
-    const isLocal = this.keys.path === OWN_KEYS && (await isOwnAddress(address));
-    const machine =
-      this.#machines.get(address) ??
-      new Machine(address, isLocal ? null : (this.record.ssh ?? 'root'), this.signal);
-    this.#machines.set(address, machine);
-    return machine;
-  }
-
-  async unlock(): Promise<void> {
-    await Promise.all([...this.#machines.values()].map((machine) => machine.unlock()));
   }
 
   /**
@@ -184,15 +180,6 @@ export class KnownCluster {
     nodes: readonly RecordedNode[] = this.record.nodes,
   ): Promise<T> {
     return withConnection(connectionTo(nodes.map(endpointOf), this.keys), this.options, act);
-  }
-
-  /** Returns the nodes that answer at their address, with a status that `fits`. */
-  async answering(
-    nodes: readonly RecordedNode[],
-    fits = (_: ClusterStatus) => true,
-  ): Promise<RecordedNode[]> {
-    const statuses = (await askEach(nodes.map(endpointOf), this)).map((one) => (isStatus(one) ? one : null));
-    return nodes.filter(({ id }, at) => statuses[at]?.id === id && fits(statuses[at]));
   }
 
   /** A text says why there is no view. */
@@ -255,12 +242,4 @@ export class KnownCluster {
 
 export function isHealthy({ members }: ClusterView, id: number): boolean {
   return members.some((one) => one.id === id && one.isWorking && hasCaughtUp(one) && !isStuck(one));
-}
-
-async function isOwnAddress(host: string): Promise<boolean> {
-  const { address } = await lookup(host).catch(() => ({ address: host }));
-  const own = Object.values(networkInterfaces()).flatMap((all = []) =>
-    all.filter(({ internal }) => !internal),
-  );
-  return isLoopback({ host: address, port: 0 }) || own.some((one) => one.address === address);
 }

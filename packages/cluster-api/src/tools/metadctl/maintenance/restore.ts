@@ -12,7 +12,7 @@ import { SCRIPTS } from '../remote/scripts.ts';
 import { type RecordedNode, votersOf } from '../setup/cluster-record.ts';
 import { InstalledNode, planSetup } from './installed-node.ts';
 import type { KnownCluster } from './known-cluster.ts';
-import { addressesIn, canContinue, planRestore, type RestorePlan } from './plans/restore-plan.ts';
+import { canContinue, planRestore, type RestorePlan } from './plans/restore-plan.ts';
 import { membersIn, readMachine } from './read-machine.ts';
 import { type Backup, type SourceFlags, withBackup } from './restore-source.ts';
 import { finishRestore, noteProgress, switchClusters } from './restore-switch.ts';
@@ -38,7 +38,7 @@ export async function restore(
   cluster: KnownCluster,
 ): Promise<void> {
   const last = cluster.record.restore;
-  const recorded = addressesIn(cluster.record);
+  const recorded = cluster.record.nodes.map(({ address }) => address);
   const member = await findMember(
     cluster.record,
     cluster,
@@ -88,9 +88,9 @@ export async function restore(
     await agreesTo(rest, now, job);
     await noteProgress({ accepted: [...job.accepted] }, cluster);
     if (isStale) continue;
-    const notRetired = await switchClusters(rest, now, cluster);
+    await switchClusters(rest, now, cluster);
     if (added.length > 0) cluster.print(OWN_SETTINGS_ADVICE);
-    return await finishRestore({ schedule, notRetired, machines: now }, cluster);
+    return await finishRestore(schedule, now, cluster);
   }
 }
 
@@ -113,11 +113,8 @@ async function agreesTo(
 ): Promise<boolean> {
   const { cluster, accepted } = job;
   const risks = plan.risks.filter((risk) => cluster.flags.dry_run || !accepted.has(risk));
-  const advice = cluster.record.restore?.unfinished
-    ? 'To keep the old cluster instead, run metadctl cluster restore --abandon.'
-    : 'To keep those writes, start the stopped nodes. If that gives no quorum, save the data of the newest with metadctl backup FILE --local --endpoints https://ADDRESS:9611, and restore that file.';
   const isAsked = needsQuestion(plan, job);
-  if (isAsked && !cluster.isForced && !cluster.flags.yes && plan.losses.length > 0) risks.push(advice);
+  if (isAsked && !cluster.isForced && !cluster.flags.yes && plan.advice) risks.push(plan.advice);
   const isAgreed = await cluster.agreesTo(
     { ...plan, risks },
     machines,

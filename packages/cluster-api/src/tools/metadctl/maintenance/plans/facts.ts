@@ -1,4 +1,4 @@
-import type { RecordedNode } from '../../setup/cluster-record.ts';
+import type { ClusterRecord, RecordedNode } from '../../setup/cluster-record.ts';
 
 // The result of a survey, and what follows from it. Nothing in this folder does I/O.
 
@@ -17,6 +17,8 @@ export interface NodeData {
 export interface NodeFacts {
   readonly address: string;
   readonly id: number;
+  /** The same at each address of a machine. Only SSH finds it. */
+  readonly machine?: string | undefined;
   /** An invited learner is untrusted, so it has no data, links or successor here. */
   readonly isLearner: boolean;
   /** Whether it has the cluster token of the key directory, and trusts its CA. A learner has both if its key is there. */
@@ -62,10 +64,25 @@ export function nodeAt({ nodes }: Survey, address: string): NodeFacts | undefine
   return nodes.find((node) => node.address === address);
 }
 
+/** The one address by which plans name a machine that has several, as during a move or behind a load balancer. */
+export function mainAddress(survey: Survey, address: string): string {
+  const { machine, id, data } = nodeAt(survey, address) ?? {};
+  const isSame = (one: NodeFacts) =>
+    machine ? one.machine === machine : data && one.runs && one.data?.cluster === data.cluster;
+  const twins = survey.nodes.filter((one) => one.machine && one.id === id && isSame(one));
+  return twins.map((one) => one.address).sort()[0] ?? address;
+}
+
 /** Whether a node may be of the operator's cluster. The key directory may be older than any one of these signs. */
 export function isRelated(node: NodeFacts, clusters: readonly (string | null | undefined)[]): boolean {
   const isNamed = node.data !== null && clusters.includes(node.data.cluster);
   return !node.isLearner && (node.hasToken || node.hasAuthority || isNamed);
+}
+
+/** The machines that may have a cluster with these keys. Removed members can't have one, so they are left out. */
+export function addressesIn(record: ClusterRecord, contextHosts: readonly string[]): string[] {
+  const nodes = [...record.nodes, ...(record.restore?.unfinished?.old_nodes ?? [])];
+  return [...nodes.map(({ address }) => address), ...(record.not_retired ?? []), ...contextHosts];
 }
 
 /** The further machines that a survey must ask once it has found this node. */
@@ -95,9 +112,15 @@ export function listAddresses(nodes: readonly Pick<NodeFacts, 'address'>[]): str
   return nodes.map(({ address }) => address).join(', ');
 }
 
+/** The stopped nodes of a cluster that an operator may start. One with links has a process, which is in quarantine. */
+export function listStartable({ nodes }: Survey, cluster: string | undefined): string {
+  const stopped = nodes.filter(({ runs, links, isBarred }) => !runs && links === null && !isBarred);
+  return listAddresses(stopped.filter(({ data }) => data && data.cluster === (cluster ?? data.cluster)));
+}
+
 /** One line for each machine. */
 export function describeSurvey(survey: Survey): string[] {
-  return survey.addresses.map((address) => {
+  return [...Map.groupBy(survey.addresses, (one) => mainAddress(survey, one))].map(([address, all]) => {
     const [node, silence] = [nodeAt(survey, address), survey.unreached.get(address)];
     if (node === undefined) return silence?.split('\n')[0] ?? `${address}: it has no node`;
     const { id, data, runs, successor, isBarred, isUnreadable, portFault, fault } = node;
@@ -105,7 +128,7 @@ export function describeSurvey(survey: Survey): string[] {
     if (node.isLearner) return `${address}: an invited learner ${state}`;
     const content = data && `version ${data.version} of the cluster ${data.cluster}`;
     return (
-      `${address}: node ${id} ${state}, with ${content ?? (isUnreadable ? 'unreadable data' : 'no data')}` +
+      `${all.join(' = ')}: node ${id} ${state}, with ${content ?? (isUnreadable ? 'unreadable data' : 'no data')}` +
       (portFault === null ? '' : `; from here, its manage port gives: ${portFault}`) +
       (fault === null ? '' : `; it would not start: ${fault}`)
     );

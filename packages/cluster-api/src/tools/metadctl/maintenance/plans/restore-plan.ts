@@ -4,6 +4,8 @@ import {
   describeSurvey,
   isRelated,
   listAddresses,
+  listStartable,
+  mainAddress,
   mayHaveQuorum,
   type NodeFacts,
   nodeAt,
@@ -31,13 +33,10 @@ export interface RestorePlan extends Plan {
   readonly notRetired: readonly string[];
   /** The risks that are certain losses: the survey has seen data that the backup lacks. */
   readonly losses: readonly string[];
+  /** How to avoid these losses, if there is a way. */
+  readonly advice: string | null;
   /** The highest version that guests are known to have seen. */
   readonly floor: number;
-}
-
-/** The machines with which the survey of a restore begins. Former members are left out, or each restore would ask about them. */
-export function addressesIn({ nodes, restore }: ClusterRecord): string[] {
-  return [...nodes, ...(restore?.unfinished?.old_nodes ?? [])].map(({ address }) => address);
 }
 
 /** Whether the first machine of an unfinished restore still has the restored data, and is to stay a voter. */
@@ -58,6 +57,7 @@ export function planRestore(survey: Survey, request: RestoreRequest): RestorePla
       (node.staged === 'moving' && node.id === record.nodes[0]?.id));
   const old = survey.nodes.filter(
     (node) =>
+      mainAddress(survey, node.address) === node.address &&
       isRelated(node, [record.cluster, backup?.cluster]) &&
       (node.data !== null || node.isUnreadable) &&
       !isRestored(node),
@@ -78,17 +78,19 @@ export function planRestore(survey: Survey, request: RestoreRequest): RestorePla
   );
   const reached = own.filter(({ address }) => !survey.unreached.has(address));
   const retire = reached.filter(({ runs, successor }) => runs || successor === null);
-  const silent = [...survey.unreached.keys()].filter((one) => !isRestored(nodeAt(survey, one)));
+  const silent = silentIn(survey).filter((one) => !isRestored(nodeAt(survey, one)));
   const foreign = old.filter((node) => !own.includes(node) && !node.isBarred).map(({ address }) => address);
   const empty = voters.filter((address) => !isRestored(nodeAt(survey, address)));
   const open = own.filter(({ successor }) => restored === undefined || successor?.cluster !== restored);
-  const losses = open.flatMap((node) => lossAt(node, live.includes(node), backup) ?? []);
+  const losing = open.filter((node) => lossAt(node, live.includes(node), backup));
+  const losses = losing.flatMap((node) => lossAt(node, live.includes(node), backup) ?? []);
   return {
     retire: retire.map(({ address }) => address),
     empty,
     notRetired: [...new Set([...silent, ...foreign])],
     floor: Math.max(record.restore?.version ?? 0, ...own.map(({ data }) => data?.version ?? 0)),
     losses,
+    advice: adviceOn(losing, survey, record),
     risks: [
       ...losses,
       ...open
@@ -108,6 +110,19 @@ export function planRestore(survey: Survey, request: RestoreRequest): RestorePla
       'set up the learners and the scheduled backups again, and take a backup',
     ],
   };
+}
+
+function adviceOn(losing: readonly NodeFacts[], survey: Survey, record: ClusterRecord): string | null {
+  if (losing.length > 0 && record.restore?.unfinished)
+    return 'To keep the old cluster instead, run metadctl cluster restore --abandon.';
+  if (losing.every(({ isBarred }) => isBarred)) return null;
+  const stopped = listStartable(survey, record.cluster);
+  const start = stopped && `start the stopped nodes at ${stopped}. If that gives no quorum, `;
+  return `To keep those writes, ${start}save the data of the newest node with metadctl backup FILE --local --endpoints https://ADDRESS:9611, and restore that file.`;
+}
+
+function silentIn(survey: Survey): string[] {
+  return [...survey.unreached.keys()].filter((one) => mainAddress(survey, one) === one);
 }
 
 function quorumRefusal(survey: Survey, { restore }: ClusterRecord): CommandError {
@@ -137,33 +152,26 @@ function lossAt(node: NodeFacts, isLive: boolean, backup: RestoreRequest['backup
     : null;
 }
 
-export interface AbandonPlan extends Plan {
-  /** The machines that set the data of the new cluster aside. */
-  readonly empty: readonly string[];
-  /** The machines that get back the data that the restore has retired, if it has. */
-  readonly takeBack: readonly string[];
-}
-
 /** The plan starts no node, because a machine that was not reached may still run the new cluster. */
-export function planAbandon(survey: Survey, record: ClusterRecord): AbandonPlan {
+export function planAbandon(survey: Survey, record: ClusterRecord) {
   const { restore, cluster } = record;
   if (restore?.unfinished === undefined)
     throw conflict(`${survey.keys} has no unfinished restore, so there is nothing to abandon`);
   const isNew = ({ data }: NodeFacts) => data !== null && data.cluster === cluster;
-  for (const { address } of survey.nodes.filter(isNew)) {
-    const silence = survey.unreached.get(address);
-    if (silence !== undefined) throw new CommandError(silence, EXIT.unavailable);
-  }
   const own = survey.nodes.filter(
-    (one) => one.hasToken && !one.isLearner && !survey.unreached.has(one.address),
+    (one) => one.hasToken && one.machine && mainAddress(survey, one.address) === one.address,
   );
   const isBlank = (one: NodeFacts) =>
-    record.nodes.some(({ address }) => address === one.address) && one.data === null && !one.isUnreadable;
+    record.nodes.some(({ address }) => mainAddress(survey, address) === one.address) &&
+    one.data === null &&
+    !one.isUnreadable;
   const empty = own.filter((one) => isNew(one) || isBlank(one) || one.staged === 'moving');
   const served = own.filter(isNew);
   return {
     empty: empty.map(({ address }) => address),
     takeBack: own.map(({ address }) => address),
+    // These may keep the new cluster or an earlier one, so later commands must ask them.
+    notRetired: [...new Set([...(record.not_retired ?? []), ...silentIn(survey)])],
     risks: [
       ...(restore.unfinished.before === undefined && served.length > 0
         ? [
@@ -174,8 +182,10 @@ export function planAbandon(survey: Survey, record: ClusterRecord): AbandonPlan 
         ({ address, data }) =>
           `The new cluster has started at ${address} with version ${restore.version}, and has version ${data?.version} now. Its writes will be lost, and guests that have seen it will get lower versions.`,
       ),
-      ...[...survey.unreached.keys()].map(
-        (one) => `${one} was not reached. It may run the new cluster, or stay retired.`,
+      ...silentIn(survey).map((one) =>
+        survey.nodes.some((node) => node.address === one && isNew(node))
+          ? `${one} runs the new cluster, and can't be stopped without SSH. Its writes will be lost. Turn it off before you start an old node, or there will be two clusters.`
+          : `${one} was not reached. It may run the new cluster, or stay retired.`,
       ),
     ],
     steps: [
