@@ -43,6 +43,6 @@ func (g *gateway) report() {
 			condition.Unserved = append(condition.Unserved, relay.Unserved{NIC: relayNIC(nic), Tap: nic.Tap, State: string(nic.State), Reason: nic.Reason})
 		}
 	}
-	condition.Stopped = g.stopped.besides(condition.VMs)
+	condition.Stopped, condition.IsStoppedPartial = g.stopped.besides(condition.VMs)
 	g.relay.SetCondition(condition)
 }

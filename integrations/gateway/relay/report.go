@@ -30,6 +30,8 @@ type Condition struct {
 	Unserved []Unserved
 	// The VMs without a served NIC. Nil if they are not known.
 	Stopped []ListedVM
+	// Whether Stopped may lack some, because a file could not be read.
+	IsStoppedPartial bool
 }
 
 // VM describes one served NIC of a running VM.
@@ -78,6 +80,7 @@ func (r *Relay) SetCondition(c Condition) {
 	}
 	if c.Stopped != nil && len(c.Stopped) <= maxReportedNICs {
 		document["stopped"] = mapSlice(c.Stopped, ListedVM.row)
+		document["stoppedPartial"] = c.IsStoppedPartial
 	}
 	body := marshalWithin(document, "stopped")
 	digest := fmt.Sprintf("%.16x", sha256.Sum256(body))
@@ -92,7 +95,7 @@ func (r *Relay) SetCondition(c Condition) {
 }
 
 func (c Condition) equals(other Condition) bool {
-	return c.HasGuard == other.HasGuard && slices.Equal(c.Warnings, other.Warnings) &&
+	return c.HasGuard == other.HasGuard && c.IsStoppedPartial == other.IsStoppedPartial && slices.Equal(c.Warnings, other.Warnings) &&
 		slices.Equal(c.VMs, other.VMs) && slices.Equal(c.Unserved, other.Unserved) && reflect.DeepEqual(c.Stopped, other.Stopped)
 }
 

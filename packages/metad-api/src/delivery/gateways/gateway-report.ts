@@ -64,8 +64,10 @@ const REPORT = z
   .object({
     vms: listOf(SERVED_NIC, MAX_NICS_PER_REPORT),
     unserved: listOf(UNSERVED_NIC, MAX_NICS_PER_REPORT),
-    /** The VMs without a served NIC. Absent if the gateway can't list them all. */
+    /** The VMs without a served NIC. Absent if the gateway can't list them. */
     stopped: listOf(LISTED_VM, MAX_NICS_PER_REPORT).optional(),
+    /** Whether `stopped` may lack some, as while a VM is being restored. */
+    stoppedPartial: z.boolean().optional(),
     release: TEXT,
     /** A random id of the gateway's process. */
     run: TEXT.default(''),

@@ -97,7 +97,10 @@ async function findOrphans(network: string | undefined, parts: ManageParts): Pro
   const reportsStopped = (name: string) =>
     heardGateways.senders
       .get(name)
-      ?.every(({ report, confirmedAt }) => report?.body.stopped && heardGateways.isRecent(confirmedAt));
+      ?.every(
+        ({ report, confirmedAt }) =>
+          report?.body.stopped && !report.body.stoppedPartial && heardGateways.isRecent(confirmedAt),
+      );
   let found: Required<Pick<OrphanList, 'hosts' | 'doubtful'>> = { hosts: [], doubtful: [] };
   for (let round = 0; round < ROUNDS && (round === 0 ? hosts : found.hosts).length > 0; round++) {
     if (inventories.openRounds >= MAX_OPEN_ROUNDS)

@@ -59,6 +59,8 @@ test('a gateway of another network raises a doubt unless it sends a list or repo
   const other = cluster.start(await cluster.addKey('hv3', null, ['blue']));
   await cluster.pass(5000);
   expect(await orphans(cluster)).toEqual([]);
+  other.report = { stopped: [], stoppedPartial: true };
+  expect(await orphans(cluster)).toEqual([]);
   other.report = { stopped: [] };
   expect(await orphans(cluster)).toEqual(['guest3']);
   other.report = { stopped: [], ...reportOf(vmOf(3, { nics: [nicOf(3, 'blue')] })) };
