@@ -94,6 +94,21 @@ test("no printed command gives red's host to a VM in blue's network, not even to
   red.network = 'red1';
 });
 
+test('a copy does not pass for its stopped or unreported original', async () => {
+  const [vm, host] = await enrolled();
+  vm.runs = false;
+  const copy = site.create({ uuid: vm.uuid, mac: vm.mac });
+  expect(await ok(`host show ${host}`)).toContain('may be a copy');
+  // That is how a migration looks which has left a definition behind.
+  vm.gateway = 'hv2';
+  expect(await ok(`host show ${host}`)).not.toContain('may be a copy');
+  site.vms.delete(vm);
+  copy.uuid = site.fresh().uuid;
+  expect(await ok(`host show ${host}`)).toMatch(/Only if the host's own VM is deleted, .* host release/);
+  site.vms.delete(copy);
+  site.vms.add(vm);
+});
+
 test("reattach takes neither the UUID nor the NIC of another VM's host", async () => {
   const [[vm, host], [other, name]] = [await enrolled(), await enrolled()];
   for (const taken of [`${other.uuid} ${nicOf(vm)}`, `${vm.uuid} ${nicOf(other)}`])

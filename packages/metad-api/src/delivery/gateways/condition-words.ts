@@ -23,6 +23,10 @@ export interface Verdict {
   readonly blocker?: string | undefined;
   /** Another running VM with the host's UUID or MAC address. */
   readonly rival?: SeenVm | undefined;
+  /** The VM with the host's proof, if the host serves another one. */
+  readonly original?: SeenVm | undefined;
+  /** The host's UUID is only in a snapshot or a pending change of the VM. */
+  readonly isInSnapshot?: boolean;
   readonly tenants?: readonly [ofHost: string, ofVm: string];
   readonly unheard?: readonly string[] | undefined;
 }
@@ -34,11 +38,15 @@ const OFFLINE =
   'If the guest is offline, cloud-init has pinned its old MAC address: give the NIC that address back, or see docs/operations/enrollment.md#a-new-nic';
 
 export function describeCondition(name: string, host: HostRecord, verdict: Verdict): HostCondition {
-  const { code, vm, rival, isOwn: own = false } = verdict;
+  const { code, vm, rival, original, isOwn: own = false } = verdict;
   const [message, remedy = null, command = null] = wordsOf(hostArgument(name), host, verdict);
+  const notes = [
+    rival && `${titleOf(rival)} is not served by it, and has ${factsOf(rival)}`,
+    original && `the served VM may be a copy, because another one has the host's proof: ${titleOf(original)}`,
+  ];
   return {
     code,
-    message: rival ? `${message}; ${titleOf(rival)} is not served by it, and has ${factsOf(rival)}` : message,
+    message: [message, ...notes].filter(Boolean).join('; '),
     remedy,
     command,
     vm: vm
@@ -65,6 +73,11 @@ function wordsOf(name: string, host: HostRecord, verdict: Verdict): Words {
         ]
       : ['no gateway reports its VM', 'metadctl host prune --dry-run tells whether the VM is gone'];
   const title = titleOf(vm);
+  if (verdict.isInSnapshot)
+    return [
+      `${title} has the host's UUID only in a snapshot or a pending change`,
+      'start the VM, and look again. If it has another host, this one stays until that snapshot is deleted',
+    ];
   const state = vm.nics.length > 0 ? 'runs' : 'is stopped, or has no served NIC';
   switch (code) {
     case 'running':
@@ -116,7 +129,9 @@ function wordsOfChange(name: string, host: HostRecord, vm: SeenVm, verdict: Verd
   const owner = host.tenant === '' ? '' : ` of the tenant ${quote(host.tenant)}`;
   const join = host.enrolled && !added ? 'reattach HOST UUID NIC' : 'bind HOST NIC';
   const part =
-    code === 'otherNic' ? 'give it a new UUID' : 'free the MAC address with metadctl host release HOST NIC';
+    code === 'otherNic'
+      ? 'give it a new UUID'
+      : "give it another MAC address. Only if the host's own VM is deleted, free the address with metadctl host release HOST NIC";
   return [
     message,
     `if it is the same VM${owner}, name both in metadctl host ${join}. Otherwise ${part}${note}`,

@@ -49,7 +49,20 @@ export function conditionOf(
   const verdict = judge(view, name, host, best);
   // Two running VMs with one proof prove nothing.
   const isSafe = verdict.isSafe && !others.some(({ vm, isProven }) => isProven && vm.nics.length > 0);
-  return describeCondition(name, host, { ...verdict, vm: best.vm, rival, isOwn, isSafe });
+  const original = findOriginal(host, best, vms);
+  return describeCondition(name, host, { ...verdict, vm: best.vm, rival, original, isOwn, isSafe });
+}
+
+/** A copy with both the UUID and the MAC address is served, so only the proof gives it away. */
+function findOriginal(
+  { enrolled }: HostRecord,
+  { vm, fits, isProven }: Match,
+  vms: VmLookup,
+): SeenVm | undefined {
+  if (!enrolled?.proof || !fits || isProven || vm.nics.length === 0) return undefined;
+  return vms
+    .find([enrolled.proof])
+    .find((one) => !one.transient && (one.source === vm.source || !isFileOf(vm, one)));
 }
 
 /** Whether a lower-case search text is a part of the present name of an enrolled host's VM. */
@@ -135,6 +148,7 @@ function judge(
     settingsAt(nic)?.tenant ?? (host.networks.includes(networkNameOf(nic)) ? tenant : '');
   const isFree = (nic: string) => !registry.binding(nic) && !registry.row('unnamed', nic);
   if (fits) {
+    if (enrolled && vm.uuids[0] !== enrolled.uuid) return { code: 'otherUuid', isInSnapshot: true };
     const added = vm.nics.find(
       (nic) =>
         !host.addresses.includes(nic) && settingsAt(nic)?.enroll && tenantAt(nic) === tenant && isFree(nic),

@@ -167,3 +167,16 @@ test('a VM with the MAC address of a stopped transient domain does not hide that
   const hosts = await cluster.hosts('search=guest3&conditions=true');
   expect(hosts).toMatchObject([{ condition: { code: 'transient', command: null } }]);
 });
+
+test('a host whose UUID is only in a snapshot is doubtful', async () => {
+  const { cluster, first } = await twoGateways();
+  const vm = { name: 'guest3', proof: '', uuids: [uuidOf(4), uuidOf(3)], macs: [], transient: false };
+  first.inventory = () => ({ ...having(1, 3, 4)(), vms: [vm] });
+  const asking = cluster.manage('GET', '/v1/orphans');
+  await settle();
+  await cluster.pass(10_000);
+  expect(await (await asking).json()).toMatchObject({
+    hosts: [],
+    doubtful: [{ condition: { code: 'otherUuid', message: expect.stringContaining('only in a snapshot') } }],
+  });
+});
