@@ -2,6 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
+import { metadctl } from '../../harness/metadctl.ts';
 import { commandsIn, LEARNER, nicOf, TwoTenants, type Vm } from './two-tenants.ts';
 
 const cluster = useCluster();
@@ -180,4 +181,9 @@ test('health and the metrics show a full network, until the deleted VMs are prun
   const undo = (await ok('host prune --yes')).match(/undo \d+/);
   expect(await metrics()).toEqual(['0', '0']);
   expect(await ok(`${undo} --yes`)).toContain('its next VM is refused');
+});
+
+test("removing a network's last gateway warns", async () => {
+  const { code, output } = await metadctl('gateway', 'remove', 'hv1', ...cluster.endpoints(1));
+  expect([code, output.match(/\w+(?= has no gateway now)/g)]).toEqual([0, ['blue1', 'red1']]);
 });
