@@ -59,6 +59,8 @@ test('a gateway of another network raises a doubt unless it sends a list or repo
   const other = cluster.start(await cluster.addKey('hv3', null, ['blue']));
   await cluster.pass(5000);
   expect(await orphans(cluster)).toEqual([]);
+  other.report = { stopped: [], stoppedPartial: true };
+  expect(await orphans(cluster)).toEqual([]);
   other.report = { stopped: [] };
   expect(await orphans(cluster)).toEqual(['guest3']);
   other.report = { stopped: [], ...reportOf(vmOf(3, { nics: [nicOf(3, 'blue')] })) };
@@ -164,4 +166,17 @@ test('a VM with the MAC address of a stopped transient domain does not hide that
   await cluster.pass(5000);
   const hosts = await cluster.hosts('search=guest3&conditions=true');
   expect(hosts).toMatchObject([{ condition: { code: 'transient', command: null } }]);
+});
+
+test('a host whose UUID is only in a snapshot is doubtful', async () => {
+  const { cluster, first } = await twoGateways();
+  const vm = { name: 'guest3', proof: '', uuids: [uuidOf(4), uuidOf(3)], macs: [], transient: false };
+  first.inventory = () => ({ ...having(1, 3, 4)(), vms: [vm] });
+  const asking = cluster.manage('GET', '/v1/orphans');
+  await settle();
+  await cluster.pass(10_000);
+  expect(await (await asking).json()).toMatchObject({
+    hosts: [],
+    doubtful: [{ condition: { code: 'otherUuid', message: expect.stringContaining('only in a snapshot') } }],
+  });
 });
