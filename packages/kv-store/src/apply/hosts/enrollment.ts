@@ -85,19 +85,6 @@ export function hostsWithUuid(registry: RegistryView, uuid: string): string[] {
   ];
 }
 
-export function enrolledRecord(
-  registry: RegistryView,
-  { network, uuid, vm, proof }: EnrollHost,
-): HostRecord['enrolled'] {
-  return {
-    network,
-    uuid,
-    vm,
-    ...(proof && { proof }),
-    ...(settingsOf(registry, network).enrollFqdn && { fqdn: true }),
-  };
-}
-
 /** The name of an enrolled host. It comes from the host's random id, so nobody can choose or foresee it. */
 export function enrolledNameOf(id: string): string {
   return `vm-${id.slice(-NAME_DIGITS)}`;
@@ -112,10 +99,12 @@ export function mayBeEnrolledName(name: string): boolean {
 export function enrolledParts(
   registry: RegistryView,
   name: string,
-  { network, uuid, nics, tags, files }: EnrollHost,
-): Pick<PutHost, 'addresses' | 'mapping' | 'rules' | 'files' | 'instanceId' | 'profiles' | 'tenant'> {
+  { network, uuid, vm, proof, nics, tags, files }: EnrollHost,
+): Pick<PutHost, 'addresses' | 'mapping' | 'rules' | 'files' | 'instanceId' | 'profiles' | 'tenant'> &
+  Pick<HostRecord, 'enrolled'> {
   const settings = settingsOf(registry, network);
   return {
+    enrolled: { network, uuid, vm, ...(proof && { proof }), ...(settings.enrollFqdn && { fqdn: true }) },
     addresses: nics.filter((nic) => networkNameOf(nic) === network),
     ...defaultGrantWithRule(name),
     files,

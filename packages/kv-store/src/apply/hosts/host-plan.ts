@@ -30,13 +30,7 @@ import {
   SESSION_STAMP_SETTING,
 } from '../../commands/registry.ts';
 import type { SettingsTable } from '../settings/settings-table.ts';
-import {
-  enrolledNameOf,
-  enrolledParts,
-  enrolledRecord,
-  findEnrollmentObstacle,
-  hostsWithUuid,
-} from './enrollment.ts';
+import { enrolledNameOf, enrolledParts, findEnrollmentObstacle, hostsWithUuid } from './enrollment.ts';
 import type { HostEdits } from './host-edits.ts';
 import { findGuardedHost, needsAdmin } from './identity-guard.ts';
 import { networkRecord } from './network-record.ts';
@@ -180,8 +174,8 @@ export class HostPlan {
     let life = this.#hosts.newLife();
     while (stored.row('host', enrolledNameOf(life.id))) life = this.#hosts.newLife();
     const name = enrolledNameOf(life.id);
-    const host = { ...life, parked: NO_GRANT, enrolled: enrolledRecord(stored, command) };
-    return this.#change(name, host, enrolledParts(stored, name, command));
+    const { enrolled, ...parts } = enrolledParts(stored, name, command);
+    return this.#change(name, { ...life, parked: NO_GRANT, enrolled }, parts);
   }
 
   #reattach({ name, uuid, proof }: ReattachHost): HostConflict | null {
