@@ -46,6 +46,12 @@ export class ListedVms extends VmIndex {
   }
 }
 
+export interface ListFailure {
+  readonly name: string;
+  /** Why the gateway's list is incomplete. Null if it has sent none. */
+  readonly problem: string | null;
+}
+
 interface Round {
   readonly gateways: ReadonlySet<string>;
   /** By gateway, then by its process: the problem of its answer. */
@@ -96,8 +102,8 @@ export class Inventories {
     return null;
   }
 
-  /** Adds to `vms` what the gateways list. Returns a sentence for each gateway without a complete list. */
-  async collect(gateways: ReadonlySet<string>, vms: ListedVms): Promise<Map<string, string>> {
+  /** Adds to `vms` what the gateways list. Returns the gateways without a complete list. */
+  async collect(gateways: ReadonlySet<string>, vms: ListedVms): Promise<ListFailure[]> {
     const [id, answers] = [randomUUID(), new Map<string, Map<string, string>>()];
     const hasAnswered = (name: string) => {
       const runs = this.#runsOf(name);
@@ -113,13 +119,11 @@ export class Inventories {
       });
     });
     this.#rounds.delete(id);
-    const failures = new Map<string, string>();
-    for (const name of gateways) {
+    return [...gateways].flatMap((name): ListFailure | [] => {
+      if (!hasAnswered(name)) return { name, problem: null };
       const problem = [...(answers.get(name)?.values() ?? [])].find((one) => one !== '');
-      if (!hasAnswered(name)) failures.set(name, `${name} has sent no list to this node`);
-      else if (problem) failures.set(name, `${name} can't list all VMs: ${JSON.stringify(problem)}`);
-    }
-    return failures;
+      return problem ? { name, problem } : [];
+    });
   }
 
   /** The processes that use a gateway's name. Several hypervisors may share its file, and each has VMs of its own. */

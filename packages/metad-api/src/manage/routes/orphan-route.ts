@@ -5,7 +5,7 @@ import { z } from 'zod';
 import type { OrphanList } from '../../client/managed-hosts.ts';
 import { gatewayKeysIn } from '../../credentials/gateway-keys.ts';
 import { conditionOf } from '../../delivery/gateways/conditions.ts';
-import { ListedVms } from '../../delivery/gateways/inventories.ts';
+import { ListedVms, type ListFailure } from '../../delivery/gateways/inventories.ts';
 import type { VmLookup } from '../../delivery/gateways/vm-index.ts';
 import { EXPECTED_NETWORK, NETWORK_NAME } from '../../http/client-name.ts';
 import { type Checked, ok, refuse, tooManyRequests, unavailable } from '../../http/problem.ts';
@@ -107,9 +107,9 @@ async function findOrphans(network: string | undefined, parts: ManageParts): Pro
       return refuse(tooManyRequests('this node is already asking the gateways for their VMs; try again'));
     const failures = await inventories.collect(asked, listed);
     if (!feed.isLive) return refuse(unavailable('this node is stopping'));
-    const blocking = [...required.value].flatMap((name) => failures.get(name) ?? []);
+    const blocking = failures.filter(({ name }) => required.value.has(name));
     if (blocking.length > 0) return refuse({ reason: 'conflict', message: describeFailures(blocking) });
-    for (const name of failures.keys()) failed.add(name);
+    for (const { name } of failures) failed.add(name);
     found = await inTurns(
       classify(
         hosts,
@@ -180,7 +180,17 @@ function gatewaysOf(
   return refuse({ reason: 'conflict', message });
 }
 
-function describeFailures(failures: readonly string[]): string {
+function describeFailures(failures: readonly ListFailure[]): string {
   const more = failures.length > NAMED_GATEWAYS ? `; and ${failures.length - NAMED_GATEWAYS} more` : '';
-  return `not all gateways have listed their VMs: ${failures.slice(0, NAMED_GATEWAYS).join('; ')}${more}. Each must run, have release 0.7.0, and use this node. Remove one that is gone for good with metadctl gateway remove`;
+  const named = failures
+    .slice(0, NAMED_GATEWAYS)
+    .map(({ name, problem }) =>
+      problem === null
+        ? `${name} has sent no list to this node`
+        : `${name} can't list all VMs: ${JSON.stringify(problem)}`,
+    );
+  const advice = failures.some(({ problem }) => problem === null)
+    ? '. Each must run, have release 0.7.0, and use this node. Remove one that is gone for good with metadctl gateway remove'
+    : '';
+  return `not all gateways have listed their VMs: ${named.join('; ')}${more}${advice}`;
 }

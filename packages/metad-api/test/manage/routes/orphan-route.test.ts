@@ -110,6 +110,14 @@ test('nothing is listed if a gateway has never been heard, or has a problem, or 
   expect(await orphans(cluster)).toMatch(/^409 the network red has no gateway/);
 });
 
+test('only a gateway that sends no list brings the advice to remove it', async () => {
+  const { cluster, second } = await twoGateways();
+  second.inventory = () => ({ uuids: [], problem: 'a VM is being restored' });
+  expect(await orphans(cluster)).toMatch(/^409 .*"a VM is being restored"$/);
+  cluster.running.delete(second);
+  expect(await orphans(cluster)).toContain('metadctl gateway remove');
+});
+
 test('two hypervisors that share a file are both asked', async () => {
   const { cluster, second } = await twoGateways();
   cluster.start(second.key, { report: { run: 'c' }, inventory: having(3) });
