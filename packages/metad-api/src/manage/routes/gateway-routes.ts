@@ -13,6 +13,7 @@ import {
   revocationOf,
   storedGatewayKey,
 } from '../../credentials/gateway-keys.ts';
+import { readNetwork } from '../../hosts/networks.ts';
 import { EXPECTED_NETWORK, NETWORK_NAME } from '../../http/client-name.ts';
 import { readExpiry } from '../../http/expiry.ts';
 import { EXPECTED_GATEWAY, GATEWAY_NAME } from '../../http/gateway-protocol.ts';
@@ -162,10 +163,27 @@ function removeRoute(app: PortApp, parts: ManageParts): void {
     const keys = parts.feed.read(sortedKeys).filter((key) => key.name === name);
     if (keys.length === 0) return respond(c, noGateway(name));
     const revoked = c.req.valid('query').keep === undefined ? keys : keys.slice(0, -1);
-    const settings = parts.feed.read((view) => revocationOf(view, revoked, clusterTimeOf(parts.replica)));
+    const now = clusterTimeOf(parts.replica);
+    const settings = parts.feed.read((view) => revocationOf(view, revoked, now));
     if (revoked === keys) settings.push(gatewayNote('heard', name, null), gatewayNote('off', name, null));
-    return write(c, { operations: [{ type: 'setSettings', settings }] }, parts);
+    const warnings = parts.feed.read((view) => [...warningsOfRevocation(view, revoked, now)]);
+    return write(c, { operations: [{ type: 'setSettings', settings }], warnings }, parts);
   });
+}
+
+/** Warns of each network that enrolls, and loses its last gateway. */
+function* warningsOfRevocation(
+  view: StateView,
+  revoked: readonly GatewayKey[],
+  now: number,
+): Iterable<string> {
+  const servedBy = (keys: readonly GatewayKey[]) =>
+    new Set(keys.flatMap((key) => (hasExpired(key, now) ? [] : key.networks)));
+  const gone = new Set(revoked.map(({ fingerprint }) => fingerprint));
+  const served = servedBy(gatewayKeysIn(view).filter(({ fingerprint }) => !gone.has(fingerprint)));
+  for (const name of servedBy(revoked))
+    if (!served.has(name) && readNetwork(view, name)?.enroll?.length)
+      yield `the network ${name} has no gateway now, so its next VM is not enrolled; add one with metadctl gateway add`;
 }
 
 function readKey(name: string, body: z.output<typeof BODY>, now: number): Checked<GatewayKey> {

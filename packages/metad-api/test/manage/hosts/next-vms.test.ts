@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
 import { WARNING_HEADER } from '../../../src/http/headers.ts';
+import { EnrollingCluster } from '../../support/enrolling-cluster.ts';
 import { GatewayCluster } from '../../support/gateway-cluster.ts';
 import { versionOf } from '../../support/test-node.ts';
 
@@ -45,4 +46,16 @@ test('a host shows a nested list that both of its files have', async () => {
   const cloudInit = { ...BASE.cloudInit, ...having('vendor-data', 'ntp:\n    servers: [b]').cloudInit };
   await cluster.manage('PUT', '/v1/hosts/a', { addresses: [], cloudInit });
   expect(await (await cluster.manage('GET', '/v1/hosts/a')).text()).toContain('ignores its ntp.servers');
+});
+
+test('revoking the last valid key for a network that enrolls warns', async () => {
+  const cluster = await EnrollingCluster.open();
+  const revoke = async (target: string) =>
+    [...(await cluster.manage('DELETE', `/v1/gateways/${target}`)).headers.values()].join();
+  await cluster.addKey('hv2');
+  await cluster.addKey('hv2', null, ['green']);
+  await cluster.addKey('expired', '1h');
+  cluster.clock.advance(3_600_001);
+  expect(await revoke('hv1')).not.toContain('no gateway');
+  expect(await revoke('hv2?keep=newest')).toContain('the network red has no gateway now');
 });

@@ -153,33 +153,14 @@ function removeCommand(options: ProgramOptions): Command {
     .action((name: string, { keep_newest: keeps }: { keep_newest?: true }, command: Command) =>
       withClient(command, options, async (session) => {
         const { client, signal, show } = session;
-        const served = await readServedNetworks(session);
-        await client.gateways.remove(name, { signal, keep: keeps && 'newest' });
-        await warnOfUnserved(served, session);
+        const { warnings = [] } = await client.gateways.remove(name, { signal, keep: keeps && 'newest' });
+        warnings.forEach(session.warn);
         const text = keeps
           ? await describeKept(name, session)
           : `removed the gateway ${name}; the VMs behind it get no more metadata`;
         show({ name }, { table: () => text, value: () => name });
       }),
     );
-}
-
-async function readServedNetworks({ client, signal }: ManageSession): Promise<Set<string>> {
-  const keys = await client.gateways.list({ signal });
-  const valid = keys.filter(({ expires }) => expires === null || Date.parse(expires) > Date.now());
-  return new Set(valid.flatMap(({ networks }) => networks));
-}
-
-/** Warns of each network that enrolls, and has lost its last gateway. */
-async function warnOfUnserved(before: ReadonlySet<string>, session: ManageSession): Promise<void> {
-  const served = await readServedNetworks(session);
-  for (const name of [...before].filter((one) => !served.has(one))) {
-    const network = await session.client.networks.get(name, { signal: session.signal });
-    if (network.found && network.value.enroll?.length)
-      session.warn(
-        `the network ${name} has no gateway now, so its next VM is not enrolled; add one with metadctl gateway add`,
-      );
-  }
 }
 
 /** Names the key that is left. Warns if the hypervisor has another one, because it is cut off then. */
