@@ -187,3 +187,10 @@ test("removing a network's last gateway warns", async () => {
   const { code, output } = await metadctl('gateway', 'remove', 'hv1', ...cluster.endpoints(1));
   expect([code, output.match(/\w+(?= has no gateway now)/g)]).toEqual([0, ['blue1', 'red1']]);
 });
+
+test('no VM behind a revoked key is shown as served', async () => {
+  await site.reconnect('hv1');
+  const { output } = await metadctl('gateway', 'show', 'hv1', ...cluster.endpoints(1));
+  expect(output).toMatch(/\d+ refused.* refused +- +the gateway's key is revoked/s);
+  expect(output).not.toMatch(/\d served| served +-/);
+});

@@ -122,6 +122,12 @@ export class TwoTenants {
     await this.#addLearner();
   }
 
+  /** Lets a gateway probe on a new connection. */
+  async reconnect(name: string): Promise<void> {
+    this.hangUp();
+    await this.#gateways.get(name)?.probe(this.#port());
+  }
+
   hangUp(): void {
     for (const gateway of this.#gateways.values()) gateway.hangUp();
   }

@@ -116,7 +116,7 @@ export interface GatewayNic {
   readonly uuid: string;
   /** Its device on the hypervisor. Empty if it is served. */
   readonly tap: string;
-  /** Why it is not served, or why its VM is not enrolled. Otherwise empty. */
+  /** Why it is not served, or why the nodes refuse it: for the gateway's key, or as not enrolled. Otherwise empty. */
   readonly reason: string;
   /** The host that has this NIC. Null if there is none, or if the NIC is not served. */
   readonly host: string | null;

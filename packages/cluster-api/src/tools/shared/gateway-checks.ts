@@ -176,8 +176,11 @@ export function shortDigest(fingerprint: string): string {
 /** The columns of a list of gateways, as printable text. `-` stands for an unknown value. */
 export function summaryOf(gateway: GatewayStatus) {
   const { lastContactMs, release, guard, authorities, counts } = gateway;
+  const served = gateway.state === 'refused' ? 'refused' : 'served';
   const nics = (['served', 'unserved', 'ignored'] as const).flatMap((state) =>
-    counts && (counts[state] > 0 || state === 'served') ? `${counts[state]} ${state}` : [],
+    counts && (counts[state] > 0 || state === 'served')
+      ? `${counts[state]} ${state === 'served' ? served : state}`
+      : [],
   );
   return {
     heard: lastContactMs === null ? '-' : `${formatSpan(lastContactMs)} ago`,

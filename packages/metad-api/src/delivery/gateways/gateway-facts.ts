@@ -35,8 +35,11 @@ export function factsOf(senders: readonly Sender[], now: number) {
 export function detailsOf(senders: readonly Sender[], view: StateView, vms: VmLookup) {
   const reports = reportsOf(senders);
   const counts: EnrolledCounts = new Map();
-  const nics = reports.flatMap(({ served, body }): GatewayNic[] => [
-    ...servedNics(served, view, vms, counts),
+  const accepted = new Set(senders.map((one) => one.acceptedAt > one.refusedAt && one.report?.digest));
+  const nics = reports.flatMap(({ served, body, digest }): GatewayNic[] => [
+    ...servedNics(served, view, vms, counts).map((nic) =>
+      accepted.has(digest) ? nic : { ...nic, reason: "the gateway's key is revoked or has expired" },
+    ),
     ...body.unserved.map(({ name: vm, ...nic }) => ({ ...nic, vm, uuid: '', host: null })),
   ]);
   return {
