@@ -95,6 +95,36 @@ test("no printed command gives red's host to a VM in blue's network, not even to
   red.network = 'red1';
 });
 
+test("host show explains a further NIC in another tenant's network", async () => {
+  const [vm, host] = await enrolled();
+  const further = site.create({ ...vm, mac: site.fresh().mac, network: 'blue1' });
+  expect(await site.boot(further)).toBe('');
+  const shown = await ok(`host show ${host}`);
+  expect(shown).toMatch(/other tenant: .*"red".*further NIC \S+@blue1.*"blue"\n.*move it/);
+  expect(shown).not.toMatch(/host (bind|remove|reattach)/);
+  further.network = 'red2';
+  await ok(commandsIn(await ok(`host show ${host}`)).join());
+  expect([await site.boot(vm), await site.boot(further)]).toEqual([host, host]);
+});
+
+test.for([true, false])('host show explains a VM with the former UUID; same MAC: %s', async (hasMac) => {
+  const [vm, host] = await enrolled();
+  const { uuid, mac } = vm;
+  vm.uuid = site.fresh().uuid;
+  await ok(`host reattach ${host} ${vm.uuid} ${nicOf(vm)}`);
+  vm.runs = !hasMac;
+  const restored = site.create({ name: 'restored', uuid, ...(hasMac && { mac }) });
+  expect(await site.boot(restored)).toBe('');
+  const shown = await ok(`host show ${host}`);
+  expect(shown).toMatch(/"restored" on hv1 is not served.*instance id.*of its own/);
+  site.vms.delete(vm);
+  const pruned = await ok('host prune --yes');
+  expect(pruned).toMatch(/gone: 0 of.*other UUID: the VM "restored".*of its own/s);
+  expect(commandsIn(shown + pruned)).toEqual([]);
+  await ok(`host reattach ${host} ${uuid} ${nicOf(restored)}`);
+  expect(await site.boot(restored)).toBe(host);
+});
+
 test('a copy does not pass for its stopped or unreported original', async () => {
   const [vm, host] = await enrolled();
   vm.runs = false;

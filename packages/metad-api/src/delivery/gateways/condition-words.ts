@@ -1,4 +1,4 @@
-import type { HostRecord } from '@metad/kv-store/internal';
+import { type HostRecord, lowerAscii } from '@metad/kv-store/internal';
 import { unreachable } from '@metad/raft-core';
 import type { HostCondition } from '../../client/delivery-vms.ts';
 import { hostArgument } from '../../client/not-enrolled.ts';
@@ -21,7 +21,7 @@ export interface Verdict {
   readonly added?: string;
   /** Another host that has the VM's UUID, or one of its NICs. */
   readonly blocker?: string | undefined;
-  /** Another running VM with the host's UUID or MAC address. */
+  /** Another running VM with the host's UUID, instance id or MAC address. */
   readonly rival?: SeenVm | undefined;
   /** The VM with the host's proof, if the host serves another one. */
   readonly original?: SeenVm | undefined;
@@ -36,12 +36,15 @@ type Words = [message: string, remedy?: string, command?: string];
 const NAMED_GATEWAYS = 5;
 const OFFLINE =
   'If the guest is offline, cloud-init has pinned its old MAC address: give the NIC that address back, or see docs/operations/enrollment.md#a-new-nic';
+const RESTORED =
+  "that UUID is the host's instance id, so give that VM a UUID and a MAC address of its own. Only if it is a restore that replaces the host's VM, name both in metadctl host reattach HOST UUID NIC";
 
 export function describeCondition(name: string, host: HostRecord, verdict: Verdict): HostCondition {
   const { code, vm, rival, original, isOwn: own = false } = verdict;
   const [message, remedy = null, command = null] = wordsOf(hostArgument(name), host, verdict);
   const notes = [
     rival && `${titleOf(rival)} is not served by it, and has ${factsOf(rival)}`,
+    rival && hasFormerUuid(host, rival) && RESTORED,
     original && `the served VM may be a copy, because another one has the host's proof: ${titleOf(original)}`,
   ];
   return {
@@ -96,6 +99,11 @@ function wordsOf(name: string, host: HostRecord, verdict: Verdict): Words {
         `if it is, give it the UUID ${host.enrolled?.uuid} again`,
       ];
     case 'otherTenant':
+      if (verdict.added)
+        return [
+          `the host belongs to ${ownerOf(ofHost)}, but ${title} has the further NIC ${verdict.added} in a network of ${ownerOf(ofVm)}`,
+          "its other NICs are served. If this one needs metadata too, move it to a network with the host's tenant",
+        ];
       return [
         `the host belongs to the tenant ${quote(ofHost)}, but ${title} is in a network of ${quote(ofVm)}, with ${factsOf(vm)}`,
         verdict.isOwn
@@ -131,11 +139,21 @@ function wordsOfChange(name: string, host: HostRecord, vm: SeenVm, verdict: Verd
   const part =
     code === 'otherNic'
       ? 'give it a new UUID'
-      : "give it another MAC address. Only if the host's own VM is deleted, free the address with metadctl host release HOST NIC";
+      : hasFormerUuid(host, vm)
+        ? 'give it a UUID and a MAC address of its own'
+        : "give it another MAC address. Only if the host's own VM is deleted, free the address with metadctl host release HOST NIC";
   return [
     message,
     `if it is the same VM${owner}, name both in metadctl host ${join}. Otherwise ${part}${note}`,
   ];
+}
+
+function hasFormerUuid({ enrolled, instanceId }: HostRecord, { uuids: [uuid] }: SeenVm): boolean {
+  return enrolled !== undefined && uuid !== enrolled.uuid && uuid === lowerAscii(instanceId);
+}
+
+function ownerOf(tenant: string): string {
+  return tenant === '' ? 'no tenant' : `the tenant ${quote(tenant)}`;
 }
 
 function titleOf({ name, source }: SeenVm): string {

@@ -42,9 +42,9 @@ export function conditionOf(
     return host.enrolled
       ? describeCondition(name, host, { code: unheard?.length === 0 ? 'gone' : 'unknown', unheard })
       : null;
-  const rival = others.find(
-    ({ vm, fits }) => !fits && vm.nics.some((nic) => !best.vm.nics.includes(nic)),
-  )?.vm;
+  const isAnother = ({ uuids, nics }: SeenVm) =>
+    nics.some((nic) => uuids[0] !== best.vm.uuids[0] || !best.vm.nics.includes(nic));
+  const rival = others.find(({ vm, fits }) => !fits && isAnother(vm))?.vm;
   const isOwn = best.fits || best.isProven;
   const verdict = judge(view, name, host, best);
   // Two running VMs with one proof prove nothing.
@@ -80,9 +80,11 @@ export function hasVmNamed(
 /** Returns the VMs that may be the host's, the likeliest first. */
 function findMatches(view: StateView, name: string, host: HostRecord, vms: VmLookup): Match[] {
   const { enrolled, addresses } = host;
-  const uuid = enrolled?.uuid ?? lowerAscii(host.instanceId);
+  // A reattached host keeps its first UUID as its instance id, and so is in the way of a VM with that UUID.
+  const instanceId = lowerAscii(host.instanceId);
+  const uuid = enrolled?.uuid ?? instanceId;
   const macs = addresses.filter(isMacClient).map(addressOf);
-  const matches = vms.find([uuid, enrolled?.proof ?? '', ...macs]).flatMap((vm): Match | [] => {
+  const matches = vms.find([uuid, instanceId, enrolled?.proof ?? '', ...macs]).flatMap((vm): Match | [] => {
     const [hasUuid, isProven] = [vm.uuids.includes(uuid), vm.proof === enrolled?.proof];
     const hasMac = vm.macs.some((mac) => macs.includes(mac));
     // The files of a stopped VM don't tell its networks.
@@ -149,11 +151,13 @@ function judge(
   const isFree = (nic: string) => !registry.binding(nic) && !registry.row('unnamed', nic);
   if (fits) {
     if (enrolled && vm.uuids[0] !== enrolled.uuid) return { code: 'otherUuid', isInSnapshot: true };
-    const added = vm.nics.find(
-      (nic) =>
-        !host.addresses.includes(nic) && settingsAt(nic)?.enroll && tenantAt(nic) === tenant && isFree(nic),
+    const further = vm.nics.filter(
+      (nic) => !host.addresses.includes(nic) && settingsAt(nic)?.enroll && isFree(nic),
     );
+    const added = further.find((nic) => tenantAt(nic) === tenant);
     if (added) return { code: 'otherNic', added, isSafe: vm.key !== undefined };
+    if (further[0])
+      return { code: 'otherTenant', added: further[0], tenants: [tenant, tenantAt(further[0])] };
     if (enrolled && vm.name !== '' && vm.name !== enrolled.vm) return { code: 'renamed' };
     return { code: vm.nics.length > 0 ? 'running' : 'stopped' };
   }
