@@ -438,6 +438,24 @@ tests:
               action: metadctl gateway list names them. Start them, or mark a hypervisor that is off on purpose.
               page: docs/operations/monitoring.md#gateways
 
+  - name: a network refuses a VM for a while, and one node alone raises no alert
+    interval: 1m
+    input_series:
+      - {
+          series: 'metad_enrollment_problems{job="metad", instance="a", problem="refused"}',
+          values: "1x4 0x4",
+        }
+      - { series: 'metad_enrollment_problems{job="metad", instance="b", problem="refused"}', values: "1x9" }
+      - { series: 'metad_enrollment_problems{job="metad", instance="a", problem="limit"}', values: "0x9" }
+    promql_expr_test:
+      - expr: count by (alertname, problem) (ALERTS{alertstate="firing"})
+        eval_time: 3m
+        exp_samples:
+          - { labels: '{alertname="MetadEnrollmentProblem", problem="refused"}', value: 1 }
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 7m
+        exp_samples: []
+
   - name: an invitation expires
     interval: 1m
     input_series:

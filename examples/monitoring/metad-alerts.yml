@@ -69,6 +69,15 @@ groups:
           action: metadctl gateway list names them, and metadctl gateway show has the details.
           page: docs/operations/monitoring.md#gateways
 
+      - alert: MetadEnrollmentProblem
+        expr: min by (job, problem) (metad_enrollment_problems) > 0
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} networks of {{ $labels.job }} have the enrollment problem {{ $labels.problem }}"
+          action: metadctl check health names the refused VMs and the networks near their limit, each with its remedy.
+          page: docs/operations/enrollment.md#warnings
+
       - alert: MetadNodeDown
         # Invited learners come and go. MetadInvitedLearnersAbsent covers them.
         expr: up{job=~"metad.*", invited!="true"} == 0
