@@ -28,7 +28,7 @@ type VM struct {
 	Key, Name, Proof string
 	// These include the values in its snapshots and pending changes.
 	UUIDs, MACs []string
-	// IsTransient marks a domain of libvirt that has run without a definition.
+	// IsTransient marks a domain of libvirt that has run without a definition. Inventory clears it while the domain runs.
 	IsTransient bool
 }
 

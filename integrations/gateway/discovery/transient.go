@@ -64,5 +64,16 @@ func (i *Inventory) withTransient(listed []VM, failure error) (vms []VM, err err
 	if !slices.EqualFunc(before, kept, func(a, b VM) bool { return idOf(a) == idOf(b) }) {
 		failure = cmp.Or(failure, writeJSON(i.MemoryFile, kept))
 	}
+	// A domain that still has its status file exists beyond doubt, even if it has no served NIC.
+	present := map[string]VM{}
+	for _, vm := range listed {
+		vm.IsTransient = false
+		present[idOf(vm)] = vm
+	}
+	for i, vm := range transient {
+		if running, ok := present[idOf(vm)]; ok {
+			transient[i] = running
+		}
+	}
 	return append(vms, transient...), failure
 }

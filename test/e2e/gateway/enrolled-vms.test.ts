@@ -266,6 +266,13 @@ describe('enrollment on a hypervisor', { ...skipFor(whyNoHypervisor()), timeout:
     await untilShown('requests --unknown', `host bind ${hosts[0].name} ${macOf(8)}@red`);
   });
 
+  test('a running transient domain is found by its name, even without a served NIC', async () => {
+    expect(await ctl('host show vm1')).toMatch(/condition: +running/);
+    await run('ip link set vnet1 nomaster');
+    await waitUntil(async () => !(await ctl('host list --search vm1')).includes('running'), 'the report');
+    expect(await ctl('host show vm1')).toContain('has no served NIC');
+  });
+
   test('a stopped domain of libvirt survives pruning while it is transient or defined', async () => {
     const definition = '/etc/libvirt/qemu/vm1.xml';
     await run('destroy vm1 vnet1');
