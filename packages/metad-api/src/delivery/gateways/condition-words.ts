@@ -53,14 +53,7 @@ export function describeCondition(name: string, host: HostRecord, verdict: Verdi
     remedy,
     command,
     vm: vm
-      ? {
-          gateway: vm.source.name,
-          name: vm.name,
-          uuid: vm.uuids[0] ?? '',
-          proof: vm.proof,
-          nics: vm.nics,
-          own,
-        }
+      ? { gateway: vm.source.name, name: vm.name, uuid: vm.uuid, proof: vm.proof, nics: vm.nics, own }
       : null,
   };
 }
@@ -131,7 +124,7 @@ function wordsOfChange(name: string, host: HostRecord, vm: SeenVm, verdict: Verd
       'give the VM a UUID and MAC addresses that no other host has',
     ];
   if (isSafe) {
-    const command = `metadctl host ${added ? `bind ${name} ${added}` : `reattach ${name} ${vm.uuids[0]} ${nics.join(' ')}`}`;
+    const command = `metadctl host ${added ? `bind ${name} ${added}` : `reattach ${name} ${vm.uuid} ${nics.join(' ')}`}`;
     return [message, `run ${command}${note}`, command];
   }
   const owner = host.tenant === '' ? '' : ` of the tenant ${quote(host.tenant)}`;
@@ -148,7 +141,7 @@ function wordsOfChange(name: string, host: HostRecord, vm: SeenVm, verdict: Verd
   ];
 }
 
-function hasFormerUuid({ enrolled, instanceId }: HostRecord, { uuids: [uuid] }: SeenVm): boolean {
+function hasFormerUuid({ enrolled, instanceId }: HostRecord, { uuid }: SeenVm): boolean {
   return enrolled !== undefined && uuid !== enrolled.uuid && uuid === lowerAscii(instanceId);
 }
 
@@ -160,6 +153,6 @@ function titleOf({ name, source }: SeenVm): string {
   return `${name === '' ? 'a VM' : `the VM ${quote(name)}`} on ${source.name}`;
 }
 
-function factsOf({ uuids: [uuid], nics, macs }: SeenVm): string {
+function factsOf({ uuid, nics, macs }: SeenVm): string {
   return `${uuid ? `the UUID ${uuid}` : 'no UUID'} and the NIC ${(nics.length > 0 ? nics : macs).join(', ')}`;
 }

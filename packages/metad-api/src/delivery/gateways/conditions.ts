@@ -42,8 +42,8 @@ export function conditionOf(
     return host.enrolled
       ? describeCondition(name, host, { code: unheard?.length === 0 ? 'gone' : 'unknown', unheard })
       : null;
-  const isAnother = ({ uuids, nics }: SeenVm) =>
-    nics.some((nic) => uuids[0] !== best.vm.uuids[0] || !best.vm.nics.includes(nic));
+  const isAnother = ({ uuid, nics }: SeenVm) =>
+    nics.some((nic) => uuid !== best.vm.uuid || !best.vm.nics.includes(nic));
   const rival = others.find(({ vm, fits }) => !fits && isAnother(vm))?.vm;
   const isOwn = best.fits || best.isProven;
   const verdict = judge(view, name, host, best);
@@ -110,11 +110,11 @@ function findMatches(view: StateView, name: string, host: HostRecord, vms: VmLoo
 }
 
 /** An inventory lists the running VMs too, and a migration may leave a definition behind. */
-function isFileOf(running: SeenVm, { nics, name, uuids, macs }: SeenVm): boolean {
+function isFileOf(running: SeenVm, { nics, name, uuid, macs }: SeenVm): boolean {
   return (
     nics.length === 0 &&
     name === running.name &&
-    uuids[0] === running.uuids[0] &&
+    uuid === running.uuid &&
     macs.some((mac) => running.macs.includes(mac))
   );
 }
@@ -150,7 +150,7 @@ function judge(
     settingsAt(nic)?.tenant ?? (host.networks.includes(networkNameOf(nic)) ? tenant : '');
   const isFree = (nic: string) => !registry.binding(nic) && !registry.row('unnamed', nic);
   if (fits) {
-    if (enrolled && vm.uuids[0] !== enrolled.uuid) return { code: 'otherUuid', isInSnapshot: true };
+    if (enrolled && vm.uuid !== enrolled.uuid) return { code: 'otherUuid', isInSnapshot: true };
     const further = vm.nics.filter(
       (nic) => !host.addresses.includes(nic) && settingsAt(nic)?.enroll && isFree(nic),
     );
@@ -161,14 +161,13 @@ function judge(
     if (enrolled && vm.name !== '' && vm.name !== enrolled.vm) return { code: 'renamed' };
     return { code: vm.nics.length > 0 ? 'running' : 'stopped' };
   }
-  const [uuid] = vm.uuids;
-  if (uuid === undefined) return { code: 'noUuid' };
+  if (vm.uuid === '') return { code: 'noUuid' };
   const nics = vm.nics.filter((nic) => host.addresses.includes(nic) || tenantAt(nic) === tenant);
   const foreign = vm.nics.map(tenantAt).find((one) => one !== '');
   if (nics.length === 0 && tenant !== '' && foreign)
     return { code: 'otherTenant', tenants: [tenant, foreign] };
   const owners = [
-    ...hostsWithUuid(registry, uuid),
+    ...hostsWithUuid(registry, vm.uuid),
     ...nics.map((nic) => registry.binding(nic)?.host ?? name),
   ];
   const blocker = owners.find((one) => one !== name);

@@ -5,7 +5,7 @@ import { isOtherVm, readHolder } from '../../hosts/enrollment.ts';
 import type { GatewayReport } from './gateway-report.ts';
 import { type Sender, SILENCE_MS } from './heard-gateways.ts';
 import { refusalOf } from './refused-vms.ts';
-import type { VmLookup } from './vm-index.ts';
+import { type VmLookup, vmsWithNic } from './vm-index.ts';
 
 // Builds the status of one gateway, the metadata proxy on a hypervisor, from its reports. A `Sender` is that gateway at
 // one source address. Callers must pass the most recently heard sender first.
@@ -62,9 +62,7 @@ function servedNics(
     const [mac = '', network = ''] = nic.split('@');
     const holder = readHolder(view, client);
     const host = isOtherVm(holder, uuid) ? null : (holder?.host ?? null);
-    const running =
-      host === null &&
-      vms.find([mac]).find(({ nics, uuids: [its = ''] }) => its === uuid && nics.includes(client));
+    const running = host === null && vmsWithNic(vms, client).find((one) => one.uuid === uuid);
     const refusal = running && refusalOf(view, client, running, vms, counts);
     const reason = refusal ? `${refusal.problem}; ${refusal.remedy}` : '';
     return { state: 'served', mac, network, vm, uuid, tap: '', reason, host };

@@ -23,12 +23,7 @@ export function refusalOf(
   vms: VmLookup,
   counts?: EnrolledCounts,
 ): { readonly problem: string; readonly remedy: string } | null {
-  const {
-    uuids: [uuid = ''],
-    nics,
-    tags = [],
-    proof,
-  } = vm;
+  const { uuid, nics, tags = [], proof } = vm;
   const notEnrolled = explainNotEnrolled(view, nic, { uuid, nics: [nic, ...nics], tags, proof }, counts);
   const advice = notEnrolled && enrollmentAdvice({ notEnrolled, reason: null });
   if (!advice) return null;
@@ -56,18 +51,10 @@ export function* readEnrollment({
   const all = new Map<string, NetworkEnrollment>();
   const [meter, counts, seen] = [new StepMeter(), new Map<string, number>(), new Set<string>()];
   for (const [network, { enrollLimit }] of networks.enrolling) {
-    const [hosts, limit] = [
-      feed.read((view) => countEnrolled(view, network)),
-      enrollLimit ?? DEFAULT_ENROLL_LIMIT,
-    ];
-    all.set(network, {
-      network,
-      hosts,
-      limit,
-      nearLimit: hosts >= NEAR_LIMIT * limit,
-      refused: 0,
-      examples: [],
-    });
+    const hosts = feed.read((view) => countEnrolled(view, network));
+    const limit = enrollLimit ?? DEFAULT_ENROLL_LIMIT;
+    const nearLimit = hosts >= NEAR_LIMIT * limit;
+    all.set(network, { network, hosts, limit, nearLimit, refused: 0, examples: [] });
     if (meter.shouldYieldAfter(QUERY_COST + hosts)) yield;
     if (!feed.isLive) return [];
   }
@@ -86,9 +73,9 @@ export function* readEnrollment({
   return [...all.values()].sort((a, b) => (a.network < b.network ? -1 : 1));
 }
 
-function isServed(view: StateView, { nics, uuids }: SeenVm): boolean {
+function isServed(view: StateView, { nics, uuid }: SeenVm): boolean {
   return nics.some((nic) => {
     const holder = readHolder(view, nic);
-    return holder ? !isOtherVm(holder, uuids[0]) : view.registry().row('unnamed', nic) !== undefined;
+    return holder ? !isOtherVm(holder, uuid) : view.registry().row('unnamed', nic) !== undefined;
   });
 }

@@ -7,6 +7,8 @@ import type { GatewayReport, ListedVm } from './gateway-report.ts';
 export interface SeenVm extends Readonly<ListedVm> {
   /** The gateway, and when it last confirmed its list. */
   readonly source: { readonly name: string; readonly confirmedAt: number };
+  /** The present one of its `uuids`, or ''. */
+  readonly uuid: string;
   /** Its served NICs, as clients. */
   readonly nics: readonly string[];
   /** Present if the hypervisor has said that these NICs belong to one VM. */
@@ -19,26 +21,21 @@ export interface VmLookup {
   find(marks: readonly string[]): SeenVm[];
 }
 
+/** More than one VM has a NIC during a migration, or if one is a copy. */
+export function vmsWithNic(vms: VmLookup, nic: string): SeenVm[] {
+  return vms.find([addressOf(nic)]).filter(({ nics }) => nics.includes(nic));
+}
+
 function runningVmsOf(source: SeenVm['source'], { served }: GatewayReport): SeenVm[] {
   // Without a key, the UUID and the name are close enough for an explanation.
   const groups = Map.groupBy(served, ([nic, { key, uuid, name }]) =>
     key ? `${key} ${uuid}` : `${uuid || nic} ${name}`,
   );
   return [...groups.values()].map((rows) => {
-    const { name = '', uuid, key, proof = '', tags } = rows[0]?.[1] ?? {};
+    const { name = '', uuid = '', key, proof = '', tags } = rows[0]?.[1] ?? {};
     const nics = rows.slice(0, MAX_FACTS).map(([nic]) => nic);
-    const [uuids, macs] = [uuid ? [uuid] : [], nics.map(addressOf)];
-    return {
-      source,
-      name,
-      key,
-      proof,
-      uuids,
-      macs,
-      nics,
-      transient: false,
-      tags: tags?.split(',', MAX_FACTS),
-    };
+    const listed = { name, proof, uuids: uuid ? [uuid] : [], macs: nics.map(addressOf), transient: false };
+    return { ...listed, source, uuid, nics, key, tags: tags?.split(',', MAX_FACTS) };
   });
 }
 
@@ -58,7 +55,7 @@ export class VmIndex implements VmLookup {
       for (const mark of marksOf(vm)) this.#byMark.delete(mark, vm);
     const vms = [
       ...(report ? runningVmsOf(source, report) : []),
-      ...listed.map((vm) => ({ ...vm, source, nics: [] })),
+      ...listed.map((vm) => ({ ...vm, source, uuid: vm.uuids[0] ?? '', nics: [] })),
     ];
     for (const vm of vms) for (const mark of marksOf(vm)) this.#byMark.add(mark, vm);
     if (vms.length === 0) this.#bySource.delete(source);

@@ -2,9 +2,8 @@ import { createRoute } from '@hono/zod-openapi';
 import type { StateView } from '@metad/kv-store';
 import { type EnrollHost, findEnrollmentObstacle } from '@metad/kv-store/internal';
 import { refusalOf } from '../../delivery/gateways/refused-vms.ts';
-import type { VmLookup } from '../../delivery/gateways/vm-index.ts';
+import { type VmLookup, vmsWithNic } from '../../delivery/gateways/vm-index.ts';
 import { enrollCommand } from '../../hosts/enrollment.ts';
-import { addressOf } from '../../http/client-name.ts';
 import { type Checked, ok, refuse } from '../../http/problem.ts';
 import { addRoute } from '../../routing/add-route.ts';
 import type { PortApp } from '../../routing/context.ts';
@@ -48,16 +47,10 @@ export function enrollmentRoute(app: PortApp, parts: ManageParts): void {
 
 /** For a VM that is enrolled already, the command has no effect. So a request can be repeated. */
 function planEnrollment(view: StateView, nic: string, vms: VmLookup): Checked<EnrollHost> {
-  const [vm, ...others] = vms.find([addressOf(nic)]).filter(({ nics }) => nics.includes(nic));
+  const [vm, ...others] = vmsWithNic(vms, nic);
   if (vm === undefined) return conflict(`no gateway reports a running VM with the NIC ${nic}`);
-  const {
-    name,
-    uuids: [uuid = ''],
-    nics,
-    tags,
-    proof,
-  } = vm;
-  if (others.some(({ uuids }) => uuids[0] !== uuid)) return conflict(`several VMs have the NIC ${nic}`);
+  const { name, uuid, nics, tags, proof } = vm;
+  if (others.some((one) => one.uuid !== uuid)) return conflict(`several VMs have the NIC ${nic}`);
   const refusal = refusalOf(view, nic, vm, vms);
   if (refusal !== null) return conflict(`${refusal.problem}; ${refusal.remedy}`);
   if (tags === undefined)
