@@ -25,6 +25,7 @@ import type { ChangeFeed } from '../../wait/change-feed.ts';
 // writes doesn't matter.
 
 const MAX_WARNINGS = 6;
+const CHECKED = new Set(['setNetwork', 'putProfile', 'undo', 'enrollHost', 'reattachHost']);
 
 /** A record, and its text after the write. */
 type Edit = readonly [kind: RecordKind, name: string, text: string | null];
@@ -37,14 +38,7 @@ interface Profile {
 }
 
 export function mayAffectNextVms(operations: Operations): boolean {
-  return operations.some(
-    ({ type }) =>
-      type === 'setNetwork' ||
-      type === 'putProfile' ||
-      type === 'undo' ||
-      type === 'enrollHost' ||
-      type === 'reattachHost',
-  );
+  return operations.some(({ type }) => CHECKED.has(type));
 }
 
 /** Must run before the write. The sender must be allowed to read networks. */
@@ -79,13 +73,8 @@ export function* warningsOfNextVms(
       if (!profiles.has(one)) profiles.set(one, readProfile(one, sender, after));
       yield;
     }
-    warnings.push(
-      ...checkProfiles(
-        name,
-        network,
-        names.flatMap((one) => profiles.get(one) ?? []),
-      ),
-    );
+    const offered = names.flatMap((one) => profiles.get(one) ?? []);
+    warnings.push(...checkProfiles(name, network, offered));
   }
   return warnings.slice(0, MAX_WARNINGS);
 }

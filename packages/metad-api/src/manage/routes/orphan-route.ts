@@ -101,7 +101,7 @@ async function findOrphans(network: string | undefined, parts: ManageParts): Pro
         ({ report, confirmedAt }) =>
           report?.body.stopped && !report.body.stoppedPartial && heardGateways.isRecent(confirmedAt),
       );
-  let found: Required<Pick<OrphanList, 'hosts' | 'doubtful'>> = { hosts: [], doubtful: [] };
+  let found: Found = { hosts: [], doubtful: [] };
   for (let round = 0; round < ROUNDS && (round === 0 ? hosts : found.hosts).length > 0; round++) {
     if (inventories.openRounds >= MAX_OPEN_ROUNDS)
       return refuse(tooManyRequests('this node is already asking the gateways for their VMs; try again'));
@@ -110,18 +110,13 @@ async function findOrphans(network: string | undefined, parts: ManageParts): Pro
     const blocking = failures.filter(({ name }) => required.value.has(name));
     if (blocking.length > 0) return refuse({ reason: 'conflict', message: describeFailures(blocking) });
     for (const { name } of failures) failed.add(name);
-    found = await inTurns(
-      classify(
-        hosts,
-        vms,
-        [...failed].filter((name) => !reportsStopped(name)),
-        parts,
-      ),
-    );
+    const unheard = [...failed].filter((name) => !reportsStopped(name));
+    found = await inTurns(classify(hosts, vms, unheard, parts));
   }
   return ok({ body: { ...found, enrolled: hosts.length, uuidsOnly: [...listed.uuidsOnly] }, version });
 }
 
+type Found = Required<Pick<OrphanList, 'hosts' | 'doubtful'>>;
 type EnrolledHost = HostRecord & OrphanList['hosts'][number];
 
 function* classify(
@@ -129,7 +124,7 @@ function* classify(
   vms: VmLookup,
   unheard: readonly string[],
   { feed }: ManageParts,
-): Steps<Required<Pick<OrphanList, 'hosts' | 'doubtful'>>> {
+): Steps<Found> {
   const hosts = [];
   const doubtful = [];
   for (const [at, host] of all.entries()) {
