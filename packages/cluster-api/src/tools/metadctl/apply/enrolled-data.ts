@@ -15,19 +15,11 @@ export function possiblyEnrolledOwner(path: string): string {
   return top === 'nodes' && mayBeEnrolledName(name) ? name : '';
 }
 
-/** Returns the enrolled hosts that have data within `prune`, and that the files don't list. */
-export async function findSparedHosts(
-  desired: DesiredState,
-  actual: ActualState,
-  prune: readonly string[],
+/** Returns those of the hosts that are enrolled, or all if the credential can't tell. */
+async function keepEnrolled(
+  spared: Set<string>,
   { client, signal, warn }: ManageSession,
-): Promise<ReadonlySet<string>> {
-  const spared = new Set<string>();
-  for (const path of prune.length === 0 ? [] : actual.values.keys()) {
-    const name = desired.data.values.has(path) ? '' : possiblyEnrolledOwner(path);
-    if (name !== '' && !desired.hosts.has(name) && prune.some((root) => isAtOrBelow(path, root)))
-      spared.add(name);
-  }
+): Promise<Set<string>> {
   if (spared.size === 0) return spared;
   const enrolled = new Set<string>();
   const read = async () => {
@@ -48,6 +40,8 @@ export async function findSparedHosts(
 
 /** What `--prune` would remove if no host were enrolled. */
 export interface Spared {
+  /** The enrolled hosts that have data within `--prune`, and that the files don't list. */
+  readonly hosts: ReadonlySet<string>;
   readonly warnings: readonly string[];
   /** How many of the values differ from the files: these have data for their host, or `--prune` names that host. */
   readonly differing: number;
@@ -55,21 +49,21 @@ export interface Spared {
 
 const MAX_NAMED = 3;
 
-/** `prune` has paths and networks. `hosts` is the result of `findSparedHosts`. */
-export function describeSpared(
+/** `prune` has paths and networks. */
+export async function findSpared(
   desired: DesiredState,
   actual: ActualState,
   prune: readonly string[],
-  hosts: ReadonlySet<string>,
-): Spared {
+  session: ManageSession,
+): Promise<Spared> {
+  const roots = prune.filter((one) => one.startsWith('/'));
+  const candidates = [...(roots.length === 0 ? [] : actual.values.keys())].filter((path) => {
+    const name = desired.data.values.has(path) ? '' : possiblyEnrolledOwner(path);
+    return name !== '' && !desired.hosts.has(name) && roots.some((root) => isAtOrBelow(path, root));
+  });
+  const hosts = await keepEnrolled(new Set(candidates.map(possiblyEnrolledOwner)), session);
   const isExcluded = matcherOf(desired.exclude);
-  const paths = [...(hosts.size === 0 ? [] : actual.values.keys())].filter(
-    (path) =>
-      hosts.has(possiblyEnrolledOwner(path)) &&
-      !desired.data.values.has(path) &&
-      !isExcluded(path) &&
-      prune.some((root) => isAtOrBelow(path, root)),
-  );
+  const paths = candidates.filter((path) => hosts.has(possiblyEnrolledOwner(path)) && !isExcluded(path));
   const differing = paths.filter((path) => {
     const branch = dataPathOf(possiblyEnrolledOwner(path));
     return desired.data.branches.has(branch) || prune.some((root) => isAtOrBelow(root, branch));
@@ -90,5 +84,5 @@ export function describeSpared(
     warnings.push(
       `--prune spares ${plural(records.length, 'enrolled host')}; metadctl host prune removes those whose VM is gone`,
     );
-  return { warnings, differing: differing.length };
+  return { hosts, warnings, differing: differing.length };
 }

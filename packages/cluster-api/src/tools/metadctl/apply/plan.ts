@@ -20,7 +20,7 @@ import { CommandError, EXIT } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { warningsOfUnreached } from '../hosts/unreached-networks.ts';
 import { type ActualState, type ReadScope, readActualState, rootsOf } from './actual-state.ts';
-import { describeSpared, findSparedHosts, type Spared } from './enrolled-data.ts';
+import { findSpared, type Spared } from './enrolled-data.ts';
 import { planData } from './plan-data.ts';
 import { HostPlanner, stepOf } from './plan-hosts.ts';
 import { planProfiles, prunedProfilePaths } from './plan-profiles.ts';
@@ -138,8 +138,8 @@ export async function makePlan(
     ...hostSteps,
     ...planRanges(desired, actual, fullyPrunedNetworks),
   ];
-  const spared = await findSparedHosts(desired, actual, prunedPaths, session);
-  const dataStepsAt = await planData(desired, actual, { prune: prunedPaths, spared }, session);
+  const spared = await findSpared(desired, actual, options.prune, session);
+  const dataStepsAt = await planData(desired, actual, { prune: prunedPaths, spared: spared.hosts }, session);
   const stepsAt = (depth: number) => mergeSteps(recordSteps, dataStepsAt(depth));
   // The changes of the data are grouped by branches with two segments, such as /nodes/web-1.
   let steps = stepsAt(2);
@@ -168,7 +168,7 @@ export async function makePlan(
   });
   return {
     version: actual.version,
-    spared: describeSpared(desired, actual, options.prune, spared),
+    spared,
     parts: [...early, ...batches, ...late, ...last],
     warnings: [
       ...planner.warnings,

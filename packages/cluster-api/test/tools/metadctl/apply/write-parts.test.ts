@@ -29,7 +29,7 @@ function cluster(faults: Record<string, Error> = {}) {
     version,
     parts: [...names].map(partOf),
     warnings: [],
-    spared: { warnings: [], differing: 0 },
+    spared: { hosts: new Set(), warnings: [], differing: 0 },
   });
   const write = (names: string, rest = '') => writeParts(planOf(names), async () => planOf(rest), SESSION);
   return { sent, write };
