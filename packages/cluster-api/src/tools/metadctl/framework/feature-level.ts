@@ -26,6 +26,16 @@ export function needsUpgrade(feature: string, level = 3): CommandError {
   );
 }
 
+/** Throws a CommandError if the cluster's level is too low for a feature. Without a status, the write decides. */
+export async function expectFeatures(
+  needs: readonly { readonly feature: string; readonly level: number }[],
+  { client, signal }: ManageSession,
+): Promise<void> {
+  const status = needs.length === 0 ? null : await nullIfUnsupported(client.cluster.status({ signal }));
+  const unmet = status && needs.find(({ level }) => status.feature_level < level);
+  if (unmet) throw needsUpgrade(unmet.feature, unmet.level);
+}
+
 /** Throws a CommandError below feature level 3. */
 export async function expectLevel(feature: string, { client, signal }: ManageSession): Promise<void> {
   if ((await nullIfUnsupported(client.networks.page({ pageSize: 1, signal }))) === null)

@@ -6,7 +6,7 @@ import { printable } from '../../shared/text.ts';
 import { targetOf } from '../../shared/values.ts';
 import { collect, parseAddress } from '../framework/argument-parsers.ts';
 import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
-import { needsUpgrade, nullIfUnsupported } from '../framework/feature-level.ts';
+import { expectFeatures } from '../framework/feature-level.ts';
 import {
   type ManageSession,
   manageCommand,
@@ -60,9 +60,7 @@ async function planReattach(
   { uuid, nics }: { readonly uuid: string; readonly nics: readonly string[] },
   session: ManageSession,
 ): Promise<PlannedWrite> {
-  const status = await nullIfUnsupported(session.client.cluster.status({ signal: session.signal }));
-  if (status !== null && status.feature_level < REATTACH_LEVEL)
-    throw needsUpgrade('host reattach', REATTACH_LEVEL);
+  await expectFeatures([{ feature: 'host reattach', level: REATTACH_LEVEL }], session);
   const { record, conditions } = (await selectExistingHost(text, session)).host;
   if (!record?.enrolled)
     throw new CommandError(`${printable(text)} is not enrolled; use metadctl host bind`, EXIT.conflict);

@@ -14,7 +14,7 @@ import { printable } from '../../shared/text.ts';
 import { COUNT, changedNetwork } from '../desired-state/setting-schemas.ts';
 import { parseNetwork, parseProfiles } from '../framework/argument-parsers.ts';
 import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
-import { expectLevel, needsUpgrade, nullIfUnsupported } from '../framework/feature-level.ts';
+import { expectFeatures, expectLevel } from '../framework/feature-level.ts';
 import { Listing } from '../framework/listing.ts';
 import {
   type ManageSession,
@@ -84,7 +84,11 @@ async function planSettings(name: string, flags: SetFlags, session: ManageSessio
       others[setting] =
         type !== 'text' && typeof given === 'string' && given in FLAG_VALUES ? FLAG_VALUES[given] : given;
   }
-  await expectLevels(Object.keys(others), session);
+  const needs = NETWORK_SETTINGS.flatMap(([setting, { since }]) =>
+    since && since.level >= ENROLLMENT_LEVEL && setting in others ? since : [],
+  );
+  // Otherwise the user would hear of a missing profile, or of an unknown key.
+  await expectFeatures(needs, session);
   const after = changedNetwork(before, { proxies, ...others });
   const onlyIf = before === null ? 'absent' : { version };
   // `--remove-proxies` on a network without settings must not create an empty record for it.
@@ -106,16 +110,6 @@ async function planSettings(name: string, flags: SetFlags, session: ManageSessio
     preview: ({ reach }) =>
       session.client.dryRun.network(name, after, { onlyIf, reach, signal: session.signal }),
   };
-}
-
-/** Otherwise the user would hear of a missing profile, or of an unknown key. Without a status, the write decides. */
-async function expectLevels(settings: readonly string[], { client, signal }: ManageSession): Promise<void> {
-  const needs = NETWORK_SETTINGS.flatMap(([name, { since }]) =>
-    since && since.level >= ENROLLMENT_LEVEL && settings.includes(name) ? since : [],
-  );
-  const status = needs.length === 0 ? null : await nullIfUnsupported(client.cluster.status({ signal }));
-  const unmet = status && needs.find(({ level }) => status.feature_level < level);
-  if (unmet) throw needsUpgrade(unmet.feature, unmet.level);
 }
 
 function removeCommand(options: ProgramOptions): Command {
