@@ -1,4 +1,4 @@
-import { AsyncLocalStorage } from 'node:async_hooks';
+import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks';
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import { StoreError } from '@metad/kv-store';
 import type { GatewayStream } from '@metad/metad-api/internal';
@@ -10,13 +10,22 @@ import { AssertionError } from '@metad/raft-core';
 /** The connection or the HTTP/2 stream of the current request. Code in timers, promises and events of the request has it too. */
 const connections = new AsyncLocalStorage<{ destroy(): void }>();
 
+/** The requests of a connection share one scope, because entering an existing one is cheaper than making one. */
+const scopes = new WeakMap<object, AsyncResource>();
+
 /** Runs the listener so that `failRequest` can find the request of an exception. */
 export function runInScope(
   listener: RequestListener,
   request: IncomingMessage,
   response: ServerResponse,
 ): void {
-  connections.run(request.socket, run, listener, request, response);
+  const { socket } = request;
+  let scope = scopes.get(socket);
+  if (scope === undefined) {
+    scope = connections.run(socket, () => new AsyncResource('Connection'));
+    scopes.set(socket, scope);
+  }
+  scope.runInAsyncScope(run, undefined, listener, request, response);
 }
 
 export function runStreamInScope(listener: (request: GatewayStream) => void, request: GatewayStream): void {
