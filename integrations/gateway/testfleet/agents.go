@@ -1,13 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"context"
+	"fmt"
 	"log/slog"
-	"net"
 	"net/http"
+	"net/http/httptest"
+	"net/url"
 	"reflect"
-	"runtime"
-	"runtime/debug"
 	"time"
 
 	"metad/integrations/client"
@@ -18,10 +19,6 @@ type nextFunc = func(context.Context, client.Claim, time.Duration) (client.State
 // runAgents makes every guest behind a gateway follow /self. It returns when all have made their first read.
 func (f *fleet) runAgents() {
 	log := slog.New(slog.NewTextHandler(errorCounter{f}, nil))
-	// One collection of this heap takes seconds, and holds up all guests.
-	debug.SetGCPercent(300)
-	f.turn = make(chan struct{})
-	go f.giveTurns()
 	f.inTurns(func(g *guest) {
 		next := g.newWatch(log)
 		claim := g.apply(next, client.Claim{})
@@ -37,9 +34,7 @@ func (f *fleet) runAgents() {
 func (g *guest) newWatch(log *slog.Logger) nextFunc {
 	c, err := client.New(client.Options{Nodes: []string{"http://gateway.invalid"}, Log: log})
 	check(err)
-	// No release has an option for pipes.
-	transport := (*http.Transport)(reflect.ValueOf(c).Elem().FieldByName("transport").UnsafePointer())
-	transport.DialContext = func(context.Context, string, string) (net.Conn, error) { return g.dial(0) }
+	privateField[http.Transport](c, "transport").RegisterProtocol("http", directCall{privateField[http.Server](g.port, "server").Handler})
 	watch := c.Watch("/self")
 	if idle, ok := any(watch).(interface {
 		NextIdle(context.Context, client.Claim, time.Duration) (client.State, error)
@@ -59,23 +54,33 @@ func (g *guest) apply(next nextFunc, claim client.Claim) client.Claim {
 	self, _ := state.Value.(client.Tree)
 	shared, _ := self["cluster"].(client.Tree)
 	release, _ := shared["release"].(string)
-	if before := g.value.Swap(release); before != nil && before != release {
-		g.fleet.turn <- struct{}{}
-	}
+	g.value.Store(release)
 	return client.Claim{Version: state.Version}
 }
 
-// giveTurns lets the guests go on in small groups after a change. This process stands for thousands of machines. If all went on
-// at once, their time limits would run out while they wait for its processor.
-func (f *fleet) giveTurns() {
-	for {
-		for range guestsAtOnce {
-			<-f.turn
+// privateField returns a field that is a pointer. No release has options for connecting a client directly to a port.
+func privateField[T any](of any, name string) *T {
+	return (*T)(reflect.ValueOf(of).Elem().FieldByName(name).UnsafePointer())
+}
+
+// directCall hands a client's requests to its port without a connection. This process stands for thousands of machines, and
+// their connections would take more of its processors than it can spare. The nodes get the same requests either way.
+type directCall struct{ port http.Handler }
+
+func (d directCall) RoundTrip(request *http.Request) (response *http.Response, err error) {
+	defer func() {
+		if aborted := recover(); aborted != nil || request.Context().Err() != nil {
+			response, err = nil, cmp.Or(context.Cause(request.Context()), fmt.Errorf("%v", aborted))
 		}
-		time.Sleep(10 * time.Millisecond)
-		// This returns after the work that is ready to run.
-		runtime.Gosched()
-	}
+	}()
+	incoming, recorder := *request, httptest.NewRecorder()
+	// What a connection would add.
+	incoming.RequestURI, incoming.RemoteAddr = request.URL.RequestURI(), "192.0.2.1:1024"
+	incoming.URL, _ = url.ParseRequestURI(incoming.RequestURI)
+	incoming.Header = request.Header.Clone()
+	incoming.Header.Set("User-Agent", "Go-http-client/1.1")
+	d.port.ServeHTTP(recorder, &incoming)
+	return recorder.Result(), nil
 }
 
 // errorCounter counts each line of the clients' log, which has the failures that they recover from.

@@ -29,8 +29,6 @@ type fleet struct {
 	// Each increase of `spreads` makes the guests that have failed over return to their first node.
 	errors, spreads atomic.Int64
 	lastError       atomic.Value
-	// See giveTurns.
-	turn chan struct{}
 }
 
 // wait makes every guest start its long polls.
@@ -128,6 +126,8 @@ type guest struct {
 	conn     net.Conn
 	reader   *bufio.Reader
 	value    atomic.Value
+	// Nil for a guest of the metadata ports.
+	port *relay.Port
 }
 
 // useMetadataPorts makes a guest that goes to the next node after each failure.
@@ -138,7 +138,7 @@ func (g *guest) useMetadataPorts(ports []string, first int, address string) {
 
 func (g *guest) useGateway(r *relay.Relay, vm guestSettings) {
 	listener := make(pipeListener)
-	openPort(r, vm, listener)
+	g.port = openPort(r, vm, listener)
 	g.dial = func(int) (net.Conn, error) {
 		own, other := net.Pipe()
 		listener <- other

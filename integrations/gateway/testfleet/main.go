@@ -103,8 +103,8 @@ func main() {
 }
 
 // openPort opens a guest's port as release 0.6.0 can. In later builds, recent.go sets a function that adds the facts of the VM.
-var openPort = func(r *relay.Relay, vm guestSettings, listener net.Listener) {
-	r.Open(relay.NIC{MAC: vm.MAC, Network: "lan"}, listener)
+var openPort = func(r *relay.Relay, vm guestSettings, listener net.Listener) *relay.Port {
+	return r.Open(relay.NIC{MAC: vm.MAC, Network: "lan"}, listener)
 }
 
 // Nil in a build for release 0.6.0.

@@ -10,8 +10,8 @@ import (
 // init enables what the relay of release 0.6.0 lacks: the facts of a VM, and the command runVms, which makes each relay report
 // `count` invented VMs to the nodes. A build against that release leaves this file out.
 func init() {
-	openPort = func(r *relay.Relay, vm guestSettings, listener net.Listener) {
-		r.OpenWithFacts(relay.NIC{MAC: vm.MAC, Network: "lan", VM: vm.Name, UUID: vm.UUID}, relay.Facts{Tags: vm.Tags}, listener)
+	openPort = func(r *relay.Relay, vm guestSettings, listener net.Listener) *relay.Port {
+		return r.OpenWithFacts(relay.NIC{MAC: vm.MAC, Network: "lan", VM: vm.Name, UUID: vm.UUID}, relay.Facts{Tags: vm.Tags}, listener)
 	}
 	runVMs = func(relays []*relay.Relay, count int) {
 		for i, r := range relays {
