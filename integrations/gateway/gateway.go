@@ -68,6 +68,7 @@ func Run(ctx context.Context, c *config.Config, nodes *relay.Relay, options Opti
 	}
 	g := &gateway{Options: options, config: c, relay: nodes, ports: newPorts(wires, nodes, options.Log), isStale: true, calls: make(chan func())}
 	defer func() { err = errors.Join(err, g.ports.shutdown()) }()
+	confineService(options.Folders.Run, options.Log)
 	if err := dropSysAdmin(); err != nil {
 		return err
 	}

@@ -146,6 +146,7 @@ export class Machines {
       mkdir -p ${group} && echo $$ > ${group}/cgroup.procs
       export SYSTEMD_NSPAWN_UNIFIED_HIERARCHY=1 SYSTEMD_NSPAWN_API_VFS_WRITABLE=network
       exec setpriv --pdeathsig TERM systemd-nspawn --quiet --register=no --keep-unit --capability=CAP_NET_ADMIN \
+        --system-call-filter='landlock_create_ruleset landlock_add_rule landlock_restrict_self' \
         --machine=${network} --directory=${root} --network-namespace-path=/run/netns/${network} ${options} < /dev/null
     `;
   }
