@@ -72,7 +72,10 @@ After a failure, run it again.`;
 
 /** The value applies to all nodes, so it may have a loopback address or none, but not that of one machine. */
 function listenOption(): Option {
-  return new Option('--listen <:port>', 'Metadata port of new nodes. Default: :80').argParser((raw) => {
+  return new Option(
+    '--listen <:port>',
+    'Metadata port of new nodes. Default: :80, but :8080 for setup on Proxmox',
+  ).argParser((raw) => {
     const address = parseAddress(raw);
     if (address !== null && (address.host === null || isLoopback(address))) return formatAddress(address);
     throw new InvalidArgumentError('expected a port such as :8080 or 127.0.0.1:8080');
