@@ -38,6 +38,7 @@ func (g *gateway) report() {
 		if nic.State == discovery.Served {
 			vm := relay.VM{NIC: relayNIC(nic), HasSMBIOS: nic.IsKnown, Product: nic.Product, AssetTag: nic.AssetTag, NoCloud: nic.NoCloud}
 			vm.Key, vm.Proof, vm.Tags = nic.VMKey, nic.Proof, strings.Join(nic.SplitTags(), ",")
+			vm.Drive = string(nic.Drive)
 			condition.VMs = append(condition.VMs, vm)
 		} else {
 			condition.Unserved = append(condition.Unserved, relay.Unserved{NIC: relayNIC(nic), Tap: nic.Tap, State: string(nic.State), Reason: nic.Reason})

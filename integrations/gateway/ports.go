@@ -84,7 +84,7 @@ func (p *ports) serve(nics []discovery.NIC) error {
 }
 
 func withoutFacts(nic discovery.NIC) discovery.NIC {
-	nic.Tags, nic.Proof = "", ""
+	nic.Tags, nic.Proof, nic.Drive = "", "", ""
 	return nic
 }
 

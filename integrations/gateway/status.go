@@ -160,11 +160,17 @@ func (s Status) Print(w io.Writer, now time.Time) {
 	printPorts(w, s.Ports, "LAST ANSWER", func(port Port) string {
 		last := port.LastAnswer
 		if last == nil {
-			return "none yet"
+			return "none yet" + driveHints[port.Drive]
 		}
 		text := fmt.Sprintf("%d, %s ago", last.Status, max(now.Sub(last.Time), 0).Round(time.Second))
 		return strings.TrimSuffix(text+": "+cmp.Or(last.Problem, port.Reason), ": ")
 	})
+}
+
+// driveHints say why a VM with a cloud-init drive has not asked.
+var driveHints = map[discovery.Drive]string{
+	discovery.PlainDrive:   ": it boots from its cloud-init drive, and will never ask for boot files; give it the snippet of docs/operations/drives.md",
+	discovery.UnknownDrive: ": if it boots from a cloud-init drive, it needs the snippet of docs/operations/drives.md",
 }
 
 func describeNode(node relay.NodeState) string {

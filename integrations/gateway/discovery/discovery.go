@@ -42,6 +42,7 @@ type NIC struct {
 	// Tags are those of the VM, as the hypervisor's file has them. See SplitTags.
 	Tags string `json:"-"`
 	SMBIOS
+	Drive Drive `json:"drive,omitempty"`
 	// MAC is in lower case, with colons.
 	MAC     string `json:"mac,omitempty"`
 	Network string `json:"network,omitempty"`

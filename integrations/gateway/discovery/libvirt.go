@@ -32,12 +32,7 @@ type domain struct {
 	Metadata   struct {
 		Tags []string `xml:"urn:metad tags"`
 	} `xml:"domain>metadata"`
-	Disks []struct {
-		File   string `xml:"file,attr"`
-		Device string `xml:"dev,attr"`
-		Name   string `xml:"name,attr"`
-		Volume string `xml:"volume,attr"`
-	} `xml:"domain>devices>disk>source"`
+	Disks []domainDisk `xml:"domain>devices>disk"`
 	// If it is set, the guest sees it in place of UUID.
 	HardwareUUID string `xml:"domain>hwuuid"`
 	SMBIOS       struct {
@@ -49,6 +44,24 @@ type domain struct {
 	QEMUArguments []struct {
 		Value string `xml:"value,attr"`
 	} `xml:"domain>commandline>arg"`
+}
+
+type domainDisk struct {
+	Kind   string `xml:"device,attr"`
+	Source *struct {
+		File   string `xml:"file,attr"`
+		Device string `xml:"dev,attr"`
+		Name   string `xml:"name,attr"`
+		Volume string `xml:"volume,attr"`
+	} `xml:"source"`
+}
+
+// source is empty for a drive without a medium.
+func (d domainDisk) source() string {
+	if d.Source == nil {
+		return ""
+	}
+	return cmp.Or(d.Source.File, d.Source.Device, d.Source.Name, d.Source.Volume)
 }
 
 type sysinfoEntry struct {
@@ -79,8 +92,8 @@ func (d domain) smbios() SMBIOS {
 // domain with the same UUID.
 func (d domain) proof() string {
 	storage := d.Name
-	if len(d.Disks) > 0 {
-		storage = cmp.Or(d.Disks[0].File, d.Disks[0].Device, d.Disks[0].Name, d.Disks[0].Volume)
+	if i := slices.IndexFunc(d.Disks, func(disk domainDisk) bool { return disk.Source != nil }); i >= 0 {
+		storage = d.Disks[i].source()
 	}
 	return proofOf("libvirt", machineName, d.UUID, storage)
 }
@@ -106,6 +119,7 @@ type domainInterface struct {
 type domainNIC struct {
 	vm, proof, tags, mac string
 	smbios               SMBIOS
+	drive                Drive
 	// Whether libvirt has made the tap. The tap then has the NIC's MAC address, with another first byte.
 	isManaged bool
 }
@@ -139,7 +153,7 @@ func (l libvirt) nics() (byTap map[int][]domainNIC, withoutTap []NIC) {
 			}
 			if i.Target.Device != "" && kind != "vhostuser" {
 				tap, _ := l.devices.ByName(i.Target.Device)
-				byTap[tap.Index] = append(byTap[tap.Index], domainNIC{file.value.Name, file.value.proof(), tags, i.MAC.Address, file.value.smbios(), i.Target.Managed != "no"})
+				byTap[tap.Index] = append(byTap[tap.Index], domainNIC{file.value.Name, file.value.proof(), tags, i.MAC.Address, file.value.smbios(), file.value.drive(), i.Target.Managed != "no"})
 				continue
 			}
 			nic := NIC{VM: file.value.Name, Source: "libvirt"}
@@ -162,7 +176,7 @@ func identifyByLibvirt(nic *NIC, link topology.Link, candidates []domainNIC) boo
 		return true
 	}
 	mac, err := ParseMAC(candidates[0].mac)
-	nic.VM, nic.MAC, nic.SMBIOS = candidates[0].vm, mac, candidates[0].smbios
+	nic.VM, nic.MAC, nic.SMBIOS, nic.Drive = candidates[0].vm, mac, candidates[0].smbios, candidates[0].drive
 	// libvirt gives no two domains the same name.
 	nic.VMKey, nic.Proof, nic.Tags = "libvirt/"+nic.VM, candidates[0].proof, candidates[0].tags
 	if err != nil {

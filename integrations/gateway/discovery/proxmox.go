@@ -46,6 +46,7 @@ type proxmoxNIC struct {
 	vm, proof, tags, mac, bridge string
 	tag                          int
 	smbios                       SMBIOS
+	drive                        Drive
 }
 
 // refresh returns a new map, and leaves the known one unchanged.
@@ -95,7 +96,7 @@ func (known proxmox) identify(nic *NIC, segment topology.Segment) bool {
 		nic.MarkUnserved("%v", tap.err)
 		return true
 	}
-	nic.VM, nic.MAC, nic.SMBIOS = tap.nic.vm, tap.nic.mac, tap.nic.smbios
+	nic.VM, nic.MAC, nic.SMBIOS, nic.Drive = tap.nic.vm, tap.nic.mac, tap.nic.smbios, tap.nic.drive
 	nic.VMKey, nic.Proof, nic.Tags = "proxmox/"+parts[2], tap.nic.proof, tap.nic.tags
 	// While Proxmox moves a port into a VLAN, the port is briefly in the bridge's default VLAN. It must not be served there.
 	if !segment.Is(tap.nic.bridge, tap.nic.tag) {
@@ -133,6 +134,7 @@ func parseProxmoxNIC(text, id, key string) (proxmoxNIC, error) {
 
 func parseProxmoxConfig(text, id, key string) proxmoxNIC {
 	nic := proxmoxNIC{vm: id, smbios: SMBIOS{IsKnown: true}}
+	others := map[string]string{}
 	for line := range strings.Lines(text) {
 		// Snapshots and pending changes follow in sections.
 		if strings.HasPrefix(line, "[") {
@@ -153,8 +155,11 @@ func parseProxmoxConfig(text, id, key string) proxmoxNIC {
 			nic.smbios.NoCloud = nic.smbios.NoCloud || noCloudOption.MatchString(value)
 		case key:
 			nic.setOptions(strings.TrimSpace(value))
+		default:
+			others[name] = strings.TrimSpace(value)
 		}
 	}
+	nic.drive = driveOfProxmox(others)
 	return nic
 }
 

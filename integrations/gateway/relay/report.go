@@ -38,7 +38,7 @@ type Condition struct {
 type VM struct {
 	NIC
 	// See discovery.NIC. Tags are separated by commas.
-	Key, Proof, Tags string
+	Key, Proof, Tags, Drive string
 	// If false, the following fields are unknown.
 	HasSMBIOS         bool
 	Product, AssetTag string
@@ -110,6 +110,9 @@ func (vm VM) row() object {
 		if len(vm.Tags) <= maxReasonBytes {
 			row["tags"] = vm.Tags
 		}
+	}
+	if vm.Drive != "" {
+		row["drive"] = vm.Drive
 	}
 	if vm.HasSMBIOS {
 		row["smbios"] = object{"product": truncateName(vm.Product), "assetTag": truncateName(vm.AssetTag), "noCloud": vm.NoCloud}

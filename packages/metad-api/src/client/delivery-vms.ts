@@ -2,10 +2,20 @@
  * Whether a cloud-init guest that has had its first boot can reboot without the cluster.
  * - `safe`: it asks for nothing, and changes nothing.
  * - `at-risk`: it asks at each boot. During an outage, it hangs or gets new SSH host keys.
- * - `unknown`: no gateway reports the SMBIOS data of its VM, or the guest does not boot with cloud-init.
+ * - `unknown`: no gateway reports the SMBIOS data of its VM, the VM may boot from a drive with unknown files, or the
+ *   guest does not boot with cloud-init.
  */
 export const REBOOT_STATES = ['safe', 'at-risk', 'unknown'] as const;
 export type RebootState = (typeof REBOOT_STATES)[number];
+
+/**
+ * A VM's cloud-init drive, as far as the hypervisor's settings tell.
+ * - `snippet`: it has metad's snippet, which fetches the host's boot files at the first boot.
+ * - `plain`: it lacks the snippet, so the guest never asks for boot files.
+ * - `unknown`: it has other files, or is an ISO that may be no such drive.
+ */
+export const DRIVE_STATES = ['snippet', 'plain', 'unknown'] as const;
+export type DriveState = (typeof DRIVE_STATES)[number];
 
 /** The running VM of a host, as its gateway reports it. */
 export interface HostVm {
@@ -16,6 +26,8 @@ export interface HostVm {
   readonly uuid: string | null;
   /** The SMBIOS product. Any text, and empty for the hypervisor's default. Null if the gateway does not know it. */
   readonly product: string | null;
+  /** Absent if the gateway sees none. */
+  readonly drive?: DriveState;
   readonly reboot: RebootState;
   /** Why it is at risk, or unknown. Null if it is safe. */
   readonly cause: string | null;

@@ -1,5 +1,6 @@
 import { writeOf } from '@metad/kv-store';
 import { networkNameOf, type ReportPart } from '@metad/kv-store/internal';
+import type { HeardGateways } from '../delivery/gateways/heard-gateways.ts';
 import type { Caller, Callers } from '../hosts/callers.ts';
 import type { Networks } from '../hosts/networks.ts';
 import {
@@ -27,6 +28,7 @@ import { readBody } from '../http/read-body.ts';
 import type { Transfers } from '../http/transfers.ts';
 import type { Freshness } from '../read/freshness.ts';
 import type { Replica } from '../replica.ts';
+import type { Sessions } from '../sessions/sessions.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { Clock } from '../wait/deadlines.ts';
 import { RateLimiter } from './rate-limiter.ts';
@@ -76,6 +78,8 @@ interface ReportParts {
   readonly freshness: Freshness;
   readonly callers: Callers;
   readonly networks: Networks;
+  readonly heardGateways: HeardGateways;
+  readonly sessions: Sessions;
   readonly transfers: Transfers;
   readonly clock: Clock;
 }
@@ -148,7 +152,8 @@ export class GuestReports {
     let stored = this.#readStored(request, reporter, part);
     if (stored.type === 'problem') return stored.problem;
     const { address, instanceId } = reporter;
-    if (sentInstanceId !== null && sentInstanceId !== instanceId) return OTHER_INSTANCE;
+    if (sentInstanceId !== null && sentInstanceId !== instanceId && !this.#maySendOtherId(address))
+      return OTHER_INSTANCE;
     if (stored.value === null) {
       const outcome = await replica.propose(
         writeOf([{ type: 'addReport', address, tenure: reporter.leaseId, instanceId, part, value }]),
@@ -164,6 +169,16 @@ export class GuestReports {
     if (stored.type === 'problem') return stored.problem;
     if (stored.value === null) return unavailable('the report was reset; send it again');
     return stored.value === value ? null : REPORTED;
+  }
+
+  /**
+   * A guest with a cloud-init drive sends the drive's instance id, which no node knows. But where session tokens are
+   * required, the host's id stands in for one.
+   */
+  #maySendOtherId(client: string): boolean {
+    const { heardGateways, sessions } = this.#parts;
+    const hasDrive = heardGateways.find([client]).some(({ drive }) => drive !== undefined);
+    return hasDrive && sessions.modeOf(client) !== 'required';
   }
 
   /**

@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { DRIVE_STATES } from '../../client/delivery-vms.ts';
 import type { GatewayKey } from '../../credentials/gateway-keys.ts';
 import { MAX_FACTS, readNic } from '../../hosts/gateways.ts';
 import { MAX_VM_NAME_BYTES, PROOF, UUID } from '../../http/gateway-protocol.ts';
@@ -49,6 +50,8 @@ const SERVED_NIC = z.object({
   tags: REASON.optional(),
   /** `noCloud`: the serial number or a kernel option selects that data source. Absent if the hypervisor's files don't tell. */
   smbios: z.object({ product: TEXT, assetTag: TEXT, noCloud: z.boolean() }).optional(),
+  /** A later gateway may know more states. */
+  drive: z.enum(DRIVE_STATES).catch('unknown').optional(),
 });
 
 const UNSERVED_NIC = z.object({

@@ -50,6 +50,7 @@ export function describeVms(running: readonly Vm[], offer: BootOffer): HostVm | 
     name: vm.name,
     uuid: vm.uuid || null,
     product: vm.smbios?.product ?? null,
+    ...(vm.drive && { drive: vm.drive }),
     ...assess(vm, offer, isShared),
   }));
   const inState = (state: RebootState) => vms.find(({ reboot }) => reboot === state);
@@ -61,7 +62,18 @@ type Verdict = Pick<HostVm, 'reboot' | 'cause' | 'remedy'>;
 const SAFE: Verdict = { reboot: 'safe', cause: null, remedy: null };
 const unknown = (cause: string): Verdict => ({ reboot: 'unknown', cause, remedy: null });
 
-function assess({ uuid, smbios }: Vm, offer: BootOffer, isShared: boolean): Verdict {
+/** cloud-init prefers a drive to the network, and the snippet keeps its files on the guest's disk. */
+function assess(vm: Vm, offer: BootOffer, isShared: boolean): Verdict {
+  const verdict = assessWithoutDrive(vm, offer, isShared);
+  if (vm.drive === undefined) return verdict;
+  // With ds=nocloud, the guest may read a URL besides its drive.
+  if (vm.drive !== 'unknown' && vm.smbios?.noCloud === false) return SAFE;
+  return verdict.reboot === 'at-risk'
+    ? unknown(`the VM may boot from a cloud-init drive; if not, it is at risk, because ${verdict.cause}`)
+    : verdict;
+}
+
+function assessWithoutDrive({ uuid, smbios }: Vm, offer: BootOffer, isShared: boolean): Verdict {
   if (smbios === undefined) return unknown("the hypervisor's files don't tell the VM's SMBIOS data");
   const isOpenStack = [smbios.product, smbios.assetTag].some((text) => OPENSTACK_NAMES.includes(text));
   // Such a VM boots from another source, as from an ISO, and at most reads data.

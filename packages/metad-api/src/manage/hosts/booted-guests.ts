@@ -97,6 +97,8 @@ const IS_RUNNING =
   'the VM is already running, and may have stopped waiting, as Debian 12 does; reboot it, unless it fetches its boot files within a minute';
 const IGNORES_CHANGE =
   'a guest that has booted does not apply this change; to set it up anew, with new SSH host keys, run cloud-init clean --reboot in it';
+const NEVER_ASKS =
+  'the VM boots from its cloud-init drive, and never asks for boot files; give it the snippet of docs/operations/drives.md';
 const SETS_ITSELF_UP = `a guest that has booted with another instance id sets itself up anew at its next boot, with new SSH host keys, unless you follow ${PROTECTION}; that boot needs the cluster`;
 
 function describe(
@@ -105,6 +107,9 @@ function describe(
   { mayReadVms, isAlone }: { readonly mayReadVms: boolean; readonly isAlone: boolean },
 ): string[] {
   const vm = mayReadVms ? describeVms(vms, after) : null;
+  if (vm?.drive === 'plain') return [NEVER_ASKS];
+  // The snippet asks only at the first boot, so a reboot does not help.
+  if (vm?.drive === 'snippet') return [IGNORES_CHANGE];
   // A remedy may name the UUID of its VM. With many hosts, their different warnings would not fit into the response.
   const remedy = isAlone ? vm?.remedy : 'metadctl host list --reboot at-risk lists these hosts';
   const risk =

@@ -9,7 +9,7 @@ import { conditionLabel, conditionLines } from '../../shared/hosts/conditions.ts
 import { type AddressGrant, firstGrant, grantsDiffer, type Host } from '../../shared/hosts/host.ts';
 import { identityFields } from '../../shared/hosts/host-changes.ts';
 import { withProfileKey } from '../../shared/hosts/profile-changes.ts';
-import { describeReboot, REBOOT_RISK } from '../../shared/hosts/reboots.ts';
+import { describeDrive, describeReboot, REBOOT_RISK } from '../../shared/hosts/reboots.ts';
 import { printable } from '../../shared/text.ts';
 import {
   type ManageSession,
@@ -168,6 +168,7 @@ function formatRecord({ record }: Host, { last, vm }: Seen): string[] {
     vm: vm ? `${vm.name} on ${vm.gateway}` : '',
     uuid: vm?.uuid ?? '',
     product: vm?.product ?? '',
+    drive: describeDrive(vm),
     reboot: vm || (files.length > 0 && !(record.enrolled && condition?.vm)) ? describeReboot(vm) : '',
     'last asked': lastAsked,
   }).filter(([, value]) => value !== '');

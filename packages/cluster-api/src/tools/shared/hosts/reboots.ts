@@ -7,6 +7,17 @@ export function describeReboot(vm: HostVm | undefined): string {
   return `${vm.reboot === 'at-risk' ? 'at risk' : 'unknown'}: ${vm.cause}`;
 }
 
+const DRIVES = {
+  snippet: 'has the snippet, which fetches the boot files at the first boot',
+  plain: 'lacks the snippet, so the guest never asks for boot files; add it as in docs/operations/drives.md',
+  unknown: 'content unknown; a cloud-init drive needs the snippet of docs/operations/drives.md',
+};
+
+/** Empty if the VM has no cloud-init drive. */
+export function describeDrive(vm: HostVm | undefined): string {
+  return vm?.drive === undefined ? '' : (DRIVES[vm.drive] ?? DRIVES.unknown);
+}
+
 /** The consequence for a VM at risk. It is followed by the remedy. */
 export const REBOOT_RISK =
   'if this VM runs cloud-init and reboots during an outage, it hangs or gets new SSH host keys';

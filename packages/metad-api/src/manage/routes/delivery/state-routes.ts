@@ -13,7 +13,7 @@ import {
   STATE_FILTERS,
   type StateCounts,
 } from '../../../client/delivery-states.ts';
-import { type HostVm, REBOOT_STATES } from '../../../client/delivery-vms.ts';
+import { DRIVE_STATES, type HostVm, REBOOT_STATES } from '../../../client/delivery-vms.ts';
 import type { ManagedHost } from '../../../client/managed-hosts.ts';
 import type { HeardGateways } from '../../../delivery/gateways/heard-gateways.ts';
 import { vmOfHost } from '../../../delivery/gateways/reboots.ts';
@@ -110,6 +110,10 @@ const HOST_VM = z.object({
   name: z.string().describe("The hypervisor's name for it. Any text"),
   uuid: z.string().nullable(),
   product: z.string().nullable().describe('The SMBIOS product. Any text'),
+  drive: z
+    .enum(DRIVE_STATES)
+    .exactOptional()
+    .describe("Whether its cloud-init drive has metad's snippet. Absent without a drive"),
   reboot: z.enum(REBOOT_STATES).describe('Whether a cloud-init guest can reboot without the cluster'),
   cause: z.string().nullable().describe('Why it is at risk, or unknown'),
   remedy: z.string().nullable(),
