@@ -11,6 +11,8 @@ export interface GoService {
   readonly name: string;
   /** Has the units, and the package's scripts in `debian/`. */
   readonly folder: string;
+  /** Files of that folder for the archive, and for `/usr/share/NAME`. */
+  readonly sharedFiles?: readonly string[];
   readonly section: string;
   /** Debian's summary, and one line more. */
   readonly description: readonly [string, string];
@@ -46,12 +48,12 @@ interface Target {
 }
 
 /** Fills the tree with the program, its units and the licences. */
-function stageTree({ name, folder }: GoService, { tree, arch }: Target): void {
+function stageTree({ name, folder, sharedFiles = [] }: GoService, { tree, arch }: Target): void {
   const env = { ...GO_ENV, GOOS: 'linux', GOARCH: arch };
   const program = `./cmd/${name}`;
   mkdirSync(tree);
   run(pathOf('go'), programBuild(program, join(tree, name)), { cwd: MODULE, env });
-  for (const unit of unitsIn(folder)) cpSync(join(folder, unit), join(tree, unit));
+  for (const file of [...unitsIn(folder), ...sharedFiles]) cpSync(join(folder, file), join(tree, file));
   cpSync(join(ROOT, 'LICENSE'), join(tree, 'LICENSE'));
   writeLicences(tree, goComponents(program, env), name);
   normalizeModes(tree);
@@ -78,6 +80,7 @@ function stageDebian(service: GoService, { tree, arch }: Target): string {
   put(join(tree, 'LICENSE'), `usr/share/doc/${name}/copyright`);
   for (const file of ['THIRD-PARTY-NOTICES.txt', 'sbom.cdx.json'])
     put(join(tree, file), `usr/share/doc/${name}/${file}`);
+  for (const file of service.sharedFiles ?? []) put(join(tree, file), `usr/share/${name}/${file}`);
   service.addFiles?.(root);
   for (const script of ['postinst', 'prerm', 'postrm']) {
     put(join(folder, 'debian', script), `DEBIAN/${script}`);

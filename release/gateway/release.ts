@@ -3,6 +3,7 @@ import { buildGoPackages, type GoRelease, type GoService } from '../go-packages.
 const GATEWAY: GoService = {
   name: 'metad-gateway',
   folder: import.meta.dirname,
+  sharedFiles: ['metad.py'],
   section: 'net',
   description: [
     'hypervisor gateway of the metadata service metad',

@@ -54,10 +54,10 @@ export class Lan {
   }
 
   /** Adds the machines. The hypervisor stays switched off, and has its address on `bridge` when it starts. */
-  async build(bridge: string): Promise<void> {
+  async build(bridge: string, nodes = NODES): Promise<void> {
     const machines = this.#machines;
-    for (const address of [...NODES, OPERATOR, HYPERVISOR, ROUTER]) await machines.add(address);
-    for (const node of NODES) {
+    for (const address of [...nodes, OPERATOR, HYPERVISOR, ROUTER]) await machines.add(address);
+    for (const node of nodes) {
       await machines.run(node, 'systemctl mask libvirtd');
       machines.start(node);
     }

@@ -1,0 +1,112 @@
+#part-handler
+"""Vendor-data for a VM with a cloud-init drive: adds the boot files of the VM's host in metad.
+
+An #include-once would be shorter. But if it fails, cloud-init makes neither users nor SSH host keys.
+And it can't read a gzipped file back at the next boot.
+"""
+
+import http.client
+import json
+import logging
+import os
+import sys
+import time
+
+ADDRESS = "169.254.169.254"
+FILES = ("meta-data", "vendor-data", "user-data")
+WAIT_SECONDS = 120
+# In an outage, the gateway holds a request for 30 seconds.
+REQUEST_SECONDS = 35
+PAUSE_SECONDS = 2
+FAILURE = "metad: this VM has only the settings of its drive. To ask again, run: cloud-init clean --reboot"
+LOG = logging.getLogger("metad")
+
+# cloud-init reads these. It rebuilds its configuration at each boot, so each boot needs the files.
+handler_version = 2
+frequency = "always"
+
+
+class Refused(Exception):
+    """A response that a retry would not change."""
+
+
+def list_types():
+    return []
+
+
+def handle_part(cloud, content_type, _filename, _payload, occasion):
+    # A part handler in the host's user-data gets the same module name.
+    sys.modules.pop(__name__, None)
+    # A data source from cloud-init's own cache has the files already.
+    if content_type != "__begin__" or getattr(cloud.datasource, "has_metad_files", False):
+        return
+    folder = os.path.join(cloud.get_ipath(), "metad")
+    if occasion == "once-per-instance":
+        os.makedirs(folder, mode=0o700, exist_ok=True)
+    # Without the folder, the VM was set up before it got this snippet. cloud-init would apply only some of the settings.
+    if os.path.isdir(folder):
+        add_files(cloud.datasource, load_once(os.path.join(folder, "files.json")))
+
+
+def load_once(path):
+    """Stores a failure too, so that no reboot waits for metad."""
+    if not os.path.exists(path):
+        # Latin-1 keeps any bytes.
+        texts = {name: content.decode("latin-1") for name, content in fetch_all().items()}
+        with open(path + ".new", "w") as file:
+            json.dump(texts, file)
+            file.flush()
+            os.fsync(file.fileno())
+        os.rename(path + ".new", path)
+    with open(path) as file:
+        return {name: text.encode("latin-1") for name, text in json.load(file).items()}
+
+
+def fetch_all():
+    """Returns all files, or else a script that makes `cloud-init status` show an error."""
+    deadline = time.monotonic() + WAIT_SECONDS
+    while True:
+        try:
+            return {name: fetch(name) for name in FILES}
+        except (OSError, http.client.HTTPException, Refused) as error:
+            if isinstance(error, Refused) or time.monotonic() >= deadline:
+                LOG.warning("metad: no boot files from %s: %s", ADDRESS, error)
+                script = "#!/bin/sh\necho '%s' >&2\nexit 1\n" % FAILURE
+                return {"meta-data": b"{}", "vendor-data": b"", "user-data": script.encode()}
+            LOG.info("metad: waiting for %s: %s", ADDRESS, error)
+        time.sleep(PAUSE_SECONDS)
+
+
+def fetch(name):
+    connection = http.client.HTTPConnection(ADDRESS, timeout=REQUEST_SECONDS)
+    try:
+        connection.request("GET", "/nocloud/" + name, headers={"User-Agent": "Cloud-Init/metad-snippet"})
+        response = connection.getresponse()
+        if response.status == 200:
+            return response.read()
+        may_pass = response.status >= 500 or response.status == 429
+        raise (OSError if may_pass else Refused)("%s got the status %d" % (name, response.status))
+    finally:
+        connection.close()
+
+
+def add_files(source, files):
+    """cloud-init ranks the drive's user-data over vendordata2, and that over vendor-data."""
+    vendor_data = split(source, files["vendor-data"], "metad-1-")
+    source.vendordata2 = split(source, files["user-data"], "metad-2-")
+    source.vendordata2_raw = files["user-data"]
+    # cloud-init is walking through this message, and comes to the new parts next.
+    for part in vendor_data.get_payload():
+        source.get_vendordata().attach(part)
+    source.metadata = {**json.loads(files["meta-data"]), **source.metadata}
+    source.has_metad_files = True
+    # Jinja reads its variables from the file that this writes.
+    source.persist_instance_data()
+
+
+def split(source, content, prefix):
+    """Returns a multi-part message. The scripts of both files share a folder, so their names get a prefix."""
+    message = source.ud_proc.process(content)
+    for part in message.get_payload():
+        part.set_param("filename", prefix + part.get_filename(""), "Content-Disposition")
+    return message
