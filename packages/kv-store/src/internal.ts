@@ -59,6 +59,7 @@ export {
   KEPT_SESSIONS_LEVEL,
   LOOSE_YAML_LEVEL,
   MACS_LEVEL,
+  MERGE_LEVEL,
   NETWORK_MERGE_LEVEL,
   NEXT_GRANTS_LEVEL,
   PEER_QUERY_LEVEL,
@@ -74,7 +75,7 @@ export * from './commands/registry.ts';
 export { type Tag, tagOf, withTag } from './commands/tag.ts';
 export { VERSION_STEP } from './commands/version.ts';
 export { WireError, WireReader } from './commands/wire-reader.ts';
-export { levelOfOperations, namesMac, namesProfile } from './commands/write-level.ts';
+export { levelOfOperations, namesMac, namesMerge, namesProfile } from './commands/write-level.ts';
 export { hashState, type RowHash } from './compare/row-hash.ts';
 export { RowHasher } from './compare/row-hasher.ts';
 export { findDifferences, type StateDifference, type StateDifferences } from './compare/state-differences.ts';

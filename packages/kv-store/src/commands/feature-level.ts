@@ -104,6 +104,9 @@ export const ENROLLMENT_LEVEL = 7;
 /** An enrolled host may follow its VM (`ReattachHost`, `EnrollHost.proof`). A network may have `tenant` and `enrollFqdn`. */
 export const REATTACH_LEVEL = 8;
 
+/** A profile or a host may add its boot files to the earlier ones: see `winningFiles`. */
+export const MERGE_LEVEL = 8;
+
 /**
  * The highest level that this release knows. Raise it for a new feature, unless no release has this level yet. A new
  * command also needs a row in command-table.ts. Tests replace this value.

@@ -54,18 +54,42 @@ export function fileOwnersOf(host: string, profiles: readonly string[] = []): st
 /** These describe the same network, so one owner's file replaces both of an earlier owner. */
 const NETWORK_FILES = ['network-config', 'network_data.json'];
 
+/** An owner with the option `merge` adds these files to those of the earlier owners. */
+export const JOINED_FILES: readonly string[] = ['user-data', 'vendor-data'];
+
+/** Reads the record of a host or a profile. */
+export type OwnerReader = (
+  kind: 'host' | 'profile',
+  name: string,
+) => { readonly merge?: boolean | undefined } | null | undefined;
+
+export function ownerMerges(owner: string, read: OwnerReader): boolean {
+  const profile = profileNameOf(owner);
+  return read(profile === null ? 'host' : 'profile', profile ?? owner)?.merge === true;
+}
+
 /**
- * Returns the boot files that a host gets, sorted by name. Of each file, that of the last owner counts. Only `meta-data`
- * is listed for every owner that has one, in their order, because its top-level keys are merged.
+ * Returns the boot files that a host gets, sorted by name and then in the order of the owners. A file replaces those of
+ * the earlier owners, with two exceptions: `meta-data`, whose top-level keys are merged, and the `JOINED_FILES` of an
+ * owner that `merges`.
  */
 export function winningFiles<File extends { readonly name: string }>(
   owners: readonly string[],
   filesOf: (owner: string) => readonly File[],
+  merges: (owner: string) => boolean,
 ): (File & { readonly owner: string })[] {
-  const all = owners.flatMap((owner) => filesOf(owner).map((file) => ({ ...file, owner })));
-  const slotOf = ({ name }: File) => (NETWORK_FILES.includes(name) ? 'network' : name);
-  const winners = new Map(all.map((file) => [slotOf(file), file.owner]));
-  return all
-    .filter((file) => file.name === 'meta-data' || winners.get(slotOf(file)) === file.owner)
-    .sort((a, b) => (a.name === b.name ? 0 : a.name < b.name ? -1 : 1));
+  const slots = new Map<string, (File & { readonly owner: string })[]>();
+  for (const owner of owners)
+    for (const file of filesOf(owner)) {
+      const slot = NETWORK_FILES.includes(file.name) ? 'network' : file.name;
+      const earlier = slots.get(slot);
+      const adds =
+        earlier &&
+        (slot === 'meta-data' ||
+          earlier[0]?.owner === owner ||
+          (JOINED_FILES.includes(slot) && merges(owner)));
+      if (adds) earlier.push({ ...file, owner });
+      else slots.set(slot, [{ ...file, owner }]);
+    }
+  return [...slots.values()].flat().sort((a, b) => (a.name === b.name ? 0 : a.name < b.name ? -1 : 1));
 }

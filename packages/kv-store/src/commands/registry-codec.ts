@@ -47,7 +47,12 @@ export function registryFields(command: RegistryCommand): Plain[] {
       } = command;
       // Later feature levels have added these parts. Undefined ones at the end are left out, so that older nodes can
       // read a command that does not use them.
-      const laterParts = [command.macs, command.texts?.flat(), command.profiles];
+      const laterParts = [
+        command.macs,
+        command.texts?.flat(),
+        command.profiles,
+        ...flagFields(command.merge),
+      ];
       const parts = [
         addresses,
         networks,
@@ -71,7 +76,12 @@ export function registryFields(command: RegistryCommand): Plain[] {
     case 'addReport':
       return [code, command.address, command.tenure, command.instanceId, command.part, command.value];
     case 'putProfile':
-      return [code, command.name, ...[command.files?.flat(), command.tenant].map(partField)];
+      return [
+        code,
+        command.name,
+        ...[command.files?.flat(), command.tenant].map(partField),
+        ...flagFields(command.merge),
+      ];
     case 'deleteProfile':
     case 'deleteHost':
     case 'deleteReport':
@@ -102,6 +112,10 @@ export function registryFields(command: RegistryCommand): Plain[] {
     default:
       return unreachable(command);
   }
+}
+
+function flagFields(flag: boolean | undefined): number[] {
+  return flag === undefined ? [] : [Number(flag)];
 }
 
 /** The reverse of `readPart`. */
@@ -161,6 +175,7 @@ export function readRegistryFields(
         name: readName(next()),
         files: readPart(next(), readNamedTexts),
         tenant: readPart(next(), readText),
+        ...(hasMore() && { merge: readFlag(next()) }),
       };
     case COMMANDS.deleteProfile.code:
       return { type: 'deleteProfile', name: readName(next()) };
@@ -225,7 +240,7 @@ function readPart<T>(value: unknown, read: (part: unknown) => T): T | undefined 
 function readLaterParts(
   next: () => unknown,
   hasMore: () => boolean,
-): Pick<PutHost, 'macs' | 'texts' | 'profiles'> {
+): Pick<PutHost, 'macs' | 'texts' | 'profiles' | 'merge'> {
   const readLater = <T>(read: (part: unknown) => T): T | undefined => {
     if (!hasMore()) return undefined;
     const part = readPart(next(), read);
@@ -236,7 +251,13 @@ function readLaterParts(
     return part;
   };
   const [macs, texts, profiles] = [readLater(readMacs), readLater(readNamedTexts), readLater(readNames)];
-  return { ...(macs && { macs }), ...(texts && { texts }), ...(profiles && { profiles }) };
+  const merge = readLater(readFlag);
+  return {
+    ...(macs && { macs }),
+    ...(texts && { texts }),
+    ...(profiles && { profiles }),
+    ...(merge !== undefined && { merge }),
+  };
 }
 
 function readNamedTexts(value: unknown): (readonly [name: string, text: string])[] {

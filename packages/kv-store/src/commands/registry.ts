@@ -104,6 +104,8 @@ export interface HostRecord {
   readonly texts?: Readonly<Record<string, string>> | undefined;
   /** The names of its profiles, of which later ones win. Absent if it has none. */
   readonly profiles?: readonly string[] | undefined;
+  /** Set if its boot files add to the earlier ones: see `winningFiles`. */
+  readonly merge?: true | undefined;
   /** Set if `EnrollHost` has made the host. `fqdn`: the guest's host name keeps the dots of `vm`. */
   readonly enrolled?:
     | (Pick<EnrollHost, 'network' | 'uuid' | 'vm' | 'proof'> & { readonly fqdn?: boolean })
@@ -152,6 +154,8 @@ export interface PutHost {
   readonly texts?: readonly (readonly [name: string, text: string])[] | undefined;
   /** Replaces the list of profiles. Needs `PROFILES_LEVEL`. */
   readonly profiles?: readonly string[] | undefined;
+  /** Needs `MERGE_LEVEL`. */
+  readonly merge?: boolean | undefined;
 }
 
 /** Creates the host of a VM, with the profiles that its network names. No effect if `findEnrollmentObstacle` finds one. */
@@ -180,6 +184,8 @@ export interface ReattachHost extends Required<Pick<EnrollHost, 'uuid' | 'proof'
 export interface ProfileRecord {
   /** The owner of the profile; empty for none. */
   readonly tenant: string;
+  /** Set if its boot files add to the earlier ones: see `winningFiles`. */
+  readonly merge?: true | undefined;
 }
 
 /** Creates or changes a profile. A part that is undefined stays as it is. */
@@ -189,6 +195,8 @@ export interface PutProfile {
   /** Replaces all boot files. */
   readonly files?: readonly (readonly [name: string, base64: string])[] | undefined;
   readonly tenant?: string | undefined;
+  /** Needs `MERGE_LEVEL`. */
+  readonly merge?: boolean | undefined;
 }
 
 /** `deleteProfile` is refused while a host has the profile, or a network enrolls with it. */

@@ -5,6 +5,7 @@ import {
   HOST_TEXTS_LEVEL,
   HOSTS_LEVEL,
   MACS_LEVEL,
+  MERGE_LEVEL,
   PROFILES_LEVEL,
   REATTACH_LEVEL,
   UNDO_LEVEL,
@@ -39,6 +40,7 @@ export function levelOfWrite(write: WriteCommand): WriteLevel {
   const level = levelOfOperations(write.operations);
   if (level === REATTACH_LEVEL || write.operations.some((one) => one.type === 'enrollHost' && one.proof))
     return REATTACH_LEVEL;
+  if (write.operations.some(namesMerge)) return MERGE_LEVEL;
   if (
     write.operations.some(namesProfile) ||
     write.preconditions.some(({ tree }) => tree === 'profile' || tree === 'profileData')
@@ -55,6 +57,10 @@ export function levelOfWrite(write: WriteCommand): WriteLevel {
 export function namesProfile(operation: Operations[number]): boolean {
   if (operation.type === 'putHost') return operation.profiles !== undefined;
   return operation.type === 'putProfile' || operation.type === 'deleteProfile';
+}
+
+export function namesMerge(operation: Operations[number]): boolean {
+  return (operation.type === 'putHost' || operation.type === 'putProfile') && operation.merge !== undefined;
 }
 
 function hasTexts(operation: Operations[number]): boolean {

@@ -17,7 +17,7 @@ import { listsIn } from './user-data/lists.ts';
 import { ec2Warnings } from './views/ec2.ts';
 import { isBlank, openStackWarnings } from './views/openstack.ts';
 
-const MAX_WARNINGS_PER_FILE = 50;
+export const MAX_WARNINGS_PER_FILE = 50;
 
 type Files = (name: string) => Buffer | undefined;
 /** A check that may take long yields null for each sound part of its file. */
@@ -95,11 +95,14 @@ function hasStaticAddress(name: string, bytes: Buffer): boolean {
   return networkData ? networkData.includes('"ip_address"') : false;
 }
 
+export function lostList(key: string): string {
+  return `cloud-init ignores its ${key}, because user-data has that list too; put all entries into one of the two files`;
+}
+
 function* checkVendorData(bytes: Buffer, files: Files): Iterable<string | null> {
   yield* userDataFaults(bytes);
   const ofUser = new Set(listsIn(files('user-data')));
-  for (const key of new Set(listsIn(bytes).filter((one) => ofUser.has(one))))
-    yield `cloud-init ignores its ${key}, because user-data has that list too; put all entries into one of the two files`;
+  for (const key of new Set(listsIn(bytes).filter((one) => ofUser.has(one)))) yield lostList(key);
   if (unpackedText(bytes) === null)
     yield `OpenStack leaves it out: its JSON takes only UTF-8 text, or gzip with up to ${MAX_UNPACKED_BYTES} bytes of it`;
 }

@@ -4,10 +4,11 @@ import type { SessionMode } from './network-settings.ts';
 // API's schemas and scopes, the client's types, metadctl's flags, `host show`, `apply`, `export` and the console all
 // follow this table.
 
-/** The values of each type of member in a write. An empty text or null unsets one, and answers then leave it out. */
+/** The values of each type of member in a write. An empty text, false or null unsets one, and answers then leave it out. */
 interface Values {
   readonly id: string;
   readonly text: string;
+  readonly switch: boolean;
   readonly session: SessionMode | null;
 }
 
@@ -17,7 +18,7 @@ export interface HostMember {
   readonly scopes: readonly ('rules' | 'write' | 'admin')[];
   /**
    * The feature level that the member needs. A member that is added to the table must have this field and the type
-   * `text`. Its value is stored in `HostRecord.texts`.
+   * `text`. Its value is stored in `HostRecord.texts`. Only `merge` has a field of its own.
    */
   readonly since?: { readonly level: number; readonly feature: string };
   /** For the OpenAPI document. */
@@ -65,6 +66,17 @@ const TABLE = {
     help: 'Whether reads need a session token',
     heading: 'Session tokens',
   },
+  /** Whether its `user-data` and `vendor-data` add to those of its profiles, instead of replacing them. */
+  merge: {
+    type: 'switch',
+    scopes: ['write'],
+    since: { level: 8, feature: 'merging boot files' },
+    description: 'Its user-data and vendor-data add to those of its profiles, instead of replacing them',
+    flag: '--merge',
+    argument: '',
+    help: 'Add its user-data and vendor-data to those of its profiles',
+    heading: 'Merge',
+  },
 } as const satisfies Record<string, HostMember>;
 
 /** The plain members of a host in a write. An omitted one stays. */
@@ -86,13 +98,15 @@ export function mapMembers<Value>(make: (member: HostMember, name: keyof HostMem
 }
 
 /**
- * Returns the plain members of a host in an answer. It takes every string but `name` and `id`, so it also keeps the
- * members that a later release has added.
+ * Returns the plain members of a host in an answer. It takes `merge` and every string but `name` and `id`, so it also
+ * keeps the members that a later release has added.
  */
 export function membersOf({
   name: _,
   id: __,
   ...host
 }: HostMembers & Record<'name' | 'id', string>): HostMembers {
-  return Object.fromEntries(Object.entries(host).filter(([, value]) => typeof value === 'string'));
+  return Object.fromEntries(
+    Object.entries(host).filter(([member, value]) => typeof value === 'string' || member === 'merge'),
+  );
 }

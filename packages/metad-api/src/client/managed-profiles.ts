@@ -14,6 +14,8 @@ import type { TreeWriteOptions } from './managed-tree.ts';
 export interface ManagedProfile {
   readonly name: string;
   readonly tenant?: string;
+  /** Present only if it is true. */
+  readonly merge?: boolean;
   readonly files: readonly BootFile[];
   /** The number of hosts that have it. `hosts.list({ profile })` names them. */
   readonly hosts: number;
@@ -29,6 +31,11 @@ export interface ProfileSettings {
   readonly data?: JsonValue | undefined;
   /** Giving the profile to a host of another tenant warns. Empty for none. */
   readonly tenant?: string | undefined;
+  /**
+   * Whether its `user-data` and `vendor-data` add to those of a host's earlier profiles, instead of replacing them. Needs
+   * the scope `admin`, and feature level 8.
+   */
+  readonly merge?: boolean | undefined;
 }
 
 /** `ProfileSettings` as a request body. */

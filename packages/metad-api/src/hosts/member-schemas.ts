@@ -9,6 +9,7 @@ const MODE = z.enum(SESSION_MODES);
 export const MEMBER_SCHEMAS = {
   id: z.string().regex(/^\P{C}{1,255}$/u, 'expected 1 to 255 printable characters'),
   text: z.string().regex(/^\P{C}{0,255}$/u, 'expected up to 255 printable characters'),
+  switch: z.boolean(),
   session: MODE.nullable(),
 };
 
@@ -16,7 +17,7 @@ export const MEMBER_SCHEMAS = {
 export function describedMembers<Members extends HostMemberChanges>(place: 'request' | 'response') {
   const shape = mapMembers(({ type, description, since }): z.ZodType => {
     const mode = place === 'request' ? MODE.nullable() : MODE;
-    const schema = (type === 'session' ? mode : z.string()).optional();
+    const schema = (type === 'session' ? mode : type === 'switch' ? z.boolean() : z.string()).optional();
     if (since)
       return schema.describe(`${description}. Shown only if set. Needs feature level ${since.level}`);
     return description && place === 'request' ? schema.describe(description) : schema;

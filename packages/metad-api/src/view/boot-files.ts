@@ -4,6 +4,7 @@ import {
   fileOwnersOf,
   type HostRecord,
   isMacClient,
+  JOINED_FILES,
   networkNameOf,
   profileNameOf,
   type RegistryView,
@@ -11,6 +12,7 @@ import {
 } from '@metad/kv-store/internal';
 import { readMetaData, VALUE_WEIGHT, weigh } from '../boot/files/meta-data.ts';
 import { EMPTY_MAP, type YamlMap } from '../boot/files/value.ts';
+import { joinFiles } from '../boot/user-data/join.ts';
 import { findInSeed } from '../boot/views/find.ts';
 import type { HostFacts, Seed } from '../boot/views/seed.ts';
 import { guestNameOf } from '../hosts/enrollment.ts';
@@ -29,11 +31,15 @@ export interface Boot extends HostFacts {
 
 /** Reads the `Boot` of a host; null if neither the host nor its profiles have boot files. `client` is one of its addresses. */
 export function bootOf(
-  registry: Pick<RegistryView, 'files'>,
+  registry: Pick<RegistryView, 'files' | 'merges'>,
   { name, host }: { readonly name: string; readonly host: HostRecord },
   client: string,
 ): Boot | null {
-  const files = winningFiles(fileOwnersOf(name, host.profiles), (owner) => registry.files(owner));
+  const files = winningFiles(
+    fileOwnersOf(name, host.profiles),
+    (owner) => registry.files(owner),
+    (owner) => registry.merges(owner),
+  );
   if (files.length === 0) return null;
   const { instanceId, tenant, enrolled } = host;
   const names = { host: name, ...(enrolled && { vmLabel: guestNameOf(enrolled) }) };
@@ -42,13 +48,18 @@ export function bootOf(
 
 /**
  * Returns a reader of the boot files that a host gets. The host and its profiles may each have a `meta-data`; it reads
- * the last of them.
+ * the last of them. It joins several `user-data` or `vendor-data`.
  */
 export function fileReader(
   registry: Pick<RegistryView, 'file'>,
   files: Boot['files'],
 ): (name: string) => Buffer | undefined {
   return (name) => {
+    if (JOINED_FILES.includes(name))
+      return joinFiles(
+        name,
+        files.flatMap((one) => (one.name === name && registry.file(one.owner, name)) || []),
+      );
     const found = files.findLast((one) => one.name === name);
     return found && registry.file(found.owner, name);
   };

@@ -156,8 +156,10 @@ export class HostEdits {
       if (kind === 'address') affectedClients.add(name);
       else if (kind === 'network') networks.add(name);
       else if (kind === 'range') networks.add(networkNameOf(name));
-      else if (kind === 'profile') profiles.add(name);
-      else {
+      else if (kind === 'profile') {
+        profiles.add(name);
+        if (JSON.parse(stored ?? '{}').merge !== JSON.parse(value ?? '{}').merge) networks.add(PROFILES);
+      } else {
         const owner = kind === 'file' ? fileOwnerOf(name) : name;
         const profile = profileNameOf(owner);
         if (profile === null) hosts.add(owner);

@@ -143,7 +143,12 @@ export class HostPlan {
     records.record(
       'profile',
       name,
-      isPut ? JSON.stringify({ tenant: command.tenant ?? present.tenant }) : null,
+      isPut
+        ? JSON.stringify({
+            tenant: command.tenant ?? present.tenant,
+            merge: (command.merge ?? present.merge) || undefined,
+          })
+        : null,
     );
     const files = isPut ? command.files : [];
     if (files !== undefined) this.#setFiles(profilePathOf(name), files);
@@ -300,6 +305,7 @@ export class HostPlan {
       macNetworks: macNetworksOf(addresses, change.ownNetworks ?? ownNetworksOf(host)),
       texts: textsAfter(host, change),
       profiles: profiles.length === 0 ? undefined : profiles,
+      merge: (change.merge ?? host.merge) || undefined,
     });
     return null;
   }

@@ -1,6 +1,6 @@
 import type Database from 'better-sqlite3';
 import { canonicalPath, isAtOrBelow } from '../../commands/path.ts';
-import { fileOwnersOf, winningFiles } from '../../commands/profile.ts';
+import { fileOwnersOf, ownerMerges, winningFiles } from '../../commands/profile.ts';
 import {
   type Binding,
   type Grant,
@@ -193,7 +193,16 @@ export class RegistryView {
 
   /** The boot files that a host's guest gets: its own, and those of its profiles. See `winningFiles`. */
   bootFiles(host: string, profiles = this.host(host)?.profiles): BootFileRow[] {
-    return winningFiles(fileOwnersOf(host, profiles), (owner) => this.files(owner));
+    return winningFiles(
+      fileOwnersOf(host, profiles),
+      (owner) => this.files(owner),
+      (owner) => this.merges(owner),
+    );
+  }
+
+  /** Whether an owner of boot files has the option `merge`. */
+  merges(owner: string): boolean {
+    return ownerMerges(owner, (kind, name) => this.#parsed(kind, name));
   }
 
   file(owner: string, name: string): Buffer | undefined {

@@ -5,7 +5,7 @@ import { type MimePart, mimeParts } from './mime.ts';
 import { findOtherAgentsFault, findTalosFault, findWindowsFault } from './other-agents.ts';
 
 /** Maximum number of MIME parts or YAML documents that are checked. */
-const MAX_PARTS = 50;
+export const MAX_PARTS = 50;
 
 /**
  * Yields why guest agents would ignore `user-data` or `vendor-data`, or a part of it, or fail on it. It yields null for
@@ -85,7 +85,7 @@ const GZIP_TYPE =
 const FOREIGN_TYPE = /^(?:text\/x-cfninitdata|application\/node\.eks\.aws)$/;
 
 /** cloud-init unpacks a part with a type of gzip. For these and a few other types, the first line decides. */
-function withRealType(part: MimePart): MimePart {
+export function withRealType(part: MimePart): MimePart {
   if (GZIP_TYPE.test(part.type) && isGzip(part.content)) {
     const content = unpack(part.content);
     if (content === 'damaged') return part;

@@ -2,7 +2,8 @@ import { isUtf8 } from 'node:buffer';
 import { gunzipSync } from 'node:zlib';
 import { cachedByContent } from '../files/cached-by-content.ts';
 
-// `user-data` and `vendor-data` are served unchanged. Their content matters only for warnings and a few defaults.
+// `user-data` and `vendor-data` are served unchanged, unless join.ts joins several. Otherwise their content matters only
+// for warnings and a few defaults.
 
 export const MAX_UNPACKED_BYTES = 1024 * 1024;
 /** Agents recognise a format by this many bytes. */

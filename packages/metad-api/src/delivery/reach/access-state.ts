@@ -5,6 +5,7 @@ import {
   fileOwnersOf,
   type Grant,
   type HostRecord,
+  ownerMerges,
   type Preview,
   profileNameOf,
   winningFiles,
@@ -44,7 +45,7 @@ export class AccessState {
   readonly changedClients = new Map<string, { readonly host: string | null; readonly grant: Grant }>();
   /** The names of the hosts whose records the preview changes, by their new instance ids. */
   readonly changedInstances = new Map<string, string>();
-  /** The names of the profiles whose boot files the preview changes. */
+  /** The names of the profiles whose records or boot files the preview changes. */
   readonly changedProfiles = new Set<string>();
   readonly #view: StateView;
   /** The rows that the preview changes, by kind and name. Null: the row is removed. */
@@ -65,8 +66,10 @@ export class AccessState {
     const { sessionSettings } = preview;
     const after = new AccessState(view, sessionSettings ? policyIn(sessionSettings) : before.policy);
     for (const { kind, path, after: text } of preview.changes) {
-      if (kind === 'host' || kind === 'file') after.#records.set(`${kind} ${path}`, text);
+      if (kind === 'host' || kind === 'file' || kind === 'profile')
+        after.#records.set(`${kind} ${path}`, text);
       if (kind === 'file') after.#noteFile(path);
+      if (kind === 'profile') after.changedProfiles.add(path);
       if (kind === 'host' && text !== null) after.changedInstances.set(JSON.parse(text).instanceId, path);
       if (meter.shouldYieldAfter(kind === 'host' ? QUERY_COST : 1)) yield;
     }
@@ -117,8 +120,8 @@ export class AccessState {
     }
   }
 
-  /** Returns the stored text of a host, session mode, range or network, or null if there is none. */
-  record(kind: 'host' | 'session' | 'range' | 'network', name: string): string | null {
+  /** Returns the stored text of a host, profile, session mode, range or network, or null if there is none. */
+  record(kind: 'host' | 'profile' | 'session' | 'range' | 'network', name: string): string | null {
     const changed = this.#records.get(`${kind} ${name}`);
     return changed === undefined ? (this.#view.registry().row(kind, name)?.value ?? null) : changed;
   }
@@ -138,15 +141,21 @@ export class AccessState {
 
   /** The boot files that a host gets. Those that the preview writes have no version. */
   bootFiles(host: string): { readonly owner: string; readonly name: string }[] {
-    return winningFiles(fileOwnersOf(host, this.host(host)?.profiles), (owner) => {
-      const changed = this.#changedFiles.get(owner) ?? [];
-      const kept = this.#view
-        .registry()
-        .files(owner)
-        .filter(({ name }) => !changed.includes(name));
-      const written = changed.filter((name) => this.#records.get(`file ${owner}/${name}`) !== null);
-      return [...kept, ...written.map((name) => ({ name }))];
-    });
+    const merges = (owner: string) =>
+      ownerMerges(owner, (kind, name) => JSON.parse(this.record(kind, name) ?? 'null'));
+    return winningFiles(
+      fileOwnersOf(host, this.host(host)?.profiles),
+      (owner) => {
+        const changed = this.#changedFiles.get(owner) ?? [];
+        const kept = this.#view
+          .registry()
+          .files(owner)
+          .filter(({ name }) => !changed.includes(name));
+        const written = changed.filter((name) => this.#records.get(`file ${owner}/${name}`) !== null);
+        return [...kept, ...written.map((name) => ({ name }))];
+      },
+      merges,
+    );
   }
 
   /** Returns the grant that applies to a client: its own, or that of its range. Null for an unknown client. */

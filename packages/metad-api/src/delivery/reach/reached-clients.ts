@@ -48,6 +48,11 @@ export class ReachedClients {
     const addIfFilesChange = (host: string): void => {
       if (!isDeepStrictEqual(before.bootFiles(host), after.bootFiles(host))) this.hosts.add(host);
     };
+    for (const { kind, path } of changes) {
+      if (kind !== 'host' || this.hosts.has(path)) continue;
+      if (before.host(path)?.merge !== after.host(path)?.merge) addIfFilesChange(path);
+      if (this.#scan.meter.shouldYieldAfter(4 * QUERY_COST)) yield;
+    }
     const registry = this.#scan.view.registry();
     for (const name of after.changedProfiles)
       yield* this.#each((page) => registry.hostsBy('user', name, page), addIfFilesChange, 8 * QUERY_COST);

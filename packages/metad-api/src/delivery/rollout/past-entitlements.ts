@@ -8,6 +8,7 @@ import {
   type HostRecord,
   mayHaveProfiles,
   networkNameOf,
+  ownerMerges,
   profileNameOf,
   profilePathOf,
   type RegistryView,
@@ -76,6 +77,9 @@ export class PastEntitlements {
         if (scan.meter.shouldYieldAfter(1)) yield;
       }
     }
+    // The option `merge` of a profile decides which files its hosts get.
+    for (const [name, changes] of timeline.rows('profile'))
+      if (timeline.isChangedByVersion(changes)) profiles.add(name);
     yield* entitlements.#readProfileUsers(profiles);
     return entitlements;
   }
@@ -152,7 +156,12 @@ export class PastEntitlements {
   /** Whether the client has had its present entitlement throughout the timeline. */
   hasConstantEntitlement({ name, host, clients }: Machine, client: string): boolean {
     if (!clients.has(client) || this.clients.has(client) || this.#hostsWithProfiles.has(client)) return false;
-    if (host?.profiles?.some((one) => this.#fileRows.has(profilePathOf(one)))) return false;
+    if (
+      host?.profiles?.some(
+        (one) => this.#fileRows.has(profilePathOf(one)) || this.#timeline.rows('profile').has(one),
+      )
+    )
+      return false;
     return name === null ? this.#timeline.rows('range').size === 0 : !this.hosts.has(name);
   }
 
@@ -181,8 +190,12 @@ export class PastEntitlements {
     return isContentUnknown ? UNKNOWN_VALUE + JSON.stringify(boot) : (bytes?.toString('latin1') ?? null);
   }
 
-  /** Returns the stored text of a host, session mode, range or network at a moment, or null if there was none. */
-  recordAt(kind: 'host' | 'session' | 'range' | 'network', name: string, moment: Moment): string | null {
+  /** Returns the stored text of a host, profile, session mode, range or network at a moment, or null if there was none. */
+  recordAt(
+    kind: 'host' | 'profile' | 'session' | 'range' | 'network',
+    name: string,
+    moment: Moment,
+  ): string | null {
     const change = this.#timeline.nextChange(kind, name, moment);
     return change === undefined ? (this.#scan.view.registry().row(kind, name)?.value ?? null) : change.before;
   }
@@ -208,7 +221,9 @@ export class PastEntitlements {
 
   #bootAt(name: string, client: string, moment: Moment): Boot | null {
     const host = this.hostAt(name, moment);
-    return host && bootOf({ files: (owner) => this.#filesAt(owner, moment) }, { name, host }, client);
+    const merges = (owner: string) =>
+      ownerMerges(owner, (kind, one) => JSON.parse(this.recordAt(kind, one, moment) ?? 'null'));
+    return host && bootOf({ merges, files: (owner) => this.#filesAt(owner, moment) }, { name, host }, client);
   }
 
   /**

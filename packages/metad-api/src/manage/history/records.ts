@@ -30,8 +30,8 @@ export function recordDocument(kind: RecordKind, text: string): Document {
     case 'network':
       return record(JSON.parse(text) as Record<string, Scalar | string[]>);
     case 'profile': {
-      const { tenant }: ProfileRecord = JSON.parse(text);
-      return record(tenant === '' ? {} : { tenant });
+      const { tenant, merge }: ProfileRecord = JSON.parse(text);
+      return record({ ...(tenant !== '' && { tenant }), ...(merge && { merge }) });
     }
     default:
       return unreachable(kind);
@@ -49,6 +49,7 @@ function hostDocument(host: HostRecord): Document {
     instanceId,
     ...(tenant === '' ? {} : { tenant }),
     ...host.texts,
+    ...(host.merge && { merge: true }),
     ...(identity && { identity: identityDocument(identity) }),
     ...(host.enrolled && { enrolled: record(host.enrolled) }),
     ...addressMembers(addresses),

@@ -32,7 +32,7 @@ export interface BootChange {
 export function mayChangeBoot(operation: Operations[number]): boolean {
   return (
     operation.type === 'putHost' &&
-    (operation.files ?? operation.profiles ?? operation.instanceId) !== undefined
+    (operation.files ?? operation.profiles ?? operation.merge ?? operation.instanceId) !== undefined
   );
 }
 
@@ -43,7 +43,7 @@ export function findBootChanges(view: StateView, operations: Operations): BootCh
     if (one.type !== 'putHost') continue;
     const earlier = writes.get(one.name);
     const { instanceId = earlier?.instanceId, macs = earlier?.macs } = one;
-    const namesFiles = earlier?.namesFiles || (one.files ?? one.profiles) !== undefined;
+    const namesFiles = earlier?.namesFiles || (one.files ?? one.profiles ?? one.merge) !== undefined;
     if (namesFiles || instanceId !== undefined) writes.set(one.name, { namesFiles, instanceId, macs });
   }
   const [registry, written] = [view.registry(), new WrittenFiles(operations)];

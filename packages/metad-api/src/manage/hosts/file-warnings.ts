@@ -7,12 +7,14 @@ import {
   profilePathOf,
 } from '@metad/kv-store/internal';
 import { warningsOfForeignNics } from '../../boot/network/nics.ts';
-import { bootWarningsByFile } from '../../boot/warnings.ts';
+import { findJoinObstacle } from '../../boot/user-data/join.ts';
+import { listsIn } from '../../boot/user-data/lists.ts';
+import { bootWarnings, bootWarningsByFile, lostList, MAX_WARNINGS_PER_FILE } from '../../boot/warnings.ts';
 import { allows, type Identity } from '../../credentials/credential.ts';
 import { inTurns, type Steps } from '../../steps.ts';
 import { fileReader } from '../../view/boot-files.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
-import { readerOf, WrittenFiles } from './written-files.ts';
+import { WrittenFiles } from './written-files.ts';
 
 /** More warnings don't fit into a response header. */
 const MAX_WARNINGS = 30;
@@ -34,7 +36,7 @@ export function warningsOfFiles(
   const owners = operations.flatMap((one): Host | [] => {
     if (one.type === 'putProfile')
       return one.files?.length ? { name: profilePathOf(one.name), files: one.files } : [];
-    return one.type === 'putHost' && (one.files?.length || one.profiles?.length) ? one : [];
+    return one.type === 'putHost' && (one.files?.length || one.profiles?.length || one.merge) ? one : [];
   });
   // Many hosts have the same profiles. Their scripts are checked once, and each warning about their files is given once.
   const [isUnchecked, isUnsaid] = [firstTimes(), firstTimes()];
@@ -50,7 +52,7 @@ export function warningsOfFiles(
     const isNewPair = isUnchecked(scripts.map((file) => [file.name, file.owner]).join());
     const checked = isNewPair ? readable : readable.filter((file) => !scripts.includes(file));
     const subject = profileNameOf(name) === null ? { name, macs: macs ?? storedMacs(name, feed) } : 'profile';
-    return (yield* findFileWarnings(checked, readerOf(checked), subject))
+    return (yield* findFileWarnings(checked, ({ base64 }) => Buffer.from(base64, 'base64'), subject))
       .filter(({ owner = name, text }) => isUnsaid(`${owner} ${text}`))
       .map((warning) => (warning.owner === name ? warning.text : namingProfile(warning)));
   });
@@ -73,13 +75,44 @@ interface FileWarning {
 }
 
 /** Checks the boot files that a host gets, or those of a profile. */
-export function* findFileWarnings(
-  files: readonly { readonly name: string; readonly owner: string }[],
-  ...check: Parameters<typeof bootWarningsByFile>
+export function* findFileWarnings<File extends OwnedFile>(
+  files: readonly File[],
+  read: (file: File) => Buffer | undefined,
+  subject: Parameters<typeof bootWarningsByFile>[1],
 ): Steps<FileWarning[]> {
-  return [...(yield* bootWarningsByFile(...check))].flatMap(([file, texts]) =>
-    texts.map((text) => ({ text, owner: files.findLast(({ name }) => name === file)?.owner })),
+  const contents = files.map((file) => ({ ...file, bytes: read(file) ?? Buffer.alloc(0) }));
+  const last = new Map(contents.map((file) => [file.name, file]));
+  const ofLast = [...(yield* bootWarningsByFile((name) => last.get(name)?.bytes, subject))].flatMap(
+    ([name, texts]) => texts.map((text) => ({ text, owner: last.get(name)?.owner })),
   );
+  const all = [...(yield* checkJoined(contents.filter(({ name }) => SCRIPTS.includes(name)))), ...ofLast];
+  const isUnsaid = firstTimes();
+  return all.filter(({ owner, text }) => isUnsaid(`${owner} ${text}`));
+}
+
+type OwnedFile = Readonly<Record<'name' | 'owner', string>>;
+
+/** Checks each file that is joined by itself, so that a warning names its owner and its own lines. */
+function* checkJoined(files: readonly (OwnedFile & { readonly bytes: Buffer })[]): Steps<FileWarning[]> {
+  const joined = files.filter((file) => files.some((one) => one !== file && one.name === file.name));
+  if (joined.length === 0) return [];
+  const [warnings, userLists] = [[] as FileWarning[], new Set<string>()];
+  // The files are sorted by name, so all user-data comes first.
+  for (const file of files) {
+    const { name, owner, bytes } = file;
+    const obstacle = joined.includes(file) ? findJoinObstacle(bytes) : null;
+    const texts =
+      obstacle === null
+        ? []
+        : [`the file can't be joined, so the host loses a part of its ${name}: ${obstacle}`];
+    for (const key of listsIn(bytes))
+      if (name === 'user-data') userLists.add(key);
+      else if (userLists.has(key)) texts.push(lostList(key));
+    const alone = yield* bootWarnings((one) => (one === name ? bytes : undefined));
+    const all = [...texts.map((text) => `${name}: ${text}`), ...alone].slice(0, MAX_WARNINGS_PER_FILE);
+    warnings.push(...all.map((text) => ({ owner, text })));
+  }
+  return warnings;
 }
 
 /** The text of a warning for a host. One about a profile's file names the profile. */

@@ -212,6 +212,7 @@ export function* putHost(
     identity: body.identity && storedIdentity(body.identity),
     ...(texts.length > 0 && { texts }),
     ...(body.profiles && { profiles: body.profiles }),
+    ...(body.merge !== undefined && { merge: body.merge }),
     ...boot.value,
   };
   const next = yield* readNext(name, body.next ?? {}, limits, size);

@@ -255,6 +255,7 @@ function hostDocument(
     ...(tenant !== '' && { tenant }),
     ...(session && { session }),
     ...host.texts,
+    ...(host.merge && { merge: true }),
     ...(identity && { identity: identityDocument(identity) }),
     ...(host.enrolled && { enrolled: record(host.enrolled) }),
     ...(condition && { condition: documentOf(condition) }),

@@ -39,7 +39,8 @@ export function needsOfCommand(view: StateView, command: RegistryCommand): Need[
       return [addressNeed(command.address)];
     // The boot files of a profile run as root on all its hosts, even on those with an identity.
     case 'putProfile': {
-      if (command.files !== undefined) return [ADMIN];
+      const merges = view.registry().merges(profilePathOf(command.name));
+      if (command.files !== undefined || (command.merge ?? merges) !== merges) return [ADMIN];
       const changesNothing =
         command.tenant === undefined && view.registry().profile(command.name) !== undefined;
       return [changesNothing ? { scopes: ['rules', 'write'], path: profilePathOf(command.name) } : RULES];
@@ -68,6 +69,7 @@ function needsOfHost(view: StateView, command: PutHost): Need[] {
   const given: Record<string, unknown> = { ...command, ...Object.fromEntries(texts) };
   if (host && given.instanceId && given.instanceId === view.registry().instanceIdOf(host))
     given.instanceId = undefined;
+  if (given.merge === (host?.merge ?? false)) given.merge = undefined;
   const ofMembers = needsOfMembers(name, (member) => given[member] !== undefined);
   const changesAccess =
     creates ||
@@ -119,8 +121,10 @@ export function needsOfUndo(
   if (kind === 'file')
     return [profileNameOf(fileOwnerOf(name)) === null ? bootNeed(fileOwnerOf(name)) : ADMIN];
   // Undoing the creation of a profile also removes the files that it got later.
-  if (kind === 'profile')
-    return before === null ? needsOfCommand(view, { type: 'deleteProfile', name }) : [RULES];
+  if (kind === 'profile') {
+    if (before === null) return needsOfCommand(view, { type: 'deleteProfile', name });
+    return [JSON.parse(before).merge === view.registry().profile(name)?.merge ? RULES : ADMIN];
+  }
   if (kind !== 'host') return [kind === 'range' ? RULES : ADMIN];
   const [present, restored]: [HostRecord | undefined, HostRecord | null] = [
     view.registry().host(name),
@@ -130,7 +134,11 @@ export function needsOfUndo(
     ...(present && restored ? needsToRestore(name, present, restored) : [RULES]),
     ...needsOfMembers(
       name,
-      (member) => restored !== null && present?.texts?.[member] !== restored.texts?.[member],
+      (member) =>
+        restored !== null &&
+        (member === 'merge'
+          ? present?.merge !== restored.merge
+          : present?.texts?.[member] !== restored.texts?.[member]),
     ),
   ];
 }

@@ -112,10 +112,14 @@ function warningsOfProfile(
     if (!hasData || replacesData(operations, path)) return [];
     return [`${path} has data from before the profile ${name}; each host that gets the profile reads them`];
   }
-  if (profile.files === undefined || registry.hostsBy('user', profile.name, { limit: 1 }).length === 0)
+  if (
+    (profile.files ?? profile.merge) === undefined ||
+    registry.hostsBy('user', profile.name, { limit: 1 }).length === 0
+  )
     return [];
   const files = new WrittenFiles([profile]);
-  if (areSameFiles(files.before(registry, path), files.after(registry, path))) return [];
+  const keepsMerge = files.merges(registry, path) === registry.merges(path);
+  if (keepsMerge && areSameFiles(files.before(registry, path), files.after(registry, path))) return [];
   return [
     `the boot files of ${name} reach only first boots; VMs that have booted follow its data, through the agent`,
   ];

@@ -2,7 +2,9 @@ import type { ContentCommand, StateView } from '@metad/kv-store';
 import {
   HOSTS_LEVEL,
   MACS_LEVEL,
+  MERGE_LEVEL,
   namesMac,
+  namesMerge,
   namesProfile,
   PROFILES_LEVEL,
   REATTACH_LEVEL,
@@ -54,20 +56,24 @@ export function findLaterPart(operations: readonly ContentCommand[], level: numb
     return levelTooLow({ feature: 'a profile', level: PROFILES_LEVEL });
   if (level < REATTACH_LEVEL && operations.some(({ type }) => type === 'reattachHost'))
     return levelTooLow({ feature: 'reattaching a host', level: REATTACH_LEVEL });
+  if (level < MERGE_LEVEL && operations.some(namesMerge))
+    return levelTooLow({ feature: 'merging boot files', level: MERGE_LEVEL });
   const texts = operations.flatMap((one) => (one.type === 'putHost' && one.texts) || []);
   const [since] = texts.flatMap(([member]) => sinceAbove(level, member) ?? []);
   return since ? levelTooLow(since) : null;
 }
 
 /**
- * Leaves out empty `macs`, `profiles` and texts if they need more than `level`. No host has them yet, so an empty value
+ * Leaves out empty `macs`, `profiles`, `merge` and texts if they need more than `level`. No host has them yet, so an empty value
  * changes nothing, and the write must not be refused for it.
  */
 export function withoutEmptyLaterParts(
   operations: readonly ContentCommand[],
   level: number,
 ): ContentCommand[] {
-  return operations.map((one) => {
+  return operations.map((given) => {
+    const one =
+      level < MERGE_LEVEL && 'merge' in given && !given.merge ? { ...given, merge: undefined } : given;
     if (one.type !== 'putHost') return one;
     const macs = level < MACS_LEVEL && one.macs?.length === 0 ? undefined : one.macs;
     const texts = one.texts?.filter(([member, text]) => text !== '' || !sinceAbove(level, member));

@@ -5,6 +5,7 @@ import {
   fileOwnerOf,
   type HostRecord,
   isRecordKind,
+  JOINED_FILES,
   MAX_HOST_PROFILES,
   networkNameOf,
   profileNameOf,
@@ -12,6 +13,7 @@ import {
   type RecordKind,
 } from '@metad/kv-store/internal';
 import { BOOT_FILES } from '@metad/kv-store/internal/host-model';
+import { findJoinObstacle } from '../../boot/user-data/join.ts';
 import { listsIn } from '../../boot/user-data/lists.ts';
 import { allows, type Identity } from '../../credentials/credential.ts';
 import { countEnrolled } from '../../delivery/gateways/refused-vms.ts';
@@ -33,6 +35,9 @@ type Edit = readonly [kind: RecordKind, name: string, text: string | null];
 interface Profile {
   readonly name: string;
   readonly tenant: string;
+  readonly merge: boolean;
+  /** Those of `files` that can be joined with others. */
+  readonly joinable: ReadonlySet<string>;
   /** The boot files that the sender may read, each with the keys that have a list. */
   readonly files: ReadonlyMap<string, ReadonlySet<string>>;
 }
@@ -94,11 +99,14 @@ function editsOf(view: StateView, operation: Operations[number]): Edit[] {
     ];
   }
   if (operation.type !== 'putProfile') return [];
-  const { name, tenant, files } = operation;
+  const present = view.registry().profile(operation.name);
+  const { name, files, tenant = present?.tenant, merge = present?.merge } = operation;
   const ofFiles = (files ? BOOT_FILES : []).map(
     (file): Edit => ['file', `${profilePathOf(name)}/${file}`, new Map(files).get(file) ?? null],
   );
-  return tenant === undefined ? ofFiles : [...ofFiles, ['profile', name, JSON.stringify({ tenant })]];
+  return (operation.tenant ?? operation.merge) === undefined
+    ? ofFiles
+    : [...ofFiles, ['profile', name, JSON.stringify({ tenant, merge })]];
 }
 
 /** By network: how many enrolled hosts the write adds. */
@@ -124,12 +132,17 @@ function readProfile(
   after: (kind: RecordKind, name: string) => string | null,
 ): Profile {
   const [path, files] = [profilePathOf(name), new Map<string, Set<string>>()];
+  const joinable = new Set<string>();
   for (const file of allows(sender, 'read', bootPathOf(path)) ? BOOT_FILES : []) {
     // The `meta-data` of all profiles are merged.
     const base64 = file === 'meta-data' ? null : after('file', `${path}/${file}`);
-    if (base64 !== null) files.set(file, new Set(listsIn(Buffer.from(base64, 'base64'))));
+    if (base64 === null) continue;
+    const bytes = Buffer.from(base64, 'base64');
+    files.set(file, new Set(listsIn(bytes)));
+    if (JOINED_FILES.includes(file) && findJoinObstacle(bytes) === null) joinable.add(file);
   }
-  return { name, files, tenant: JSON.parse(after('profile', name) ?? '{}').tenant ?? '' };
+  const { tenant = '', merge = false } = JSON.parse(after('profile', name) ?? '{}');
+  return { name, files, joinable, tenant, merge };
 }
 
 function* checkHosts(
@@ -166,11 +179,19 @@ function* checkProfiles(
     for (const [at, winner] of having(file).entries()) {
       const earlier = having(file).slice(0, at);
       const loser = lastFixed(earlier) ?? (at === 1 ? earlier[0] : undefined);
-      if (loser)
-        yield `${vmWith(loser, winner)} loses the ${file} of the profile ${quote(loser.name)}, because that of ${quote(winner.name)} replaces it; see docs/operations/enrollment.md#warnings`;
+      if (winner.merge && winner.joinable.has(file)) {
+        const odd = earlier
+          .slice(loser ? earlier.indexOf(loser) : 0)
+          .find(({ joinable }) => !joinable.has(file));
+        if (odd)
+          yield `${vmWith(odd, winner)} loses the ${file} of the profile ${quote(odd.name)}, which can't be joined; see docs/operations/profiles.md#files-that-add-up`;
+      } else if (loser)
+        yield `${vmWith(loser, winner)} loses the ${file} of the profile ${quote(loser.name)}, because that of ${quote(winner.name)} replaces it; ${winner.joinable.has(file) && loser.joinable.has(file) ? `to join them, run metadctl profile set ${winner.name} --merge; ` : ''}see docs/operations/enrollment.md#warnings`;
     }
   const winners = (file: string) =>
-    having(file).filter((one, _, all) => !enroll.includes(one.name) || one === lastFixed(all));
+    having(file).filter((_, at, all) =>
+      all.slice(at + 1).every((later) => later.merge || !enroll.includes(later.name)),
+    );
   for (const vendor of winners('vendor-data'))
     for (const user of winners('user-data')) {
       const lost = [...(vendor.files.get('vendor-data') ?? [])].filter((key) =>

@@ -26,6 +26,12 @@ export const PROFILE_INPUT = z
       .string()
       .optional()
       .describe('Giving the profile to a host of another tenant warns; empty for none'),
+    merge: z
+      .boolean()
+      .optional()
+      .describe(
+        'Its user-data and vendor-data add to those of earlier profiles. Needs the scope "admin", and feature level 8',
+      ),
   } satisfies WideShapeOf<Untyped<ProfileBody, 'cloudInit'>>)
   .meta({ id: 'ProfileInput' });
 
@@ -34,6 +40,7 @@ const BODY = z.strictObject({
   cloudInit: CLOUD_INIT,
   data: z.custom<JsonValue>().optional(),
   tenant: MEMBER_SCHEMAS.text.optional(),
+  merge: z.boolean().optional(),
   name: z.string().optional(),
   hosts: z.int().optional(),
   warnings: z.custom(Array.isArray).optional(),
@@ -53,14 +60,20 @@ export function* putProfile(
   if (wrong !== undefined) return refuse(badRequest(`${JSON.stringify(name)}: ${wrong.message}`));
   const body = checkDocument(document, BODY);
   if (body.type === 'problem') return body;
-  const { cloudInit, data, tenant } = body.value;
+  const { cloudInit, data, tenant, merge } = body.value;
   const boot = yield* readBoot({ cloudInit, instanceId: undefined }, limits);
   if (boot.type === 'problem') return boot;
   const { files } = boot.value;
   const [, metaData] = files?.find(([file]) => file === 'meta-data') ?? [];
   const problem = findOtherName('name', body.value.name, name) ?? findKeyOfOneHost(metaData ?? '');
   if (problem !== null) return refuse(problem);
-  const profile: ContentCommand = { type: 'putProfile', name, files, tenant };
+  const profile: ContentCommand = {
+    type: 'putProfile',
+    name,
+    files,
+    tenant,
+    ...(merge !== undefined && { merge }),
+  };
   if (data === undefined) return ok([profile]);
   const written = { path: profilePathOf(name), document: data ?? {} };
   const replaced = yield* writeTree(dataTree(limits), 'replace', written, size);

@@ -20,6 +20,7 @@ type Files = readonly Omit<FileContent, 'owner'>[];
 export class WrittenFiles {
   readonly #files = new Map<string, Files>();
   readonly #profiles = new Map<string, readonly string[]>();
+  readonly #merges = new Map<string, boolean>();
   /** A thousand hosts may share a large file, so each profile is read only once. */
   readonly #storedOfProfiles = new Map<string, Files>();
 
@@ -27,14 +28,18 @@ export class WrittenFiles {
     for (const one of operations) {
       if (one.type !== 'putProfile' && one.type !== 'putHost') continue;
       const files = one.files?.map(([name, base64]) => ({ name, base64 }));
-      if (files) this.#files.set(one.type === 'putHost' ? one.name : profilePathOf(one.name), files);
+      const owner = one.type === 'putHost' ? one.name : profilePathOf(one.name);
+      if (files) this.#files.set(owner, files);
+      if (one.merge !== undefined) this.#merges.set(owner, one.merge);
       if (one.type === 'putHost' && one.profiles) this.#profiles.set(one.name, one.profiles);
     }
   }
 
   before(registry: RegistryView, owner: string): FileContent[] {
-    return winningFiles(fileOwnersOf(owner, registry.host(owner)?.profiles), (one) =>
-      this.#stored(registry, one),
+    return winningFiles(
+      fileOwnersOf(owner, registry.host(owner)?.profiles),
+      (one) => this.#stored(registry, one),
+      (one) => registry.merges(one),
     );
   }
 
@@ -43,7 +48,13 @@ export class WrittenFiles {
     return winningFiles(
       fileOwnersOf(owner, profiles),
       (one) => this.#files.get(one) ?? this.#stored(registry, one),
+      (one) => this.merges(registry, one),
     );
+  }
+
+  /** Whether an owner has the option `merge` after the write. */
+  merges(registry: RegistryView, owner: string): boolean {
+    return this.#merges.get(owner) ?? registry.merges(owner);
   }
 
   #stored(registry: RegistryView, owner: string): Files {
@@ -64,7 +75,7 @@ export function areSameFiles(one: Files, other: Files): boolean {
   );
 }
 
-/** Returns a reader of these files. If several owners have a `meta-data`, it reads that of the last one. */
+/** Returns a reader of these files. If several owners have a file, it reads that of the last one. */
 export function readerOf(files: Files): (name: string) => Buffer | undefined {
   return (name) => {
     const found = files.findLast((one) => one.name === name);

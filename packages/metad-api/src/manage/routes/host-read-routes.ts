@@ -249,7 +249,12 @@ function* readHost(
   const checked = bootFiles.filter(({ owner }) => readable.includes(owner));
   const file = fileReader(registry, checked);
   const warnings =
-    checked.length > 0 ? (yield* findFileWarnings(checked, file, { name, macs: [] })).map(namingProfile) : [];
+    checked.length > 0
+      ? (yield* findFileWarnings(checked, (one) => registry.file(one.owner, one.name), {
+          name,
+          macs: [],
+        })).map(namingProfile)
+      : [];
   const macWarnings = warningsOfForeignNics(file, macs);
   const host = yield* new HostReader(view).host(name, { files, bootFiles, warnings, macWarnings });
   if (host.type === 'problem') return host;

@@ -41,6 +41,10 @@ const PROFILE = z
   .object({
     name: z.string(),
     tenant: z.string().optional(),
+    merge: z
+      .boolean()
+      .optional()
+      .describe('Its user-data and vendor-data add to those of earlier profiles. Shown only if set'),
     files: z.array(z.string()),
     hosts: z.int().describe('The number of hosts that have it. /v1/hosts?profile=NAME lists them'),
     warnings: z.array(z.string()).optional().describe('About its boot files. Not in lists'),
@@ -163,7 +167,7 @@ function* readPage(view: StateView, query: z.output<typeof PAGE_QUERY>): Steps<C
 
 function* readProfile(view: StateView, name: string, warns: boolean): Steps<Checked<Document>> {
   const [registry, owner] = [view.registry(), profilePathOf(name)];
-  const tenant = registry.profile(name)?.tenant;
+  const { tenant, merge } = registry.profile(name) ?? {};
   if (tenant === undefined) return refuse(noSuchProfile(name));
   let hosts = 0;
   for (let after: string | undefined = ''; after !== undefined; yield) {
@@ -177,6 +181,7 @@ function* readProfile(view: StateView, name: string, warns: boolean): Steps<Chec
     record({
       name,
       ...(tenant !== '' && { tenant }),
+      ...(merge && { merge }),
       files,
       hosts,
       ...(warnings.length > 0 && { warnings }),

@@ -27,8 +27,8 @@ const COLUMNS: Readonly<Record<string, (host: RosterHost) => string>> = {
   boot_files: ({ files }) => files.join(' '),
   mac_addresses: ({ macs = [] }) => macs.join(' '),
   ...Object.fromEntries(
-    HOST_MEMBERS.flatMap(([name, { since, flag }]) =>
-      since ? [[flag.slice(2), (host: RosterHost) => host[name] ?? '']] : [],
+    HOST_MEMBERS.flatMap(([name, { since, type, flag }]) =>
+      since && type === 'text' ? [[flag.slice(2), (host: RosterHost) => host[name] ?? '']] : [],
     ),
   ),
   profiles: ({ profiles = [] }) => profiles.join(' '),

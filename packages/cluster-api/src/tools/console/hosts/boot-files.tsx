@@ -1,4 +1,4 @@
-import { bootPathOf, profileNameOf, profilePathOf } from '@metad/kv-store/internal/host-model';
+import { bootPathOf, JOINED_FILES, profileNameOf, profilePathOf } from '@metad/kv-store/internal/host-model';
 import type { BootFile, ManagedHost } from '@metad/metad-api/client';
 import { useState } from 'preact/hooks';
 import { readStoredFile } from '../../shared/hosts/stored-files.ts';
@@ -57,7 +57,7 @@ export function BootFiles({
       {file === undefined ? (
         <p class="padded muted">None. With user-data, cloud-init sets the machine up at its first boot.</p>
       ) : (
-        <Content {...source} file={file} />
+        <Parts {...source} file={file} />
       )}
     </Card>
   );
@@ -106,7 +106,37 @@ function FileButtons({
   );
 }
 
-function Content({ file, owner, of, address }: FileSource & { readonly file: BootFile }) {
+/** Shows the files that are joined one by one, because the served file has them in reverse order, or encoded. */
+function Parts(source: FileSource & { readonly file: BootFile }) {
+  const { file, owner, of } = source;
+  const parts = [
+    ...(of.profileFiles?.[file] ?? []).map((name) => ({
+      key: profilePathOf(name),
+      files: [],
+      profileFiles: { [file]: [name] },
+    })),
+    ...(of.files.includes(file) ? [{ key: owner, files: [file] }] : []),
+  ];
+  if (parts.length < 2 || !JOINED_FILES.includes(file)) return <Content {...source} />;
+  return (
+    <>
+      <p class="padded muted">
+        These {parts.length} files add up. Their lists are joined, and for other values the later file wins.
+      </p>
+      {parts.map((part, i) => (
+        <Content key={part.key} owner={owner} of={part} file={file} label={`${file}, part ${i + 1}`} />
+      ))}
+    </>
+  );
+}
+
+function Content({
+  file,
+  owner,
+  of,
+  address,
+  label = file,
+}: FileSource & { readonly file: BootFile; readonly label?: string }) {
   const signedIn = useSession();
   const isOwn = of.files.includes(file);
   const profiles = of.profileFiles?.[file] ?? [];
@@ -119,7 +149,7 @@ function Content({ file, owner, of, address }: FileSource & { readonly file: Boo
     <Loaded read={read}>
       {({ text, origin }) => (
         <>
-          {text !== null && <Block label={file} of={text} />}
+          {text !== null && <Block label={label} of={text} />}
           <footer class="muted">
             {origin} {isOwn && profileNameOf(owner) === null && 'The host has its own file. '}
             {profiles.length > 0 && (

@@ -1,4 +1,4 @@
-import { profileNameOf } from '@metad/kv-store/internal/host-model';
+import { JOINED_FILES, profileNameOf } from '@metad/kv-store/internal/host-model';
 import type { BootFile } from '@metad/metad-api/client';
 import { bootFileSubject } from '../../shared/differences.ts';
 import { type BootChange, planChange } from '../../shared/hosts/host-changes.ts';
@@ -40,7 +40,8 @@ export async function planFile(owner: string, edit: FileEdit, context: PlanConte
       'The host can still read its old seed at /self/cloud-init. Remove that key if the seed has secrets.',
     );
   const [replaced] = before.record?.profileFiles?.[edit.file] ?? [];
-  if (replaced !== undefined && edit.file !== 'meta-data')
+  const adds = edit.file === 'meta-data' || (before.record?.merge && JOINED_FILES.includes(edit.file));
+  if (replaced !== undefined && !adds)
     boot.warnings.push(`The host no longer gets the ${edit.file} of the profile ${replaced}.`);
   return planChange({ before, addressGrants: before.addressGrants, boot });
 }

@@ -26,13 +26,19 @@ interface Draft {
   readonly keys: string;
   /** Absent until the user types it. */
   readonly profiles?: string;
+  readonly merge?: boolean;
   readonly takesOver: boolean;
 }
 
 export const useHostDraft = (name: string) => useDraft<Draft>(`host ${name}`);
 
 export function draftOf(host: ManagedHost): Draft {
-  const base = { addresses: allAddressesOf(host), mapping: grantOf(host).mapping, profiles: host.profiles };
+  const base = {
+    addresses: allAddressesOf(host),
+    mapping: grantOf(host).mapping,
+    profiles: host.profiles,
+    merge: host.merge,
+  };
   return { base, addresses: base.addresses.join(' '), keys: mappingText(base), takesOver: false };
 }
 
@@ -54,12 +60,16 @@ export function HostEditor({
   const profilesText = draft.profiles ?? base.profiles?.join(' ') ?? '';
   const listed = wordsIn(profilesText);
   const profiles = String(listed) === String(base.profiles ?? []) ? undefined : listed;
+  const merge = draft.merge === (base.merge ?? false) ? undefined : draft.merge;
   const review = (close: () => void) => (
     <Review
       title={`Change ${shortened(name)}?`}
       words={['Save', 'Saved the host']}
       plan={(context) =>
-        planHost({ name, whenOpened: base, added, removed, mappingEdits: keys, profiles, takesOver }, context)
+        planHost(
+          { name, whenOpened: base, added, removed, mappingEdits: keys, profiles, merge, takesOver },
+          context,
+        )
       }
       onDone={() => onChange(null)}
       onClose={close}
@@ -68,7 +78,9 @@ export function HostEditor({
   return (
     <FormCard
       title="Edit the addresses, the profiles and the mapping"
-      isChanged={added.length + removed.length + keys.length > 0 || fault !== null || profiles !== undefined}
+      isChanged={
+        added.length + removed.length + keys.length > 0 || fault !== null || (profiles ?? merge) !== undefined
+      }
       review={review}
       onDiscard={() => onChange(null)}
     >
@@ -91,6 +103,13 @@ export function HostEditor({
         value={profilesText}
         onInput={(text) => onChange({ ...draft, profiles: text })}
       />
+      {listed.length > 0 && (
+        <Check
+          label="Merge: add its own user-data and vendor-data to theirs"
+          checked={merge ?? base.merge ?? false}
+          onChange={(next) => onChange({ ...draft, merge: next })}
+        />
+      )}
       <MappingField
         label="Keys in /self"
         hint={`${MAPPING_HINT} The rules follow the paths.`}

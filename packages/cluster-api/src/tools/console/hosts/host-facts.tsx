@@ -30,7 +30,8 @@ export function Details({
 }) {
   const { addresses, macs = [], identity, profiles, enrolled } = host;
   const members = HOST_MEMBERS.map(
-    ([name, { heading }]) => [heading, host[name] && lines([host[name]])] as const,
+    ([name, { heading }]) =>
+      [heading, host[name] && lines([host[name] === true ? 'yes' : String(host[name])])] as const,
   );
   const vm = listed?.vm;
   return (

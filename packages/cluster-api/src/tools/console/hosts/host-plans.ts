@@ -41,6 +41,7 @@ export interface HostWhenOpened {
   readonly addresses: readonly string[];
   readonly mapping: Grant['mapping'];
   readonly profiles?: readonly string[] | undefined;
+  readonly merge?: boolean | undefined;
 }
 
 /** The fields that only the form of a new host has. */
@@ -65,6 +66,8 @@ export interface HostEdit {
   readonly mappingEdits: readonly MappingKeyEdit[];
   /** The new list of profiles. Undefined if unchanged: the write then omits the field, which old nodes may refuse. */
   readonly profiles: readonly string[] | undefined;
+  /** Undefined if unchanged. */
+  readonly merge?: boolean | undefined;
   /** Whether added addresses may be taken from their present owners. */
   readonly takesOver: boolean;
   /** The change of the host's files for cloud-init, such as the first `user-data`. Null or absent for none. */
@@ -131,7 +134,13 @@ export async function planHost(change: HostEdit, context: PlanContext): Promise<
   const networks =
     keptNetworks &&
     [...new Set([...keptNetworks, ...addressGrants.map(({ address }) => networkNameOf(address))])].sort();
-  const settings = { networks, profiles, ...newHost?.members, session: template?.record.session };
+  const settings = {
+    networks,
+    profiles,
+    ...newHost?.members,
+    merge: change.merge,
+    session: template?.record.session,
+  };
   const plan = planChange({ before, addressGrants, edit, initialGrant, owners, boot, settings });
   const isBare = isNew && boot === null && !(await haveFiles(profiles ?? [], context));
   const bare = isBare ? [{ name, addresses: [...owners.keys()] }] : [];

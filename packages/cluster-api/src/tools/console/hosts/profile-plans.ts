@@ -8,6 +8,8 @@ export interface ProfileDraft {
   readonly isNew: boolean;
   readonly name: string;
   readonly tenant: string;
+  /** Absent until the user changes it. */
+  readonly merge?: boolean | undefined;
 }
 
 /** The field of both host forms for the list of profiles. */
@@ -25,15 +27,15 @@ export async function readExistingProfile(name: string, { client, signal }: Plan
   throw new Error(`Somebody has removed the profile ${name}. The history can bring it back`);
 }
 
-/** Plans to add a profile, or to change its tenant. */
+/** Plans to add a profile, or to change its settings. */
 export async function planDraft(
-  { isNew, name, tenant }: ProfileDraft,
+  { isNew, name, tenant, merge }: ProfileDraft,
   context: PlanContext,
 ): Promise<BatchPlan> {
-  if (!isNew) return planProfile(await readExistingProfile(name, context), { tenant });
+  if (!isNew) return planProfile(await readExistingProfile(name, context), { tenant, merge });
   const { found, version } = await context.client.profiles.get(name, { signal: context.signal });
   if (found) throw new Error('A profile with this name exists. Choose another name');
-  return planProfile({ name, before: null, version }, { tenant });
+  return planProfile({ name, before: null, version }, { tenant, merge });
 }
 
 export async function planProfileRemoval(name: string, context: PlanContext): Promise<BatchPlan> {

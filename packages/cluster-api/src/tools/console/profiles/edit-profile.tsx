@@ -1,31 +1,36 @@
 import { PROFILE_NAME } from '@metad/kv-store/internal/host-model';
+import type { ManagedProfile } from '@metad/metad-api/client';
 import { FormCard } from '../changes/form-card.tsx';
 import { Review } from '../changes/review.tsx';
 import { type ProfileDraft, planDraft } from '../hosts/profile-plans.ts';
+import { Check } from '../parts/controls.tsx';
 import { Field } from '../parts/fields.tsx';
 import { MAX_NAME_CHARACTERS } from '../parts/limits.ts';
 import { LINKS, navigate } from '../state/route.ts';
+import { useSession } from '../state/session.ts';
 
 const NAME_RULE =
   'A name has up to 63 letters, digits, dots, hyphens and underscores, and starts with a letter or digit.';
 
-/** The form that adds a profile, or changes its tenant. `present` is the tenant that it has. */
+/** The form that adds a profile, or changes the settings of `present`. */
 export function ProfileEditor({
   draft,
-  present = '',
+  present,
   onChange,
 }: {
   readonly draft: ProfileDraft;
-  readonly present?: string | undefined;
+  readonly present?: ManagedProfile | null;
   readonly onChange: (draft: ProfileDraft | null) => void;
 }) {
-  const { isNew } = draft;
+  const { scopes } = useSession();
+  const { isNew, merge } = draft;
+  const merges = present?.merge ?? false;
   const [name, tenant] = [draft.name.trim(), draft.tenant.trim()];
   const review = (close: () => void) => (
     <Review
       title={`${isNew ? 'Add' : 'Change'} ${name}?`}
       words={isNew ? ['Add the profile', 'Added the profile'] : ['Save', 'Saved the profile']}
-      plan={(context) => planDraft({ isNew, name, tenant }, context)}
+      plan={(context) => planDraft({ isNew, name, tenant, merge }, context)}
       onDone={() => {
         onChange(null);
         navigate(LINKS.profile(name));
@@ -36,7 +41,7 @@ export function ProfileEditor({
   return (
     <FormCard
       title={isNew ? 'The new profile' : 'Edit the profile'}
-      isChanged={isNew ? name !== '' : tenant !== present}
+      isChanged={isNew ? name !== '' : tenant !== (present?.tenant ?? '') || (merge ?? merges) !== merges}
       review={review}
       onDiscard={() => onChange(null)}
     >
@@ -57,6 +62,13 @@ export function ProfileEditor({
         value={draft.tenant}
         onInput={(text) => onChange({ ...draft, tenant: text })}
       />
+      {scopes.admin === true && (
+        <Check
+          label="Merge: add its user-data and vendor-data to earlier ones"
+          checked={merge ?? merges}
+          onChange={(next) => onChange({ ...draft, merge: next })}
+        />
+      )}
     </FormCard>
   );
 }

@@ -54,7 +54,7 @@ export function ProfilePage({ name }: { readonly name: string }) {
   return (
     <>
       <PageHead title={name} parent={['Profiles', LINKS.profiles]} actions={actions} />
-      {draft && <ProfileEditor draft={draft} present={profile?.tenant} onChange={setDraft} />}
+      {draft && <ProfileEditor draft={draft} present={profile} onChange={setDraft} />}
       <Warnings title="Guests may ignore a part of the boot files" of={profile?.warnings ?? []} />
       <Loaded read={read}>
         {() => (
@@ -88,7 +88,7 @@ export function ProfilePage({ name }: { readonly name: string }) {
   );
 }
 
-function Details({ of: { name, tenant, hosts } }: { readonly of: ManagedProfile }) {
+function Details({ of: { name, tenant, merge, hosts } }: { readonly of: ManagedProfile }) {
   const { client } = useSession();
   const [cursors, setCursors] = useState<readonly string[]>([]);
   const cursor = cursors.at(-1);
@@ -112,6 +112,7 @@ function Details({ of: { name, tenant, hosts } }: { readonly of: ManagedProfile 
       <Facts
         rows={[
           ['Tenant', tenant && <Text key="tenant" of={tenant} />],
+          ['Merge', merge ? 'Its files add to those of earlier profiles.' : null],
           ['Data', <DataLink key="data" path={profilePathOf(name)} />],
           [
             'Networks',

@@ -67,8 +67,8 @@ export function filesOf(actual: ActualState, exclude: readonly string[]): Folder
   const profileHasFile = fileNamesAmong([...actual.profiles.keys(), ...BOOT_FILES]);
   // A profile with the name of a boot file gets no files of its own: cloud-init/profiles/user-data would be its folder,
   // and also a boot file of a host called "profiles".
-  for (const { name, tenant = '' } of actual.profiles.values())
-    add('profiles', name, { tenant }, profileHasFile(name));
+  for (const { name, tenant = '', merge } of actual.profiles.values())
+    add('profiles', name, { tenant, ...(merge && { merge }) }, profileHasFile(name));
   const ranges = [...actual.ranges].map(([range, grant]): Entry => [range, grantFields(grant)]);
   const networks = [...actual.networks].map(([name, { name: _, ...settings }]): Entry => [name, settings]);
   for (const [name, entries] of Object.entries({ ...others, addresses, ranges, networks }))

@@ -446,7 +446,12 @@ function changedSettings(
   { networks, ...others }: HostSettings,
   { record, addresses }: { readonly record: ManagedHost | null; readonly addresses: readonly string[] },
 ): HostSettings {
-  const actual = new Map(Object.entries({ ...mapMembers(() => ''), ...settingsOfHost(record) }));
+  const actual = new Map(
+    Object.entries({
+      ...mapMembers(({ type }) => (type === 'switch' ? false : '')),
+      ...settingsOfHost(record),
+    }),
+  );
   return {
     ...Object.fromEntries(
       Object.entries(others).filter(([field, value]) => !isDeepStrictEqual(value, actual.get(field))),

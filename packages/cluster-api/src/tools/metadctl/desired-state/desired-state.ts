@@ -30,6 +30,7 @@ export interface DesiredHost extends PartialGrant {
 
 export interface DesiredProfile extends Pick<DesiredHost, 'cloudInit'> {
   readonly tenant?: string | undefined;
+  readonly merge?: boolean | undefined;
 }
 
 /** The name of the folder with the boot files. In `exclude`, this word stands for all boot files. */

@@ -154,8 +154,8 @@ export function addItem(
   };
   if (section === 'networks') add(desired.networks, parseNetwork, check(NETWORK, part));
   else if (section === 'profiles') {
-    const [{ tenant, cloudInit, data }, path] = [check(PROFILE, part), profilePathOf(written)];
-    add(desired.profiles, parseProfileName, { tenant, cloudInit: readFiles(path, cloudInit) });
+    const [{ tenant, merge, cloudInit, data }, path] = [check(PROFILE, part), profilePathOf(written)];
+    add(desired.profiles, parseProfileName, { tenant, merge, cloudInit: readFiles(path, cloudInit) });
     if (data) addData(desired, path, partOf(part, 'data'));
   } else if (section === 'hosts') {
     const { addresses, macs, mapping: _, rules: __, cloudInit, data, ...settings } = check(HOST, part);

@@ -92,7 +92,9 @@ const IDENTITY = z
   })
   .pipe(HOST_IDENTITY as z.ZodType<HostIdentity, { audiences: string[] }>);
 
-const MEMBERS = mapMembers(({ type }) => (type === 'session' ? SESSION : MEMBER_SCHEMAS[type])) as {
+const MEMBERS = mapMembers(({ type }) =>
+  type === 'session' ? SESSION : type === 'switch' ? SWITCH : MEMBER_SCHEMAS[type],
+) as {
   [Name in keyof HostMembers]-?: z.ZodType<Exclude<HostMemberChanges[Name], undefined>>;
 };
 
@@ -103,7 +105,10 @@ export const HOST_SETTINGS = {
   identity: orNull(IDENTITY),
 } satisfies Schemas<ManagedHost, 'host'>;
 
-export const PROFILE_SETTINGS = { tenant: MEMBERS.tenant } satisfies Schemas<ManagedProfile, 'profile'>;
+export const PROFILE_SETTINGS = { tenant: MEMBERS.tenant, merge: SWITCH } satisfies Schemas<
+  ManagedProfile,
+  'profile'
+>;
 
 export const RANGE_SETTINGS = {} satisfies Schemas<ManagedRange, 'range'>;
 

@@ -13,7 +13,14 @@ import { type ManageSession, type ProgramOptions, withClient } from '../framewor
 import { type PlannedWrite, writeCommand, writeRetrying } from '../framework/write.ts';
 import { planBoot, withSeedKey } from './cloud-init.ts';
 import { describeLabel, readHost } from './find-host.ts';
-import { addHostOptions, expectUsable, type HostFlags, readOwners, settingsOf } from './host-flags.ts';
+import {
+  addHostOptions,
+  expectMerge,
+  expectUsable,
+  type HostFlags,
+  readOwners,
+  settingsOf,
+} from './host-flags.ts';
 import { readProfiles } from './profiles.ts';
 import { addressesToReach, warningsOfUnreached } from './unreached-networks.ts';
 
@@ -55,6 +62,7 @@ async function planAddition(
 ): Promise<PlannedWrite> {
   const before = await readHost(name, session);
   expectUsable(flags, before);
+  await expectMerge(flags, session);
   expectSameTenant(flags, before);
   const profiles = await readProfiles(flags.profile, session);
   const hostHasAddress = (address: string) => before.addressGrants.some((one) => one.address === address);

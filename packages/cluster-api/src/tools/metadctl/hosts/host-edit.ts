@@ -16,6 +16,7 @@ import { type SelectedHost, selectExistingHost } from './find-host.ts';
 import { REMOVE_RULE } from './grant-flags.ts';
 import {
   addHostOptions,
+  expectMerge,
   expectUsable,
   type HostFlags,
   REMOVE_FILE_OPTION,
@@ -108,6 +109,7 @@ async function planEdit(
 ): Promise<PlannedWrite> {
   const { host: before } = selected;
   expectUsable(flags, before);
+  await expectMerge(flags, session);
   const copiedGrant = grantToCopy(selected, flags.like);
   const edit = (grant: Grant) => editGrant(withSeedKey(copiedGrant ?? grant, before, files), flags);
   const replaced = replacedBy(selected, flags.address);

@@ -1,4 +1,4 @@
-import { byKind, MAX_HOST_ADDRESSES, networkNameOf } from '@metad/kv-store/internal';
+import { byKind, MAX_HOST_ADDRESSES, MERGE_LEVEL, networkNameOf } from '@metad/kv-store/internal';
 import { BOOT_FILES } from '@metad/kv-store/internal/host-model';
 import type { BootFile, ManagedHost } from '@metad/metad-api/client';
 import { HOST_MEMBERS, mapMembers } from '@metad/metad-api/internal/host-members';
@@ -9,7 +9,7 @@ import type { Settings } from '../../shared/hosts/host-changes.ts';
 import { printable } from '../../shared/text.ts';
 import { collect, parseNetwork, parseProfiles } from '../framework/argument-parsers.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
-import { needsUpgrade } from '../framework/feature-level.ts';
+import { expectFeatures, needsUpgrade } from '../framework/feature-level.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { collectMeta, type MetaValues } from '../framework/meta-values.ts';
 import type { WriteFlags } from '../framework/write.ts';
@@ -23,6 +23,7 @@ export interface HostFlags extends WriteFlags, GrantFlags {
   readonly meta?: MetaValues;
   readonly instance_id?: string;
   readonly tenant?: string;
+  readonly merge?: boolean | undefined;
   readonly network?: readonly string[];
   /** The JWT audiences for which the host may get identity tokens. */
   readonly audience?: readonly string[];
@@ -57,6 +58,20 @@ export function sessionOption(flag: string, help: string): Option {
   return new Option(`${flag} <mode>`, help).choices(['off', 'reported', 'required', 'default']);
 }
 
+export function noMergeOption(): Option {
+  return new Option('--no_merge', 'Replace those files again, which is the default').implies({
+    merge: false,
+  });
+}
+
+/** Throws a CommandError if the cluster is too old for `--merge`. An old node would only call the field unknown. */
+export async function expectMerge(
+  { merge }: Pick<HostFlags, 'merge'>,
+  session: ManageSession,
+): Promise<void> {
+  if (merge) await expectFeatures([{ feature: '--merge', level: MERGE_LEVEL }], session);
+}
+
 export function addHostOptions(command: Command): Command {
   addGrantOptions(command)
     .option(...CLOUD_INIT_OPTION)
@@ -72,9 +87,12 @@ export function addHostOptions(command: Command): Command {
     );
   for (const [, { type, flag, argument, help }] of HOST_MEMBERS)
     command.addOption(
-      type === 'session' ? sessionOption(flag, help) : new Option(`${flag} <${argument}>`, help),
+      type === 'session'
+        ? sessionOption(flag, help)
+        : new Option(type === 'switch' ? flag : `${flag} <${argument}>`, help),
     );
   return command
+    .addOption(noMergeOption())
     .option(
       '--network <network>',
       'Network in which a DHCP hook may bind an address to it (repeatable)',
@@ -128,8 +146,9 @@ export function settingsOf(
   { record }: Host,
 ): Settings {
   const { network } = flags;
-  const members = mapMembers(({ type, flag }) => {
+  const members = mapMembers(({ type, flag }, name) => {
     const given = Reflect.get(flags, flag.slice(2));
+    if (given === false && !record?.[name]) return undefined;
     return type === 'session' && given === 'default' ? null : given;
   });
   const networksOfAddresses = byKind(addressGrants.map(({ address }) => address)).addresses.map(

@@ -145,7 +145,10 @@ function formatRecord({ record }: Host, { last, vm }: Seen): string[] {
   const files = filesWithOrigins(record.files, record.profileFiles);
   const members = Object.entries(membersOf(record)).map(([name, value]) => {
     const member = HOST_MEMBERS.find(([one]) => one === name)?.[1];
-    return [member?.row ?? member?.heading.toLowerCase() ?? printable(name), value] as const;
+    return [
+      member?.row ?? member?.heading.toLowerCase() ?? printable(name),
+      value === true ? 'yes' : String(value),
+    ] as const;
   });
   const networks = allNetworksOf(record);
   const { audiences = [], claims = [] } = identityFields(record.identity);

@@ -24,10 +24,16 @@ import {
 import { formatTable, withoutControls } from '../framework/output.ts';
 import { type PlannedWrite, type WriteFlags, writeCommand, writeRetrying } from '../framework/write.ts';
 import { planBootFiles, warningsOfFiles } from '../hosts/cloud-init.ts';
-import { CLOUD_INIT_OPTION, type HostFlags, REMOVE_FILE_OPTION } from '../hosts/host-flags.ts';
+import {
+  CLOUD_INIT_OPTION,
+  expectMerge,
+  type HostFlags,
+  noMergeOption,
+  REMOVE_FILE_OPTION,
+} from '../hosts/host-flags.ts';
 import { allProfiles, firstProfiles, readExistingProfile } from '../hosts/profiles.ts';
 
-interface SetFlags extends WriteFlags, Pick<HostFlags, 'cloud_init' | 'remove_file' | 'tenant'> {
+interface SetFlags extends WriteFlags, Pick<HostFlags, 'cloud_init' | 'remove_file' | 'tenant' | 'merge'> {
   readonly data?: string;
 }
 
@@ -36,8 +42,8 @@ const PROFILE = ['<profile>', 'Name of the profile, such as web', parseProfileNa
 const SET_NOTES = `
 Boot files reach only first boots. Hosts read the data at /self/profile.
 
-  metadctl profile set base --cloud-init vendor-data
-  metadctl host edit --prefix web- --profile base`;
+  metadctl profile set web --merge --cloud-init user-data
+  metadctl host edit --prefix web- --profile base,web`;
 
 /** `profile`: manages the boot files and the data that many hosts share. */
 export function profileCommand(options: ProgramOptions): Command {
@@ -51,6 +57,8 @@ function setCommand(options: ProgramOptions): Command {
     .argument(...PROFILE)
     .option(...CLOUD_INIT_OPTION)
     .option(...REMOVE_FILE_OPTION)
+    .option('--merge', 'Add its user-data and vendor-data to those of earlier profiles')
+    .addOption(noMergeOption())
     .option('--data <file>', 'Replace /profiles/NAME with this JSON or YAML file; - is standard input')
     .option('--tenant <name>', 'Its owner; giving it to a host of another one warns; empty for none')
     .addHelpText('after', SET_NOTES)
@@ -72,19 +80,20 @@ async function planSet(
   {
     files,
     data,
-    flags: { tenant, remove_file: removes },
+    flags: { tenant, merge, remove_file: removes },
   }: { files: BootFiles | null; data: Parsed | null; flags: SetFlags },
   session: ManageSession,
 ): Promise<PlannedWrite> {
   const { client, signal } = session;
   const state = await client.profiles.get(name, { signal });
   if (!state.found) await firstProfiles(session);
+  await expectMerge({ merge }, session);
   const [before, path] = [state.found ? state.value : null, profilePathOf(name)];
   const wanted = files || removes ? { ...files, removes } : null;
   const stored = await readStoredFiles(path, wanted ? before?.files : [], session);
   const boot = wanted && planBootFiles(path, { record: null, stored }, wanted);
   const plan = {
-    ...planProfile({ name, before, version: state.version }, { tenant, boot }),
+    ...planProfile({ name, before, version: state.version }, { tenant, merge, boot }),
     warnings: files === null ? [] : warningsOfFiles('profile', stored, files),
   };
   return data === null ? plan : withData(plan, path, valuesAt(path, data), session);
@@ -122,8 +131,8 @@ function removeCommand(options: ProgramOptions): Command {
 
 const HEADINGS = ['NAME', 'HOSTS', 'TENANT', 'BOOT FILES'];
 
-function cellsOf({ name, hosts, tenant = '-', files }: ManagedProfile): string[] {
-  return [name, String(hosts), tenant, files.join(' ') || '-'].map(printable);
+function cellsOf({ name, hosts, tenant = '-', files, merge }: ManagedProfile): string[] {
+  return [name, String(hosts), tenant, (files.join(' ') || '-') + (merge ? ' (merge)' : '')].map(printable);
 }
 
 function listCommand(options: ProgramOptions): Command {

@@ -18,22 +18,28 @@ export function withProfileKey(grant: Grant, profiles: readonly string[] = []): 
  */
 export function planProfile(
   { name, before, version }: { name: string; before: ManagedProfile | null; version: number },
-  wanted: { readonly tenant?: string | undefined; readonly boot?: BootChange | null } | null,
+  wanted: {
+    readonly tenant?: string | undefined;
+    readonly merge?: boolean | undefined;
+    readonly boot?: BootChange | null;
+  } | null,
 ): BatchPlan {
   const [place, path] = [`profile ${name}`, `/${name}`];
   const target = targetOf('/v1/profiles', path);
   const conditions = [
     { tree: 'profile', path, ...(before ? { version } : { absent: true as const }) } as const,
   ];
-  const { tenant = before?.tenant, boot } = wanted ?? {};
+  const { tenant = before?.tenant, merge = before?.merge, boot } = wanted ?? {};
+  const present = { tenant: before?.tenant, merge: before?.merge };
   const differences = wanted
-    ? [...recordDifferences(place, { tenant: before?.tenant }, { tenant }), ...(boot?.differences ?? [])]
-    : recordDifferences(place, { tenant: before?.tenant, files: before?.files }, {});
+    ? [...recordDifferences(place, present, { tenant, merge }), ...(boot?.differences ?? [])]
+    : recordDifferences(place, { ...present, files: before?.files }, {});
   if (before === null) differences.unshift({ kind: 'record', place, from: null, to: profilePathOf(name) });
   if (wanted === null) differences.unshift({ kind: 'record', place, from: profilePathOf(name), to: null });
   // Only what changes is sent, because boot files need the scope `admin`.
   const value = {
     ...(tenant !== undefined && tenant !== before?.tenant && { tenant }),
+    ...(merge !== undefined && merge !== (before?.merge ?? false) && { merge }),
     ...(boot?.cloudInit !== undefined && boot.differences.length > 0 && { cloudInit: boot.cloudInit }),
   };
   return {
