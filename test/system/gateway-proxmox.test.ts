@@ -192,6 +192,16 @@ test('after a reboot, the guard is there before the bridge', async () => {
   expect(await waitUntil(() => run('ask vm113'), 'an answer')).toBe('web-3');
 });
 
+test('a VM whose cloud-init drive lacks the snippet is shown with the remedy', async () => {
+  const untilShown = (lines: RegExp) =>
+    waitUntil(async () => lines.test(await metadctl('host', 'show', 'web-3')), `${lines}`);
+  await run('qm stop 113; qm set 113 --ide2 local:vm-113-cloudinit,media=cdrom; power 113');
+  await untilStatus(/^tap113i0 .* will never ask .*drives\.md/m);
+  await untilShown(/drive: +lacks the snippet.*drives\.md/);
+  await run(commandsIn('docs/operations/drives.md', '## On Proxmox').join('').replace('9000', '113'));
+  await untilShown(/drive: +has the snippet.*\n +reboot: +safe/);
+});
+
 describe('with enrollment', () => {
   const get = (id: number, path: string): Promise<string> =>
     run(`on vm${id} curl -sS --fail-with-body -m 60 http://169.254.169.254${path}`);

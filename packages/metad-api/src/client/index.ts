@@ -33,7 +33,7 @@ export type {
   StateCounts,
   StateFilter,
 } from './delivery-states.ts';
-export type { HostCondition, HostVm, RebootState } from './delivery-vms.ts';
+export type { DriveState, HostCondition, HostVm, RebootState } from './delivery-vms.ts';
 export type {
   AccessRule,
   Batch,

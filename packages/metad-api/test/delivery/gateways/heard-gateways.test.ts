@@ -85,3 +85,33 @@ test('of two VMs with one NIC, the one at risk counts', async () => {
   await second.report([]);
   expect(await vmOf()).toMatchObject({ gateway: 'hv', reboot: 'safe' });
 });
+
+test.each([
+  [undefined, { product: '' }, 'at-risk'],
+  ['snippet', { product: '' }, 'safe'],
+  ['plain', { product: '' }, 'safe'],
+  ['unknown', { product: '' }, 'unknown'],
+  ['of a later release', { product: '' }, 'unknown'],
+  ['unknown', { product: 'OpenStack Nova' }, 'safe'],
+  ['snippet', { product: '', noCloud: true }, 'unknown'],
+  ['snippet', undefined, 'unknown'],
+])('with the drive %s and the SMBIOS data %j, a reboot is %s', async (drive, smbios, reboot) => {
+  const { vmOf, gateway } = await open();
+  await gateway.report([guideVm(NIC, { drive, smbios })]);
+  expect(await vmOf()).toMatchObject({ reboot });
+});
+
+test.each([
+  ['snippet', 'off', 200],
+  ['unknown', 'off', 200],
+  ['snippet', 'required', 409],
+  [undefined, 'off', 409],
+])(
+  'with the drive %s and session tokens %s, a boot report with another id gets %i',
+  async (drive, session, status) => {
+    const { node, gateway } = await open();
+    await node.write('PUT', '/v1/networks/red', { reports: true, session });
+    await gateway.report([guideVm(NIC, { drive })]);
+    expect(await gateway.phoneHome(NIC, 'instance_id=of-the-drive')).toBe(status);
+  },
+);
