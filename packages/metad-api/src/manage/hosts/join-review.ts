@@ -1,7 +1,7 @@
 import type { Operations } from '@metad/kv-store';
 import { JOINED_FILES, profileNameOf, profilePathOf, type RegistryView } from '@metad/kv-store/internal';
 import { findJoinObstacle } from '../../boot/user-data/join.ts';
-import { badRequest, type Problem } from '../../http/problem.ts';
+import { badRequest, type Checked, ok, refuse } from '../../http/problem.ts';
 import { quote } from '../../render/quote.ts';
 import type { Steps } from '../../steps.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
@@ -18,7 +18,7 @@ export function mayJoinFiles(one: Operations[number]): boolean {
 }
 
 /** Must run before the write. */
-export function* findJoinProblem(operations: Operations, feed: ChangeFeed): Steps<Problem | null> {
+export function* reviewJoins(operations: Operations, feed: ChangeFeed): Steps<Checked<null>> {
   const review = new JoinReview(operations);
   const read = <T>(use: (registry: RegistryView) => T) => feed.read((view) => use(view.registry()));
   for (const one of operations) {
@@ -29,14 +29,14 @@ export function* findJoinProblem(operations: Operations, feed: ChangeFeed): Step
       one.type === 'putProfile' && read((registry) => review.mayAffectHosts(registry, owner));
     for (let after: string | undefined; owners.length > 0; after = owners.at(-1)) {
       const [message] = read((registry) => owners.flatMap((name) => review.faultsOf(registry, name)));
-      if (message !== undefined) return badRequest(message);
+      if (message !== undefined) return refuse(badRequest(message));
       yield;
       owners = checksHosts
         ? read((registry) => registry.hostsBy('user', one.name, { after, limit: HOSTS_PER_STEP }))
         : [];
     }
   }
-  return null;
+  return ok(null);
 }
 
 class JoinReview {

@@ -41,7 +41,7 @@ import type { TreeKind } from '../commands/tree-commands.ts';
 import { findBootChanges, mayChangeBoot } from '../hosts/booted-guests.ts';
 import { withoutPresentModes } from '../hosts/host-permissions.ts';
 import { isReviewed, reviewHosts } from '../hosts/host-review.ts';
-import { findJoinProblem, mayJoinFiles } from '../hosts/join-review.ts';
+import { mayJoinFiles, reviewJoins } from '../hosts/join-review.ts';
 import { findLaterPart, withoutEmptyLaterParts } from '../hosts/level.ts';
 import { mayAffectNextVms, warningsOfNextVms } from '../hosts/next-vms.ts';
 import { findNewTenants, type NewTenants } from '../isolation/foreign-profiles.ts';
@@ -185,10 +185,8 @@ async function checkAndPropose(c: PortContext, plan: WritePlan, parts: ManagePar
       ? parts.feed.read((view) => reviewHosts(view, operations))
       : ok({ operations, warnings: [] });
   if (reviewed.type === 'problem') return reviewed.problem;
-  const joinProblem = operations.some(mayJoinFiles)
-    ? await inTurns(findJoinProblem(operations, parts.feed))
-    : null;
-  if (joinProblem !== null) return joinProblem;
+  const joins = operations.some(mayJoinFiles) ? await inTurns(reviewJoins(operations, parts.feed)) : null;
+  if (joins?.type === 'problem') return joins.problem;
   const command = writeOf(reviewed.value.operations, {
     author: authorOf(request, headers['x-metad-author']),
     idempotencyKey,
