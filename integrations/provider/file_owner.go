@@ -45,6 +45,7 @@ func (o fileOwner) withSharedAttributes(attributes map[string]schema.Attribute) 
 		"boot_files_wo":        schema.MapAttribute{Optional: true, WriteOnly: true, ElementType: types.StringType, Description: "Like boot_files, but in neither the state nor the plan"},
 		"boot_files_base64_wo": schema.MapAttribute{Optional: true, WriteOnly: true, ElementType: types.StringType, Description: "Like boot_files_base64, but in neither the state nor the plan"},
 		"boot_files_sha256":    schema.MapAttribute{Computed: true, ElementType: types.StringType, Description: "The SHA-256 checksum of each boot file, by name"},
+		"merge":                schema.BoolAttribute{Optional: true, Description: "Whether its user-data and vendor-data add to those of earlier profiles, instead of replacing them. Without this attribute, the setting is left to others"},
 		hiddenAttributeName:    hiddenAttribute,
 	})
 	return attributes
@@ -91,6 +92,9 @@ func (o fileOwner) plan(config, prior object, a adopted) (computed object, warni
 		return computed, nil, nil
 	}
 	subject := place{o.tree, asString(prior["name"])}
+	if config["merge"] == nil && prior["merge"] == true {
+		warnings = append(warnings, fmt.Sprintf("%s still merges its boot files; to end that, set merge = false", subject))
+	}
 	if a.keepsFiles(config) && len(asObject(prior[checksumsAttributeName])) > 0 {
 		computed[checksumsAttributeName] = prior[checksumsAttributeName]
 		warnings = append(warnings, fmt.Sprintf("%s keeps its imported boot files; to remove them, set boot_files = {}", subject))
@@ -109,6 +113,9 @@ func (o fileOwner) readContent(ctx context.Context, api *client.Manage, prior ob
 	err := o.readBootFiles(ctx, api, prior, record)
 	if err != nil {
 		return nil, err
+	}
+	if prior["merge"] != nil {
+		record.attributes["merge"] = record.document["merge"] == true
 	}
 	if prior["data"] != nil {
 		if record.data, err = readTree(ctx, api, path); err != nil {
@@ -197,6 +204,14 @@ func addFiles(c change, files bootFiles, document object) {
 	}
 }
 
+// addMerge sends only a change, because a node of an older release refuses the member.
+func addMerge(c change, document object) {
+	present := c.before != nil && c.before.document["merge"] == true
+	if wanted, isSet := c.config["merge"].(bool); isSet && wanted != present {
+		document["merge"] = wanted
+	}
+}
+
 func (o fileOwner) preview(w plannedWrite, add recordAdder) client.Write {
 	var b batch
 	c := change{key: asString(w.config["name"]), config: w.config, wanted: w.wanted}
@@ -207,7 +222,7 @@ func (o fileOwner) preview(w plannedWrite, add recordAdder) client.Write {
 		}
 	} else if !w.isNew {
 		// A preview does not read the record, so the lists of the state stand in for the stored ones.
-		c.before = &remote{attributes: w.prior, document: object{"macs": w.prior["macs"], "profiles": w.prior["profiles"]}}
+		c.before = &remote{attributes: w.prior, document: object{"macs": w.prior["macs"], "profiles": w.prior["profiles"], "merge": w.prior["merge"]}}
 	}
 	// Ignore both errors. The plan has already refused invalid files, and `add` fails only for items that the state lacks.
 	files, _ := bootFilesOf(w.config)

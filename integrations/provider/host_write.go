@@ -59,6 +59,7 @@ func hostDocument(c change, files bootFiles) object {
 		document["identity"] = c.wanted["identity"]
 	}
 	addFiles(c, files, document)
+	addMerge(c, document)
 	// With files, always send the id, so that the node refuses a meta-data file with a different id. Without files, omit an unchanged
 	// id: it would override the id that the host may get from a `cloud-init` branch in its mapping.
 	if id := c.wanted["instance_id"]; id != nil && (id != before["instance_id"] || document["cloudInit"] != nil) {

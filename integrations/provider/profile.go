@@ -58,6 +58,7 @@ func addProfile(c change, files bootFiles, b *batch) error {
 		document["tenant"] = c.wanted["tenant"]
 	}
 	addFiles(c, files, document)
+	addMerge(c, document)
 	b.add("put", profiles.route+c.key, document)
 	return nil
 }

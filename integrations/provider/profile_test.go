@@ -65,3 +65,17 @@ func TestAProfileOwnsItsData(t *testing.T) {
 	plan.plan(&instance{kind: dataKind, config: dataAt("/profiles/web/port")})
 	expectText(t, "data below it", plan.errors, `overlaps with the profile "web"`)
 }
+
+func TestMergeIsSentOnlyIfItChanges(t *testing.T) {
+	for _, c := range []struct {
+		stored, configured any
+		sent               string
+	}{{nil, true, `"merge":true,`}, {true, false, `"merge":false,`}, {true, nil, ""}, {nil, false, ""}} {
+		node := newCannedNode(t, object{"/v1/profiles/web": object{"merge": c.stored}})
+		profile, plan := &instance{kind: profileKind, config: object{"name": "web", "tenant": "shop", "merge": c.configured}}, start(t, node)
+		plan.importAs(profile, "web")
+		plan.plan(profile)
+		start(t, node).apply(profile)
+		expectText(t, "the apply", node.written(), `"value":{`+c.sent+`"tenant":"shop"}`)
+	}
+}

@@ -32,7 +32,7 @@ import { measureLearners } from './suites/learners.ts';
 import { measureMemory } from './suites/memory.ts';
 import { measureOperator } from './suites/operator.ts';
 import { measureOverwrites } from './suites/overwrites.mjs';
-import { measureProfiles } from './suites/profiles.ts';
+import { measureMergedProfiles, measureProfiles } from './suites/profiles.ts';
 import { measureReads } from './suites/read.mjs';
 import { measureRegistrations } from './suites/register.ts';
 import { measureTree } from './suites/tree.mjs';
@@ -58,6 +58,7 @@ const SUITES = {
   read: measureReads,
   fleet: measureFleet,
   profiles: measureProfiles,
+  merge: measureMergedProfiles,
   waits: measureWaits,
   tree: measureTree,
   large: measureLargeValues,
@@ -101,6 +102,7 @@ suites (default: ${DEFAULT_SUITES.join(', ')})
   fleet       reads and long polls of up to 100,000 hosts, compared with node:http, and yunify-metad and etcd on the PATH
   profiles    100,000 hosts in one profile: a change of its user-data, the size of the state, and the CPU of a first boot,
               compared with hosts that have their own copies
+  merge       the CPU of a first boot from three profiles that add up, compared with one file of that size
   waits       10,000 waiting requests, compared with a node:http server
   tree        reads and writes with up to a million leaves; a restart and a new learner with all of them
   large       11,000 small values written beside 28 values of 1 MB, compared with the same alone

@@ -41,6 +41,7 @@ const TABLES = {
   first: ['first GET /self', 'kept connections', 'new connections', 'CPU of a first read'],
   fleet: ['GET /self, JSON', 'one change answers', "cloud-init's crawl"],
   profiles: ['a change of user-data', "the node's CPU", 'the state', 'After each change'],
+  merge: ["the node's CPU"],
   identity: ['identity tokens', 'RS256, a learner', 'during ES256', 'comparison'],
   memory: ['An empty node has', 'hosts', '1000 hosts'],
   ...(whyNoReleases() === null && { release: ['peak RSS', 'CPU of a cached read', 'time of a backup'] }),

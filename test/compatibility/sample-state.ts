@@ -176,6 +176,8 @@ async function writeProfiles(node: Node): Promise<void> {
     enrollFqdn: true,
     tenant: 'red',
   });
+  await write('PUT', `/v1/profiles/${CLIENT}`, { merge: true });
+  await write('PATCH', '/v1/hosts/shared', { merge: true, cloudInit: { 'user-data': '#!/bin/sh\n' } });
   await write('PUT', '/v1/profiles/gone', { cloudInit });
   await write('DELETE', '/v1/profiles/gone');
 }

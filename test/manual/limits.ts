@@ -62,6 +62,11 @@ const HOSTS: readonly Row[] = [
   ['addresses, or networks, of a host', count(REGISTRY, 'MAX_HOST_ADDRESSES'), '400'],
   ['profiles of a host', count(REGISTRY.replace('registry', 'profile'), 'MAX_HOST_PROFILES'), '400'],
   [
+    'a boot file that is merged, unpacked',
+    `${size('metad-api/boot/user-data/join', 'MAX_JOINED_BYTES')}, ${count('metad-api/boot/user-data/faults', 'MAX_PARTS')} parts`,
+    '400',
+  ],
+  [
     'keys and rules that one write gives to hosts',
     `${count(REGISTRY, 'MAX_HOST_ROWS')}, with ${size(REGISTRY, 'MAX_HOST_CHARACTERS')}`,
     '413',

@@ -20,7 +20,7 @@ test('metadctl turns merge on and off, shows the parts, and keeps it in an expor
   expect(await site.must(`apply ${folder} --yes`)).toContain('Nothing to change');
 
   expect(await site.must('profile set web --no-merge --dry-run')).toContain('1 host');
-  expect(await site.must('host edit web-1 --no-merge --dry-run')).toContain('1 host');
+  expect(await site.must('host edit web-1 --no-merge --dry-run')).toMatch(/profile web \+ its own.*1 host/s);
   await site.must('profile set web --no-merge --yes');
   expect(await served()).toEqual(['own', 'web']);
   await site.must('host edit web-1 --no-merge --yes');

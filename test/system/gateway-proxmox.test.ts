@@ -222,7 +222,7 @@ describe('with enrollment', () => {
   test("the guide's clone gets the profile of its tag", async () => {
     await machines.run(OPERATOR, commandsIn(GUIDE, '## Clone a template on Proxmox').join(''));
     await run('configure 120');
-    expect(await boot(120)).toMatch(/"db-1".*WORKERS=4.*mkdir \/srv\/db/s);
+    expect(await boot(120)).toMatch(/"db-1".*mkdir \/srv\/db.*WORKERS=4/s);
   });
 
   test('a tag that the network does not list gets nothing', async () => {

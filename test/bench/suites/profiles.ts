@@ -52,11 +52,7 @@ export async function measureProfiles({ dir, passes, scale }: SuiteOptions): Pro
     { name: 'a profile', port: shared.port, child: shared.child },
     { name: 'own files', port: copied.port, child: copied.child },
   ];
-  const part = (pass: number) => ({
-    hosts: { from: pass * size, count: size },
-    question: BOOT,
-    seconds: null,
-  });
+  const part = (pass: number) => bootsOf(pass, size);
   await warmUp(servers, part(passes));
   const cpuMs = await measureBoots(servers, repeated(passes, part));
 
@@ -78,6 +74,50 @@ export async function measureProfiles({ dir, passes, scale }: SuiteOptions): Pro
   );
   console.log('After each change, the next request for user-data got the new file.\n');
   for (const { child } of servers) await end(child, 'SIGTERM');
+}
+
+/** Compares first boots from three profiles that add up with boots from one profile that has the same bytes. */
+export async function measureMergedProfiles({ dir, passes, scale }: SuiteOptions): Promise<void> {
+  const [merged, single] = [
+    await FleetNode.start(join(dir, 'merged')),
+    await FleetNode.start(join(dir, 'single')),
+  ];
+  const size = Math.ceil((BOOTING_HOSTS * scale) / (passes + 1));
+  const hosts = { from: 0, count: size * (passes + 1) };
+  const profiles = ['base', 'site', 'web'];
+  for (const [i, name] of profiles.entries())
+    await send('PUT', `${urlOf(merged.manage)}/v1/profiles/${name}`, { cloudInit: filesOf(i), merge: true });
+  await merged.register(hosts, hostWith({ profiles }));
+  const boot = await fetch(urlOf(merged.port) + USER_DATA, { headers: { 'X-Forwarded-For': sourceOf(0) } });
+  const joined = await boot.text();
+  if (!profiles.every((_, i) => joined.includes(`release ${i}`))) throw new Error('a boot lacks a profile');
+  await send('PUT', urlOf(single.manage) + PROFILE, { cloudInit: { 'user-data': joined } });
+  await single.register(hosts, hostWith({ profiles: ['web'] }));
+
+  const servers: Server[] = [
+    { name: 'three profiles', port: merged.port, child: merged.child },
+    { name: 'one profile', port: single.port, child: single.child },
+  ];
+  await warmUp(servers, bootsOf(passes, size));
+  const [three = 0, one = 0] = await measureBoots(
+    servers,
+    repeated(passes, (pass) => bootsOf(pass, size)),
+  );
+  printTable(
+    [`${joined.length} bytes of user-data`, ...servers.map(({ name }) => name), 'ratio', 'goal'],
+    [
+      [
+        "the node's CPU for a first boot, ms",
+        ...[three, one, three / one].map((value) => digits(value, 2)),
+        'at most 1.1',
+      ],
+    ],
+  );
+  for (const { child } of servers) await end(child, 'SIGTERM');
+}
+
+function bootsOf(pass: number, size: number) {
+  return { hosts: { from: pass * size, count: size }, question: BOOT, seconds: null };
 }
 
 /**

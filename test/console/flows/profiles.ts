@@ -10,6 +10,26 @@ export function profileFlows(stage: Stage): void {
     await tab.submit(action);
   };
 
+  test('lets a profile and a host add to earlier files, and shows the parts', async () => {
+    const { client, tab } = stage;
+    const having = (word: string) => ({ cloudInit: { 'user-data': `#cloud-config\nruncmd: [${word}]\n` } });
+    const profiles = ['lower', 'upper'];
+    for (const name of profiles) await client.profiles.put(name, having(name));
+    await client.hosts.put('stacked', { addresses: ['10.42.0.1'], profiles, ...having('own') });
+    for (const [noun, name] of [
+      ['profile', 'upper'],
+      ['host', 'stacked'],
+    ]) {
+      await tab.go(`#/${noun}s/${name}`);
+      await tab.button(`Edit ${noun}`).click();
+      await tab.page.getByLabel(/^Merge:/).check();
+      await save('Save', `merge of ${noun} ${name}`);
+    }
+    for (const word of [...profiles, 'own'])
+      await tab.region('Boot files').getByText(`runcmd: [${word}]`).waitFor();
+    await tab.expectAccessible();
+  });
+
   test('pages through all hosts of a profile', async () => {
     const { client, tab } = stage;
     await client.profiles.put('many', {});

@@ -41,6 +41,7 @@ def consume(user_data):
             subp.runparts(folder)
         except RuntimeError as error:
             complaints.append(str(error))
+    return json.loads(json.dumps(values, default=str, skipkeys=True), parse_constant=str)
 
 
 logging.getLogger().addHandler(Listener(logging.WARNING))
@@ -53,9 +54,10 @@ for file in files:
     shutil.rmtree(CLOUD, ignore_errors=True)
     util.write_file(EFFECTS, "")
     complaints.clear()
+    config = None
     try:
-        consume(base64.b64decode(file))
+        config = consume(base64.b64decode(file))
     except Exception as error:
         complaints.append(repr(error))
     with open(EFFECTS, errors="replace") as effects:
-        print(json.dumps({"effects": effects.read().splitlines(), "complaints": complaints}), file=results, flush=True)
+        print(json.dumps({"effects": effects.read().splitlines(), "config": config, "complaints": complaints}), file=results, flush=True)

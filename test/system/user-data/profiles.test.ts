@@ -33,7 +33,7 @@ test('two virtual machines boot from the profiles of the guide, each with its ow
   for (const { name, mac, address, source, workers } of MACHINES) {
     const boot = bootCommand({ root, disk: `${folder}/disk`, source, mac });
     await terminals.start(`${boot} -monitor tcp:127.0.0.1:${MONITOR_PORT},server,nowait`, ' finished at ');
-    // Only vendor-data has the key.
+    // Only the profile base has the key.
     const login = loginCommand(`${folder}/key`, address);
     await terminals.untilSuccess(`${login} test -e /run/cloud-init/result.json`);
     expect(await terminals.run(`${login} 'hostname; cat /etc/shop.env'`)).toBe(`${name}\nWORKERS=${workers}`);

@@ -7,7 +7,7 @@ test('each later member is a described text, with a feature level at which the s
   for (const [name, { type, since, description }] of HOST_MEMBERS) {
     expect(since === undefined, name).toBe(['instanceId', 'tenant', 'session'].includes(name));
     if (since === undefined) continue;
-    expect([type, typeof description], name).toEqual(['text', 'string']);
+    expect([type, typeof description], name).toEqual([name === 'merge' ? 'switch' : 'text', 'string']);
     expect(since.level, name).toBeGreaterThanOrEqual(HOST_TEXTS_LEVEL);
     expect(since.level, name).toBeLessThanOrEqual(MAX_FEATURE_LEVEL);
   }

@@ -1,5 +1,5 @@
 import { type ContentCommand, version, writeOf } from '@metad/kv-store';
-import { PROFILES_LEVEL } from '@metad/kv-store/internal';
+import { MERGE_LEVEL } from '@metad/kv-store/internal';
 import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { isLong } from '../../../../test/effort.ts';
@@ -100,7 +100,7 @@ test.for([...WORLDS, FIELDS])('$name: a cached response equals a new read of its
         createMetadApps({ barrierSpacingMs: 0, replica, settings, clock: new ManualClock() }),
       );
       try {
-        replica.applyAll([{ type: 'setFeatureLevel', level: PROFILES_LEVEL }]);
+        replica.applyAll([{ type: 'setFeatureLevel', level: MERGE_LEVEL }]);
         replica.applyAll(start.map((command) => writeOf([command])));
         for (const { commands, publication, clients, isOnlySelf } of steps) {
           if (publication === 'late') replica.holdBack();

@@ -1,6 +1,7 @@
 import { BlockList, isIP } from 'node:net';
 import type { AccessRule, Leaf, StateView } from '@metad/kv-store';
 import type { Grant } from '@metad/kv-store/internal';
+import { joinFiles } from '../../src/boot/user-data/join.ts';
 import { NOT_FOUND } from './test-node.ts';
 
 // What a client sees, computed from the whole stored state. It shares no code with `src/view`.
@@ -48,8 +49,11 @@ export function naiveView(view: StateView, client: string, isTraced = false): Na
   }
   const owners = host === undefined ? [] : [...profiles, host];
   const hasFiles = owners.some((owner) => registry.files(owner).length > 0);
-  const userData =
-    owners.flatMap((owner) => registry.file(owner, 'user-data')?.toString() ?? []).at(-1) ?? '';
+  const stack = owners.reduce<Buffer[]>((earlier, owner) => {
+    const file = registry.file(owner, 'user-data');
+    return file === undefined ? earlier : [...(registry.merges(owner) ? earlier : []), file];
+  }, []);
+  const userData = joinFiles('user-data', stack)?.toString() ?? '';
   const at = (path: string): Node => {
     if (path === '/latest/user-data') {
       if (hasFiles) return userData;

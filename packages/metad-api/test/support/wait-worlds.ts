@@ -177,13 +177,13 @@ const profileTarget = oneOf('/a /profiles /profiles/q');
 const profileRulePath = oneOf('/ /a /profiles /profiles/p /profiles/*/b /*/q/d /profiles/q/b/c');
 const bootFiles = fc.uniqueArray(
   fc.oneof(
-    fc.tuple(oneOf('user-data user-data vendor-data'), oneOf('one two three').map(btoa)),
+    fc.tuple(oneOf('user-data user-data vendor-data'), oneOf('#!one #!two #!three other').map(btoa)),
     fc.tuple(fc.constant('meta-data'), fc.constantFrom('zone: a', 'zone: b', 'role: c').map(btoa)),
   ),
   { selector: ([file]) => file, maxLength: 2 },
 );
 const putProfile = (name: Texts): Commands =>
-  fc.record({ type: fc.constant('putProfile'), name, files: bootFiles });
+  fc.record({ type: fc.constant('putProfile'), name, files: bootFiles, merge: fc.boolean() });
 const put = {
   type: fc.constant('putHost' as const),
   creates: fc.constant(true),
@@ -210,6 +210,8 @@ export const PROFILES: World = {
   command: fc.oneof(
     often(4, dataChanges(fc.oneof(profilePath, profilePath, oneOf('/a/b')))),
     often(4, putProfile(profile)),
+    often(2, fc.record({ type: fc.constant('putProfile'), name: profile, merge: fc.boolean() })),
+    fc.record({ ...put, name, merge: fc.boolean() }),
     often(4, fc.record({ ...put, name, profiles: list })),
     often(2, clientChanges(PAIR, profileTarget, profileRulePath)),
     fc.record({ ...put, name, files: bootFiles }),

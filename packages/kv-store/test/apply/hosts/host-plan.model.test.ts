@@ -6,7 +6,7 @@ import { isLong } from '../../../../../test/effort.ts';
 import { STATE_LIMITS } from '../../../src/apply/command-applier.ts';
 import { type ContentCommand, type Operations, writeOf } from '../../../src/commands/command.ts';
 import { commandForLevel, decodeCommand, encodeCommand } from '../../../src/commands/command-codec.ts';
-import { MACS_LEVEL, PROFILES_LEVEL } from '../../../src/commands/feature-level.ts';
+import { MACS_LEVEL, MERGE_LEVEL, PROFILES_LEVEL } from '../../../src/commands/feature-level.ts';
 import type { Binding, HostRecord } from '../../../src/commands/registry.ts';
 import { version } from '../../../src/commands/version.ts';
 import { buildSnapshot } from '../../../src/snapshots/build-snapshot.ts';
@@ -28,7 +28,9 @@ const key = fc.tuple(
 );
 const rules = fc.subarray([{ path: '/', mode: 1 } as const, { path: '/a', mode: 0 } as const]);
 
-function stepsWith(macs: readonly string[], hasProfiles: boolean) {
+function stepsWith(macs: readonly string[], level: number) {
+  const hasProfiles = level >= PROFILES_LEVEL;
+  const later = level < MERGE_LEVEL ? {} : { merge: fc.boolean() };
   const clients = [...CLIENTS, ...macs];
   const address = fc.constantFrom(...clients);
   const leaves = fc.array(
@@ -96,12 +98,12 @@ function stepsWith(macs: readonly string[], hasProfiles: boolean) {
   const enrolling = hasProfiles ? [fc.oneof(is(turnOn), fc.tuple(enrollment), fc.tuple(enrollment))] : [];
   const ofProfiles: fc.Arbitrary<ContentCommand> = fc.oneof(
     {
-      arbitrary: fc.record({ type: is('putProfile'), name: profile, files, tenant: maybe(name) }),
+      arbitrary: fc.record({ type: is('putProfile'), name: profile, files, tenant: maybe(name), ...later }),
       weight: 2,
     },
     fc.record({ type: is('deleteProfile'), name: profile }),
     fc.tuple(putHost, profiles).map(([put, list]) => ({ ...put, profiles: list })),
-    fc.record({ type: is('putHost'), name, creates: is(true), takesOver, profiles }),
+    fc.record({ type: is('putHost'), name, creates: is(true), takesOver, profiles, ...later }),
     fc.record({ type: is('setNetwork'), name: is('red'), value: enrollSettings }),
   );
   const any = hasProfiles ? fc.oneof(operation, ofProfiles) : operation;
@@ -126,13 +128,13 @@ function reportFrom({ records }: Rows, client: string): ContentCommand {
   return { type: 'addReport', address: client, tenure: leaseId, instanceId, part: 'boot', value: '' };
 }
 
-test.for([3, 4, 5, 6, 7])(
+test.for([3, 4, 5, 6, 7, 8])(
   'at level %i, every command keeps the invariants, an undo restores the hosts, and a node with a snapshot gets the same rows',
   (level) => {
     const macs = level < MACS_LEVEL ? [] : MACS;
     const clients = [...CLIENTS, ...macs];
     const property = fc.property(
-      fc.array(stepsWith(macs, level >= PROFILES_LEVEL), { minLength: 30, maxLength: 40 }),
+      fc.array(stepsWith(macs, level), { minLength: 30, maxLength: 40 }),
       fc.boolean(),
       (steps, isTight) => {
         const directory = temporaryDirectory();
@@ -244,4 +246,12 @@ test.for<ContentCommand>([
   const bytes = encodeCommand(writeOf([command]));
   expect([5, 6].map((level) => commandForLevel(bytes, level))).toEqual([null, bytes]);
   expect(decodeCommand(bytes)).toEqual(writeOf([command]));
+});
+
+test.for<ContentCommand>([
+  { type: 'putProfile', name: 'p', merge: false },
+  { type: 'putHost', name: 'a', creates: true, takesOver: false, merge: true },
+])('%j needs feature level 8', (command) => {
+  const bytes = encodeCommand(writeOf([command]));
+  expect([7, 8].map((level) => commandForLevel(bytes, level))).toEqual([null, bytes]);
 });

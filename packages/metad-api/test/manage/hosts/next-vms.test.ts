@@ -15,6 +15,7 @@ test.for<[profile: object, network: object, warning: RegExp]>([
     { enroll: ['base', 'web'] },
     /"lan" loses "packages" in the vendor-data of "web"/,
   ],
+  [{ ...having('user-data', 'packages: [b]'), merge: true }, CHOICE, /^$/],
   [having('vendor-data', 'ntp: {servers: [b]}'), CHOICE, /loses "ntp.servers"/],
   [{ tenant: 'red' }, { ...CHOICE, tenant: 'blue' }, /can read the profile "web" of the tenant "red"/],
   [
@@ -58,4 +59,12 @@ test('revoking the last valid key for a network that enrolls warns', async () =>
   cluster.clock.advance(3_600_001);
   expect(await revoke('hv1')).not.toContain('no gateway');
   expect(await revoke('hv2?keep=newest')).toContain('the network red has no gateway now');
+});
+
+test("a tag that would join a file which can't be joined warns", async () => {
+  const cluster = new GatewayCluster();
+  await cluster.manage('PUT', '/v1/profiles/base', { cloudInit: { 'user-data': '{"ignition": {}}' } });
+  await cluster.manage('PUT', '/v1/profiles/web', { ...BASE, merge: true });
+  const { headers } = await cluster.manage('PUT', '/v1/networks/lan', CHOICE);
+  expect(headers.get(WARNING_HEADER)).toContain("which can't be joined");
 });

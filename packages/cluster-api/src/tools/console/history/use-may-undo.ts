@@ -19,7 +19,7 @@ const REFRESH_MS = 60_000;
  */
 export function useMayUndo(entry: HistoryEntry): boolean {
   const { client, scopes } = useSession();
-  const isInScope = mayUndo(scopes, entry);
+  const isInScope = mayUndo(scopes, entry) && (scopes.admin === true || !switchesMerge(entry));
   const mustLookUpHosts = isInScope && !scopes.admin && maySeeHosts(scopes);
   const { value: needsAdmin, error } = useRead(
     `${entry.version} ${mustLookUpHosts}`,
@@ -30,6 +30,12 @@ export function useMayUndo(entry: HistoryEntry): boolean {
     { everyMs: REFRESH_MS },
   );
   return mustLookUpHosts ? needsAdmin === false || error !== undefined : isInScope;
+}
+
+function switchesMerge({ records = [] }: HistoryEntry): boolean {
+  return records.some(
+    ({ kind, before, after }) => kind === 'profile' && Object(before).merge !== Object(after).merge,
+  );
 }
 
 /** Undoing the creation of a profile also removes the boot files that it got later, which needs `admin`. */

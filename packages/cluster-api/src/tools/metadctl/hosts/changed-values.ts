@@ -1,4 +1,4 @@
-import { profilePathOf } from '@metad/kv-store/internal/host-model';
+import { profilePathOf, winningFiles } from '@metad/kv-store/internal/host-model';
 import type { AccessRule, ManagedHost, MetadataTree, MetadataValue } from '@metad/metad-api/client';
 import { readMetaData } from '@metad/metad-api/internal';
 import { Access } from '@metad/metad-api/internal/access';
@@ -20,23 +20,38 @@ import { readExistingProfile } from './profiles.ts';
 /** The rules of a host. Null if it has none. */
 type Rules = readonly AccessRule[] | null;
 
-/** Returns a function that adds the values that `--profile` and `--meta` change to the plan of a host. */
-export function changedValuesAdder({ profile: list, meta }: HostFlags, session: ManageSession) {
+/** Returns a function that adds the values that `--profile`, `--meta` and `--merge` change to the plan of a host. */
+export function changedValuesAdder(
+  { profile: list, meta, merge: merges }: HostFlags,
+  session: ManageSession,
+) {
   const { client, signal } = session;
   const profiles = new Map<string, (rules: Rules) => MetadataTree>();
+  const owners = new Map<string, Pick<ManagedHost, 'files' | 'merge'>>();
   const readProfile = async (name: string) => {
     const { value: record } = await readExistingProfile(name, session);
     const path = profilePathOf(name);
     const data = list && (await client.data.get(path, { signal }));
-    const layer = layerOf(`profile ${name}`, await readStoredFiles(path, record.files, session));
+    owners.set(`profile ${name}`, record);
+    const layer = layerOf(await readStoredFiles(path, record.files, session));
     return (rules: Rules) => {
       const profile = data?.found ? readable(data.value, path, Access.ofRules(rules ?? [], [path])) : null;
       return profile === null ? layer : { ...layer, self: { profile } };
     };
   };
-  const valuesOf = async (names: readonly string[], own: StoredFiles, rules: Rules) => {
+  const valuesOf = async (names: readonly string[], own: StoredFiles, rules: Rules, ownMerges = false) => {
     for (const name of names) if (!profiles.has(name)) profiles.set(name, await readProfile(name));
-    const layers = [...names.map((name) => profiles.get(name)?.(rules) ?? {}), layerOf('its own', own)];
+    const ownerOf = (origin: string) => owners.get(origin) ?? { files: [...own.keys()], merge: ownMerges };
+    const files = winningFiles(
+      [...names.map((name) => `profile ${name}`), 'its own'],
+      (origin) => ownerOf(origin).files.map((name) => ({ name })),
+      (origin) => ownerOf(origin).merge === true,
+    );
+    const layers = [
+      ...names.map((name) => profiles.get(name)?.(rules) ?? {}),
+      layerOf(own),
+      originsOf(files),
+    ];
     return new Map(leavesOf(layers.reduce<MetadataValue>(merge, {})));
   };
   return async (
@@ -45,13 +60,13 @@ export function changedValuesAdder({ profile: list, meta }: HostFlags, session: 
     rules: readonly [before: Rules, after: Rules],
     files?: StoredFiles,
   ): Promise<PlannedWrite> => {
-    if ((list ?? meta) === undefined || plan.differences.length === 0) return plan;
+    if ((list ?? meta ?? merges) === undefined || plan.differences.length === 0) return plan;
     const [before, after] = [record.profiles ?? [], list ?? record.profiles ?? []];
     try {
       const stored = await readStoredFiles(record.name, record.files, session);
       const changes = differencesBetween(
-        await valuesOf(before, stored, rules[0]),
-        await valuesOf(after, files ?? stored, rules[1]),
+        await valuesOf(before, stored, rules[0], record.merge),
+        await valuesOf(after, files ?? stored, rules[1], merges ?? record.merge),
         (path) => ({ kind: 'data', place: `${path} of host ${record.name}` }),
       );
       return { ...plan, differences: [...plan.differences, ...changes] };
@@ -64,8 +79,8 @@ export function changedValuesAdder({ profile: list, meta }: HostFlags, session: 
   };
 }
 
-/** The values of `meta-data` as texts, and `origin` for each other file. The two files of the network count as one. */
-function layerOf(origin: string, files: StoredFiles): MetadataTree {
+/** The values of `meta-data` as texts. */
+function layerOf(files: StoredFiles): MetadataTree {
   const read = readMetaData(Buffer.from(files.get('meta-data') ?? []));
   const plain = (_: string, one: { text?: string }) =>
     one instanceof Map ? Object.fromEntries(one) : (one.text ?? one);
@@ -73,10 +88,20 @@ function layerOf(origin: string, files: StoredFiles): MetadataTree {
     `meta-data/${key}`,
     JSON.stringify(value, plain).replace(/^"(.*)"$/s, '$1'),
   ]);
-  const origins = [...files.keys()]
-    .filter((file) => file !== 'meta-data')
-    .map((file) => [file === 'network_data.json' ? 'network-config' : file, origin]);
-  return { nocloud: Object.fromEntries([...origins, ...values]) };
+  return { nocloud: Object.fromEntries(values) };
+}
+
+/** Where each file but `meta-data` comes from. The two files of the network count as one. */
+function originsOf(files: readonly Record<'name' | 'owner', string>[]): MetadataTree {
+  const byName = Map.groupBy(
+    files.filter(({ name }) => name !== 'meta-data'),
+    ({ name }) => name,
+  );
+  const origins = [...byName].map(([name, parts]) => [
+    name === 'network_data.json' ? 'network-config' : name,
+    parts.map(({ owner }) => owner).join(' + '),
+  ]);
+  return { nocloud: Object.fromEntries(origins) };
 }
 
 /** The part of the data at `path` that a host may read, or null if there is none. */
