@@ -178,6 +178,9 @@ components:
           type: string
         tenant:
           type: string
+        merge:
+          type: boolean
+          description: Its user-data and vendor-data add to those of earlier profiles. Shown only if set
         files:
           type: array
           items:
@@ -206,6 +209,9 @@ components:
         tenant:
           type: string
           description: Giving the profile to a host of another tenant warns; empty for none
+        merge:
+          type: boolean
+          description: Its user-data and vendor-data add to those of earlier profiles. Needs the scope "admin", and feature level 8
       additionalProperties: false
     RangePage:
       type: object
@@ -273,6 +279,9 @@ components:
             - off
             - reported
             - required
+        merge:
+          type: boolean
+          description: Its user-data and vendor-data add to those of its profiles, instead of replacing them. Shown only if set. Needs feature level 8
         identity:
           type: object
           properties:
@@ -522,6 +531,9 @@ components:
             - off
             - reported
             - required
+        merge:
+          type: boolean
+          description: Its user-data and vendor-data add to those of its profiles, instead of replacing them. Shown only if set. Needs feature level 8
         identity:
           type: object
           properties:
@@ -675,6 +687,9 @@ components:
             - reported
             - required
             - null
+        merge:
+          type: boolean
+          description: Its user-data and vendor-data add to those of its profiles, instead of replacing them. Shown only if set. Needs feature level 8
         identity:
           type:
             - object
@@ -777,6 +792,9 @@ components:
             - reported
             - required
             - null
+        merge:
+          type: boolean
+          description: Its user-data and vendor-data add to those of its profiles, instead of replacing them. Shown only if set. Needs feature level 8
         identity:
           type:
             - object
@@ -1078,6 +1096,9 @@ components:
                   - off
                   - reported
                   - required
+              merge:
+                type: boolean
+                description: Its user-data and vendor-data add to those of its profiles, instead of replacing them. Shown only if set. Needs feature level 8
               identity:
                 type: object
                 properties:

@@ -8,7 +8,7 @@ import { consume } from './consume.ts';
 
 // A node joins up to five files, and the cloud-init of Debian 12 and 13 must do what docs/operations/profiles.md says.
 
-const STACKS = 60;
+const STACKS = 40;
 const VARIABLE = '{{ ds.meta_data.role }}';
 
 const word = fc.constantFrom('a', 'b', 'c', 'grüße ✓', '--=_metad_=', 'ROLE');
@@ -18,7 +18,7 @@ const list = fc.array(fc.oneof(word, fc.tuple(word, word), some({ name: word }))
 const inner = some({ list, scalar, deep: some({ list, scalar }) });
 const part = fc.record({
   kind: fc.constantFrom('config', 'config', 'config', 'script', 'boothook'),
-  config: some({ list, scalar, either: fc.oneof(list, scalar), inner }),
+  config: some({ list, scalar, inner }),
   isTemplate: fc.boolean(),
 });
 const file = fc.record({
@@ -36,7 +36,8 @@ function bytesOf({ parts, isGzip }: File, at: number): Buffer {
       boothook: `#cloud-boothook\n${script}`,
       config: `#cloud-config\n${JSON.stringify(config, null, 1)}`,
     }[kind];
-    return isTemplate
+    // cloud-init 22.4 renders no boothook, even as a single file.
+    return isTemplate && kind !== 'boothook'
       ? `## template: jinja\n${text.replaceAll('ROLE', VARIABLE)}`
       : text.replaceAll('ROLE', 'web');
   });

@@ -30,7 +30,13 @@ const rules = fc.subarray([{ path: '/', mode: 1 } as const, { path: '/a', mode: 
 
 function stepsWith(macs: readonly string[], level: number) {
   const hasProfiles = level >= PROFILES_LEVEL;
-  const later = level < MERGE_LEVEL ? {} : { merge: fc.boolean() };
+  const withMerge = <Put extends object>(put: Put) =>
+    fc
+      .constantFrom<{ merge?: boolean }>(
+        {},
+        ...(level < MERGE_LEVEL ? [] : [{ merge: true }, { merge: false }]),
+      )
+      .map((more) => ({ ...put, ...more }));
   const clients = [...CLIENTS, ...macs];
   const address = fc.constantFrom(...clients);
   const leaves = fc.array(
@@ -98,12 +104,14 @@ function stepsWith(macs: readonly string[], level: number) {
   const enrolling = hasProfiles ? [fc.oneof(is(turnOn), fc.tuple(enrollment), fc.tuple(enrollment))] : [];
   const ofProfiles: fc.Arbitrary<ContentCommand> = fc.oneof(
     {
-      arbitrary: fc.record({ type: is('putProfile'), name: profile, files, tenant: maybe(name), ...later }),
+      arbitrary: fc
+        .record({ type: is('putProfile'), name: profile, files, tenant: maybe(name) })
+        .chain(withMerge),
       weight: 2,
     },
     fc.record({ type: is('deleteProfile'), name: profile }),
     fc.tuple(putHost, profiles).map(([put, list]) => ({ ...put, profiles: list })),
-    fc.record({ type: is('putHost'), name, creates: is(true), takesOver, profiles, ...later }),
+    fc.record({ type: is('putHost'), name, creates: is(true), takesOver, profiles }).chain(withMerge),
     fc.record({ type: is('setNetwork'), name: is('red'), value: enrollSettings }),
   );
   const any = hasProfiles ? fc.oneof(operation, ofProfiles) : operation;
