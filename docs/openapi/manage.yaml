@@ -1264,6 +1264,13 @@ components:
                       - string
                       - "null"
                     description: The SMBIOS product. Any text
+                  drive:
+                    type: string
+                    enum:
+                      - snippet
+                      - plain
+                      - unknown
+                    description: Whether its cloud-init drive has metad's snippet. Absent without a drive
                   reboot:
                     type: string
                     enum:
@@ -1285,6 +1292,7 @@ components:
                   - name
                   - uuid
                   - product
+                  - drive
                   - reboot
                   - cause
                   - remedy
