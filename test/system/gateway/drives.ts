@@ -1,7 +1,7 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { beforeAll, beforeEach, expect, onTestFailed, test } from 'vitest';
-import { waitUntil } from '../harness/wait-until.ts';
-import { commandsIn } from './document.ts';
+import { waitUntil } from '../../harness/wait-until.ts';
+import { commandsIn } from '../document.ts';
 import {
   BOOT_LIMIT_MS,
   emulated,
@@ -10,9 +10,9 @@ import {
   IMAGES,
   Lan,
   ROUTER,
-} from './hypervisor.ts';
-import { Machines } from './machines.ts';
-import { driveFiles } from './proxmox-drive.ts';
+} from '../hypervisor.ts';
+import { Machines } from '../machines.ts';
+import { driveFiles } from '../proxmox-drive.ts';
 
 // VMs with a drive like Proxmox's boot on a LAN without DHCP. The hypervisor is the only node. The tests continue from each other.
 
