@@ -110,6 +110,8 @@ export class ModelGuests {
     const [before, after] = [version - 1, version].map((one) => this.#access.get(`${one} ${client} ${at}`));
     // Without a session token there is no envelope, so a lock-out can't be ruled out.
     if (before === undefined || after === undefined) return true;
+    // The loss of its host counts even for a guest whose rules allowed nothing here.
+    if (before === 'forbidden') return after === 'none' || after === 'range';
     return (before === 'own' || before === 'range') && after !== before && after !== 'own';
   }
 
