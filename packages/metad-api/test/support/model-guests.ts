@@ -21,6 +21,9 @@ interface Got {
 /** For each client: which guest has it, and its true answers. */
 type Truth = ReadonlyMap<string, { readonly guest: string; readonly answers: ReadonlyMap<string, Values> }>;
 
+/** The access of a guest can differ between these branches. The first match counts. */
+const ACCESS_ROOTS = ['/self/profile', '/self', '/profiles', '/'];
+
 export class ModelGuests {
   readonly got: Got[] = [];
   /** The answers that the guests have applied, and those with which they have failed. */
@@ -106,7 +109,7 @@ export class ModelGuests {
 
   /** Whether a version has taken a client's access, by the envelopes that it would have got before and after. */
   isLockedOutBy(version: number, client: string, path: string): boolean {
-    const at = isAtOrBelow(path, '/self') ? '/self' : '/';
+    const at = ACCESS_ROOTS.find((root) => isAtOrBelow(path, root));
     const [before, after] = [version - 1, version].map((one) => this.#access.get(`${one} ${client} ${at}`));
     // Without a session token there is no envelope, so a lock-out can't be ruled out.
     if (before === undefined || after === undefined) return true;
@@ -118,7 +121,7 @@ export class ModelGuests {
   /** Call it after `observe`, if `isLockedOutBy` is needed. */
   async observeAccess(): Promise<void> {
     for (const client of this.#clients) {
-      for (const path of ['/self', '/']) {
+      for (const path of ACCESS_ROOTS) {
         const response = await askMetadata(this.#probe, `${path}?envelope=true`, sentBy(client));
         const isRefused = response.status === 401;
         const { access } = isRefused ? {} : ((await response.json()) as { access?: string });
