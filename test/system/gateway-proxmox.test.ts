@@ -192,6 +192,16 @@ test('after a reboot, the guard is there before the bridge', async () => {
   expect(await waitUntil(() => run('ask vm113'), 'an answer')).toBe('web-3');
 });
 
+test('a VM whose cloud-init drive lacks the snippet is shown with the remedy', async () => {
+  const untilShown = (lines: RegExp) =>
+    waitUntil(async () => lines.test(await metadctl('host', 'show', 'web-3')), `${lines}`);
+  await run('qm stop 113; qm set 113 --ide2 local:vm-113-cloudinit,media=cdrom; power 113');
+  await untilStatus(/^tap113i0 .* will never ask .*drives\.md/m);
+  await untilShown(/drive: +lacks the snippet.*drives\.md/);
+  await run(commandsIn('docs/operations/drives.md', '## On Proxmox').join('').replace('9000', '113'));
+  await untilShown(/drive: +has the snippet.*\n +reboot: +safe/);
+});
+
 describe('with enrollment', () => {
   const get = (id: number, path: string): Promise<string> =>
     run(`on vm${id} curl -sS --fail-with-body -m 60 http://169.254.169.254${path}`);
@@ -222,7 +232,7 @@ describe('with enrollment', () => {
   test("the guide's clone gets the profile of its tag", async () => {
     await machines.run(OPERATOR, commandsIn(GUIDE, '## Clone a template on Proxmox').join(''));
     await run('configure 120');
-    expect(await boot(120)).toMatch(/"db-1".*WORKERS=4.*mkdir \/srv\/db/s);
+    expect(await boot(120)).toMatch(/"db-1".*mkdir \/srv\/db.*WORKERS=4/s);
   });
 
   test('a tag that the network does not list gets nothing', async () => {

@@ -9,7 +9,7 @@ import { conditionLabel, conditionLines } from '../../shared/hosts/conditions.ts
 import { type AddressGrant, firstGrant, grantsDiffer, type Host } from '../../shared/hosts/host.ts';
 import { identityFields } from '../../shared/hosts/host-changes.ts';
 import { withProfileKey } from '../../shared/hosts/profile-changes.ts';
-import { describeReboot, REBOOT_RISK } from '../../shared/hosts/reboots.ts';
+import { describeDrive, describeReboot, REBOOT_RISK } from '../../shared/hosts/reboots.ts';
 import { printable } from '../../shared/text.ts';
 import {
   type ManageSession,
@@ -145,7 +145,10 @@ function formatRecord({ record }: Host, { last, vm }: Seen): string[] {
   const files = filesWithOrigins(record.files, record.profileFiles);
   const members = Object.entries(membersOf(record)).map(([name, value]) => {
     const member = HOST_MEMBERS.find(([one]) => one === name)?.[1];
-    return [member?.row ?? member?.heading.toLowerCase() ?? printable(name), value] as const;
+    return [
+      member?.row ?? member?.heading.toLowerCase() ?? printable(name),
+      value === true ? 'yes' : String(value),
+    ] as const;
   });
   const networks = allNetworksOf(record);
   const { audiences = [], claims = [] } = identityFields(record.identity);
@@ -168,6 +171,7 @@ function formatRecord({ record }: Host, { last, vm }: Seen): string[] {
     vm: vm ? `${vm.name} on ${vm.gateway}` : '',
     uuid: vm?.uuid ?? '',
     product: vm?.product ?? '',
+    drive: describeDrive(vm),
     reboot: vm || (files.length > 0 && !(record.enrolled && condition?.vm)) ? describeReboot(vm) : '',
     'last asked': lastAsked,
   }).filter(([, value]) => value !== '');
