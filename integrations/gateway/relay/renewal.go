@@ -29,6 +29,8 @@ type standingPoll struct {
 	answered chan struct{}
 	// Runs while the poll waits for its renewal.
 	expiry *time.Timer
+	// If false, the poll ends at its node after the guest's own timeout, and needs a renewal only if that node is late.
+	isIdle bool
 }
 
 type pollOutcome struct {
@@ -36,40 +38,61 @@ type pollOutcome struct {
 	err  error
 }
 
-// forwardRenewable forwards a long poll with a lease, or renews an equal one. After three quarters of the lease it returns
-// errRenew. The guest has the last quarter to repeat its request.
+// forwardRenewable forwards a long poll with a lease, or renews an equal one. An idle guest gets errRenew after three quarters
+// of the lease, and has the last quarter to repeat its request. Another guest gets it only if its node is late. That guest would
+// otherwise give up and read anew, and so add to the node's load.
 func (p *Port) forwardRenewable(ctx context.Context, r *request) (*response, error) {
-	preferred, isIdle := p.mayIdle(r.lease)
-	if !isIdle {
+	preferred, isCurrent := p.findCurrent()
+	if !isCurrent {
 		return p.forward(ctx, r)
 	}
 	// So a guest moves to a preferred node at its next renewal. Among equal nodes, it moves only when its poll ends.
 	key := fmt.Sprintf("%s %s %s %q", preferred, r.method, r.target, r.header)
 	poll := p.unpark(key)
 	if poll == nil {
-		poll = p.startPoll(r)
+		poll = p.startPoll(r, p.isIdle(r.lease))
 	}
-	stopCancel := context.AfterFunc(ctx, poll.cancel)
-	select {
-	case outcome := <-poll.outcome:
-		return outcome.resp, outcome.err
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	case <-time.After(r.lease * 3 / 4):
+	if poll.isIdle && p.isIdle(r.lease) {
+		if resp, err := poll.await(ctx, r.lease*3/4); err != errRenew {
+			return resp, err
+		}
 	}
-	if _, isIdle = p.mayIdle(r.lease); !isIdle || !stopCancel() || !p.park(key, poll, r.lease/4) {
+	if poll.isIdle && !p.isIdle(r.lease) {
+		poll.cancel()
+		poll = p.startPoll(r, false)
+	}
+	if !poll.isIdle {
+		if resp, err := poll.await(ctx, time.Until(r.waitsUntil)+p.relay.limits.latePollGrace); err != errRenew {
+			return resp, err
+		}
+	}
+	if _, isCurrent = p.findCurrent(); !isCurrent || !p.park(key, poll, r.lease/4) {
 		poll.cancel()
 		return p.forward(ctx, r.withTimeout(time.Until(r.waitsUntil)))
 	}
 	return nil, errRenew
 }
 
-// mayIdle tells whether the guest may have a standing poll, and returns the URL of its preferred node, if any. A node must be
-// current, or silence would prove nothing. And the guest must have made no other request lately: a rollout needs a claim
-// that is newer than other reads, and after a new session token the request log must show a success.
-func (p *Port) mayIdle(lease time.Duration) (preferred string, isIdle bool) {
+// await returns the node's response, or errRenew after `limit`. Unless it returns errRenew, the poll ends with the context.
+func (s *standingPoll) await(ctx context.Context, limit time.Duration) (*response, error) {
+	stopCancel := context.AfterFunc(ctx, s.cancel)
+	select {
+	case outcome := <-s.outcome:
+		return outcome.resp, outcome.err
+	case <-ctx.Done():
+	case <-time.After(limit):
+		if stopCancel() {
+			return nil, errRenew
+		}
+	}
+	return nil, ctx.Err()
+}
+
+// findCurrent tells whether a node is current, without which silence would prove nothing. If the guest's node is a preferred
+// one, it also returns that URL.
+func (p *Port) findCurrent() (preferred string, isCurrent bool) {
 	n, state := p.relay.healthiest(p.rank, nil)
-	if activeAt := p.activeAt.Load(); n == nil || state.health != current || activeAt != nil && time.Since(*activeAt) < lease {
+	if n == nil || state.health != current {
 		return "", false
 	}
 	if state.isPreferred {
@@ -78,12 +101,22 @@ func (p *Port) mayIdle(lease time.Duration) (preferred string, isIdle bool) {
 	return "", true
 }
 
-// startPoll opens a poll that ends at the port's own second of idlePeriod. So guests that began together don't return together.
-func (p *Port) startPoll(r *request) *standingPoll {
-	period := p.relay.limits.idlePeriod
-	end := time.Now().Add(r.lease - p.idlePhase).Truncate(period).Add(period + p.idlePhase)
+// isIdle tells whether the guest has made no other request lately. A rollout needs a claim that is newer than other reads, and
+// after a new session token the request log must show a success.
+func (p *Port) isIdle(lease time.Duration) bool {
+	activeAt := p.activeAt.Load()
+	return activeAt == nil || time.Since(*activeAt) >= lease
+}
+
+// startPoll opens a poll. An idle one ends at the port's own second of idlePeriod, so guests that began together don't return
+// together.
+func (p *Port) startPoll(r *request, isIdle bool) *standingPoll {
+	end, period := r.waitsUntil, p.relay.limits.idlePeriod
+	if isIdle {
+		end = time.Now().Add(r.lease - p.idlePhase).Truncate(period).Add(period + p.idlePhase)
+	}
 	ctx, cancel := context.WithCancel(p.ctx)
-	poll := &standingPoll{cancel: cancel, outcome: make(chan pollOutcome), answered: make(chan struct{})}
+	poll := &standingPoll{cancel: cancel, outcome: make(chan pollOutcome), answered: make(chan struct{}), isIdle: isIdle}
 	go func() {
 		resp, err := p.forward(ctx, r.withTimeout(time.Until(end)))
 		close(poll.answered)

@@ -56,6 +56,28 @@ func TestAWatchRenewsItsPollWithoutANewRequest(t *testing.T) {
 	equal(t, next(), client.State{Version: 9, Value: "v9."})
 }
 
+func TestALateNodeGivesAnActiveGuestARenewalAndGetsNoNewRequest(t *testing.T) {
+	a, _, g, change := idleGuest(t)
+	g.activeAt.Store(new(time.Now()))
+	g.send(renewable).expect(204, "")
+	g.send(renewable).expect(204, "")
+	equal(t, len(a.requests()), 1)
+	equal(t, lastTimeout(a) <= 4, true)
+	close(change)
+	g.send(renewable).expect(200, "v9.")
+}
+
+func TestAnotherRequestReplacesAnIdlePollWithAShortOne(t *testing.T) {
+	a, _, g, _ := idleGuest(t)
+	poll := g.send(renewable)
+	a.untilOpen(t, 1)
+	a.onGuest(at(8))
+	g.send(get("/")).expect(200, "v8.")
+	poll.expect(200, "v8.")
+	equal(t, lastTimeout(a) <= 1, true)
+	a.untilOpen(t, 0)
+}
+
 func TestAPollEndsWithoutItsRenewalOrItsGuest(t *testing.T) {
 	a, _, g, _ := idleGuest(t)
 	equal(t, g.send(renewable).expect(204, "").Header.Get(versionHeader), "8")
@@ -109,7 +131,7 @@ func TestOnlyIdleGuestsWaitLongerAndEachUntilItsOwnMoment(t *testing.T) {
 	for _, sent := range []string{get("/?wait=true&timeout=60", renewHeader+": true"), get("/?wait=true&prev_version=8&timeout=60"),
 		get("/?wait=true&prev_version=8&timeout=60", renewHeader+": true")} {
 		g.send(sent).expect(200, "v9.")
-		equal(t, lastTimeout(a), 60)
+		equal(t, lastTimeout(a) <= 60 && lastTimeout(a) > 50, true)
 	}
 }
 
