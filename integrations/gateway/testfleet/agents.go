@@ -9,6 +9,8 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"reflect"
+	"runtime"
+	"runtime/debug"
 	"time"
 
 	"metad/integrations/client"
@@ -19,6 +21,7 @@ type nextFunc = func(context.Context, client.Claim, time.Duration) (client.State
 // runAgents makes every guest behind a gateway follow /self. It returns when all have made their first read.
 func (f *fleet) runAgents() {
 	log := slog.New(slog.NewTextHandler(errorCounter{f}, nil))
+	go collectInBackground()
 	f.inTurns(func(g *guest) {
 		next := g.newWatch(log)
 		claim := g.apply(next, client.Claim{})
@@ -28,6 +31,16 @@ func (f *fleet) runAgents() {
 			}
 		}()
 	})
+}
+
+// collectInBackground collects garbage long before that is due. One collection of this heap takes seconds, and if it is due, Go
+// holds up each guest that allocates.
+func collectInBackground() {
+	debug.SetGCPercent(-1)
+	debug.SetMemoryLimit(8 << 30)
+	for range time.Tick(time.Minute) {
+		runtime.GC()
+	}
 }
 
 // newWatch returns the call with which an idle metad-agent of the same release waits, with its default options.

@@ -1,5 +1,6 @@
 import type { ChildProcess } from 'node:child_process';
-import { mkdirSync, readFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
+import { setPriority } from 'node:os';
 import { writeManageCertificate } from '../../e2e/security/test-gateway.ts';
 import { buildRelease, type Release } from '../../e2e/upgrades/earlier-releases.ts';
 import { addGateways, buildFleet, GuestFleet, registerGuests } from '../../harness/guest-fleet.ts';
@@ -28,6 +29,8 @@ export interface SiteOptions {
   readonly gateways?: number | undefined;
   readonly gatewayRelease?: Release | undefined;
   readonly nodeRelease?: Release | undefined;
+  /** Lowers the nodes' priority. Real gateways and guests don't wait for the processors of the nodes. */
+  readonly niceness?: number;
 }
 
 /** Three voters, with registered guests and the keys of their gateways. */
@@ -52,9 +55,15 @@ export async function startSite(dir: string, options: SiteOptions): Promise<Site
   await until(async () => /^metad_feature_level [6-9]/m.test(await metricsOf(nodes[0])), { what: 'level 6' });
   await registerGuests(nodes[0].manage, guests);
   const keys = await addGateways(nodes[0].manage, gateways);
+  const admit = async (node: Node): Promise<void> => {
+    await untilReady(node);
+    if (options.niceness === undefined) return;
+    for (const thread of readdirSync(`/proc/${node.child.pid}/task`))
+      setPriority(Number(thread), options.niceness);
+  };
   const start = (node: Node): Promise<void> => {
     startNode(node, flags);
-    return untilReady(node);
+    return admit(node);
   };
   const kill = async (): Promise<void> =>
     void (await Promise.all(nodes.map(({ child }) => end(child, 'SIGKILL'))));
@@ -63,7 +72,7 @@ export async function startSite(dir: string, options: SiteOptions): Promise<Site
     nodes,
     leader,
     start,
-    addLearner: async () => untilReady(await cluster.addLearner(flags)),
+    addLearner: async () => admit(await cluster.addLearner(flags)),
     async restart() {
       await kill();
       await Promise.all(nodes.map(start));

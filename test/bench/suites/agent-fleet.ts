@@ -42,7 +42,7 @@ async function measure(
   guests: number,
   release?: Release,
 ): Promise<Figures> {
-  const options = { guests, nodeRelease: release, gatewayRelease: release };
+  const options = { guests, nodeRelease: release, gatewayRelease: release, niceness: 5 };
   await using site = await startSite(join(dir, release ?? 'own'), options);
   // Without the garbage of the registrations.
   await site.restart();
@@ -70,7 +70,8 @@ async function measure(
   for (const [name, step] of Object.entries(steps)) {
     const isDone = await Promise.race([step().then(() => true), sleep(STEP_LIMIT_MS, false, { ref: false })]);
     console.error(
-      `${release ?? 'metad'}, ${name}: ${isDone ? `done, ${(await fleet.report()).errors} errors so far` : 'given up'}`,
+      `${release ?? 'metad'}, ${name}: ${isDone ? 'done' : 'given up'}`,
+      Object.fromEntries(figures),
     );
     if (!isDone) break;
   }
