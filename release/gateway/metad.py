@@ -3,6 +3,8 @@
 
 An #include-once would be shorter. But if it fails, cloud-init makes neither users nor SSH host keys.
 And it can't read a gzipped file back at the next boot.
+
+Don't edit this file: each upgrade of the package replaces it.
 """
 
 import http.client
@@ -12,6 +14,8 @@ import os
 import sys
 import time
 
+from cloudinit import util
+
 ADDRESS = "169.254.169.254"
 FILES = ("meta-data", "vendor-data", "user-data")
 WAIT_SECONDS = 120
@@ -19,6 +23,9 @@ WAIT_SECONDS = 120
 REQUEST_SECONDS = 35
 PAUSE_SECONDS = 2
 FAILURE = "metad: this VM has only the settings of its drive. To ask again, run: cloud-init clean --reboot"
+# In place of the host's files. The script makes `cloud-init status` show an error.
+FAILED = {"meta-data": b"{}", "vendor-data": b"", "user-data": ("#!/bin/sh\necho '%s' >&2\nexit 1\n" % FAILURE).encode()}
+FREQUENCIES = {"text/x-shellscript-" + name: name for name in ("per-boot", "per-instance", "per-once")}
 LOG = logging.getLogger("metad")
 
 # cloud-init reads these. It rebuilds its configuration at each boot, so each boot needs the files.
@@ -45,7 +52,10 @@ def handle_part(cloud, content_type, _filename, _payload, occasion):
         os.makedirs(folder, mode=0o700, exist_ok=True)
     # Without the folder, the VM was set up before it got this snippet. cloud-init would apply only some of the settings.
     if os.path.isdir(folder):
-        add_files(cloud.datasource, load_once(os.path.join(folder, "files.json")))
+        files = load_once(os.path.join(folder, "files.json"))
+        if files == FAILED:
+            LOG.warning(FAILURE)
+        add_files(cloud.datasource, files)
 
 
 def load_once(path):
@@ -63,29 +73,31 @@ def load_once(path):
 
 
 def fetch_all():
-    """Returns all files, or else a script that makes `cloud-init status` show an error."""
+    """Returns all files, or FAILED."""
     deadline = time.monotonic() + WAIT_SECONDS
     while True:
         try:
-            return {name: fetch(name) for name in FILES}
+            return {name: fetch("GET", "/nocloud/" + name) for name in FILES}
         except (OSError, http.client.HTTPException, Refused) as error:
             if isinstance(error, Refused) or time.monotonic() >= deadline:
                 LOG.warning("metad: no boot files from %s: %s", ADDRESS, error)
-                script = "#!/bin/sh\necho '%s' >&2\nexit 1\n" % FAILURE
-                return {"meta-data": b"{}", "vendor-data": b"", "user-data": script.encode()}
+                return FAILED
             LOG.info("metad: waiting for %s: %s", ADDRESS, error)
         time.sleep(PAUSE_SECONDS)
 
 
-def fetch(name):
+def fetch(method, path, headers=None):
     connection = http.client.HTTPConnection(ADDRESS, timeout=REQUEST_SECONDS)
     try:
-        connection.request("GET", "/nocloud/" + name, headers={"User-Agent": "Cloud-Init/metad-snippet"})
+        connection.request(method, path, headers={"User-Agent": "Cloud-Init/metad-snippet", **(headers or {})})
         response = connection.getresponse()
         if response.status == 200:
             return response.read()
+        if response.status == 401 and headers is None:
+            token = fetch("PUT", "/latest/api/token", {"X-Metad-Token-TTL-Seconds": "60"})
+            return fetch(method, path, {"X-Metad-Token": token.strip()})
         may_pass = response.status >= 500 or response.status == 429
-        raise (OSError if may_pass else Refused)("%s got the status %d" % (name, response.status))
+        raise (OSError if may_pass else Refused)("%s got the status %d" % (path, response.status))
     finally:
         connection.close()
 
@@ -109,4 +121,9 @@ def split(source, content, prefix):
     message = source.ud_proc.process(content)
     for part in message.get_payload():
         part.set_param("filename", prefix + part.get_filename(""), "Content-Disposition")
+        # cloud-init puts such scripts of a vendor into a folder that it never runs.
+        frequency_folder = FREQUENCIES.get(part.get_content_type())
+        if frequency_folder:
+            path = os.path.join(source.paths.get_cpath("scripts"), frequency_folder, util.clean_filename(part.get_filename()))
+            util.write_file(path, util.dos2unix(util.fully_decoded_payload(part)), 0o700)
     return message

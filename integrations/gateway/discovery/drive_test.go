@@ -12,6 +12,7 @@ func TestDriveOfAProxmoxVM(t *testing.T) {
 		{snippet, ""},
 		{"[old]\n" + drive, ""},
 		{drive, PlainDrive},
+		{drive + "smbios1: base64=1,serial=ZHM9bm9jbG91ZDtzPWh0dHA6Ly9hLw==", UnknownDrive},
 		{"scsi1: local:113/vm-113-cloudinit.qcow2,media=cdrom", PlainDrive},
 		{drive + "[PENDING]\n" + snippet, PlainDrive},
 		{drive + "cicustom: network=local:snippets/net.yaml", PlainDrive},

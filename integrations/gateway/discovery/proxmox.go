@@ -159,7 +159,10 @@ func parseProxmoxConfig(text, id, key string) proxmoxNIC {
 			others[name] = strings.TrimSpace(value)
 		}
 	}
-	nic.drive = driveOfProxmox(others)
+	// With ds=nocloud, the guest may read a URL besides its drive.
+	if nic.drive = driveOfProxmox(others); nic.drive != "" && nic.smbios.NoCloud {
+		nic.drive = UnknownDrive
+	}
 	return nic
 }
 

@@ -1,5 +1,6 @@
-import { readFile, writeFile } from 'node:fs/promises';
+import { copyFile, readFile, writeFile } from 'node:fs/promises';
 import { beforeAll, beforeEach, expect, onTestFailed, test } from 'vitest';
+import { buildAgent } from '../../harness/agent.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { commandsIn } from '../document.ts';
 import {
@@ -9,6 +10,7 @@ import {
   HYPERVISOR_PACKAGES,
   IMAGES,
   Lan,
+  OPERATOR,
   ROUTER,
 } from '../hypervisor.ts';
 import { Machines } from '../machines.ts';
@@ -20,6 +22,7 @@ const CONSOLE = '/var/log/libvirt/qemu/console.log';
 const FIRST = { name: 'app-1', mac: '52:54:00:00:00:13', address: '10.0.0.13' };
 const CLONE = { name: 'app-2', mac: '52:54:00:00:00:14', address: '10.0.0.14' };
 type Vm = typeof FIRST;
+const SSH_OPTIONS = '-o BatchMode=yes -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null';
 
 const PROFILES = `
 for name in base site web; do
@@ -46,8 +49,7 @@ let machines: Machines;
 let lan: Lan;
 
 function inGuest({ address }: Vm, script: string): Promise<string> {
-  const options = '-o BatchMode=yes -o StrictHostKeyChecking=no -o UserKnownHostsFile=/dev/null';
-  return lan.remotely(`${options} ann@${address}`, 'sudo bash', script);
+  return lan.remotely(`${SSH_OPTIONS} ann@${address}`, 'sudo bash', script);
 }
 
 async function boot(commands: string): Promise<void> {
@@ -132,6 +134,17 @@ export function testDrives(suite: string): void {
       '.',
     );
     expect(JSON.parse(Buffer.from(claims, 'base64url').toString())).toMatchObject({ name: host });
+  });
+
+  test('the agent gets the data of its profiles', async () => {
+    await copyFile(await buildAgent(), `${machines.rootOf(OPERATOR)}/root/metad-agent`);
+    await lan.operate(`scp ${SSH_OPTIONS} metad-agent ann@${FIRST.address}:`);
+    await lan.onHypervisor(`echo '{"workers": "4"}' | metadctl profile set web --data -`);
+    const script = `mkdir -p /etc/confd/{conf.d,templates}
+      printf '[template]\\nsrc = "w"\\ndest = "/run/workers"\\nkeys = ["/self"]\\n' > /etc/confd/conf.d/w.toml
+      echo '{{getv "/self/profile/workers"}}' > /etc/confd/templates/w
+      ./metad-agent --onetime >&2; cat /run/workers`;
+    expect((await inGuest(FIRST, script)).trim()).toBe('4');
   });
 
   test('it reboots unchanged while the node and the gateway are stopped', async () => {

@@ -18,9 +18,14 @@ requests, warnings = [], []
 
 
 class Metad(http.server.BaseHTTPRequestHandler):
+    def do_PUT(self):
+        self.send_response(200 if self.headers["X-Metad-Token-TTL-Seconds"] else 400)
+        self.end_headers()
+        self.wfile.write(b"token")
+
     def do_GET(self):
         requests.append(self.path)
-        statuses = boot["statuses"]
+        statuses = [200] if self.headers["X-Metad-Token"] == "token" else boot["statuses"]
         self.send_response(statuses[min(len(requests), len(statuses)) - 1])
         self.end_headers()
         self.wfile.write(base64.b64decode(boot["files"].get(self.path.split("/")[-1], "")))
@@ -59,6 +64,7 @@ for boot in json.loads(sys.argv[1]):
     for name, text in boot["drive"].items():
         util.write_file(f"{CLOUD}/seed/nocloud/{name}", text)
     init = run_stages()
-    scripts = [subprocess.getstatusoutput(path) for path in sorted(glob.glob(CLOUD + "/instance/scripts/vendor/*"))]
+    paths = sorted(glob.glob(CLOUD + "/instance/scripts/vendor/*")) + glob.glob(CLOUD + "/scripts/per-boot/*")
+    scripts = [subprocess.getstatusoutput(path) for path in paths]
     keys = init.datasource.get_public_ssh_keys()
     print(json.dumps({"config": init.cfg, "keys": keys, "scripts": scripts, "requests": len(requests), "warnings": warnings}))

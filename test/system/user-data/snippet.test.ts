@@ -49,9 +49,16 @@ const BOOTS = {
   afterOutage: bootOf('c'),
   refused: bootOf('d', { statuses: [404] }),
   unreachable: bootOf('e', { snippet: SNIPPET.replace('127.0.0.1', '127.0.0.1:81') }),
-  withoutFiles: bootOf('f', { files: { 'meta-data': '{}' } }),
+  onlyMetaData: bootOf('f', { files: { 'meta-data': '{}' } }),
   withoutSnippet: bootOf('g', { snippet: '' }),
   lateSnippet: bootOf('g'),
+  withTokens: bootOf('h', { statuses: [401] }),
+  perBoot: bootOf('i', {
+    files: {
+      'meta-data': '{}',
+      'user-data': 'MIME-Version: 1.0\nContent-Type: text/x-shellscript-per-boot\n\n#!/bin/sh\necho again',
+    },
+  }),
 };
 
 interface Outcome {
@@ -101,11 +108,24 @@ describe.each(['bookworm', 'trixie'])('the snippet in the cloud-init of %s', (su
 
   test('does not repeat a refused request', () => expect(after('refused').requests).toBe(1));
 
-  test('accepts a host without files', () => {
-    expect(after('withoutFiles')).toMatchObject({ scripts: [], requests: 3, warnings: [] });
+  test('accepts a host that has only meta-data', () => {
+    expect(after('onlyMetaData')).toMatchObject({ scripts: [], requests: 3, warnings: [] });
   });
 
-  test.each(['afterOutage', 'lateSnippet'] as const)('leaves a VM alone that is set up: %s', (boot) => {
-    expect(after(boot)).toMatchObject({ requests: 0, warnings: [] });
+  test('gets a session token if it needs one', () => {
+    expect(after('withTokens')).toMatchObject({ scripts: after('first').scripts, warnings: [] });
+  });
+
+  test('puts a script for each boot where cloud-init runs it', () => {
+    expect(after('perBoot').scripts).toEqual([[0, 'again']]);
+  });
+
+  test('warns at each boot after a failure, but asks no more', () => {
+    const warnings = [expect.stringContaining('cloud-init clean --reboot')];
+    expect(after('afterOutage')).toMatchObject({ requests: 0, warnings });
+  });
+
+  test('leaves a VM alone that is set up', () => {
+    expect(after('lateSnippet')).toMatchObject({ requests: 0, warnings: [] });
   });
 });

@@ -1,5 +1,6 @@
 import type { CallOptions } from './call.ts';
 import type { SilentNode } from './delivery.ts';
+import type { DriveState } from './delivery-vms.ts';
 import { isList, isRecord } from './documents.ts';
 import { targetOf } from './exchange.ts';
 import {
@@ -120,6 +121,8 @@ export interface GatewayNic {
   readonly reason: string;
   /** The host that has this NIC. Null if there is none, or if the NIC is not served. */
   readonly host: string | null;
+  /** The cloud-init drive of its VM. Absent if the gateway sees none. */
+  readonly drive?: DriveState;
 }
 
 /** The enrollment in one network. */

@@ -1,6 +1,7 @@
 import { writeOf } from '@metad/kv-store';
 import { networkNameOf, type ReportPart } from '@metad/kv-store/internal';
 import type { HeardGateways } from '../delivery/gateways/heard-gateways.ts';
+import { mayUseSnippet } from '../delivery/gateways/reboots.ts';
 import type { Caller, Callers } from '../hosts/callers.ts';
 import type { Networks } from '../hosts/networks.ts';
 import {
@@ -177,8 +178,7 @@ export class GuestReports {
    */
   #maySendOtherId(client: string): boolean {
     const { heardGateways, sessions } = this.#parts;
-    const hasDrive = heardGateways.find([client]).some(({ drive }) => drive !== undefined);
-    return hasDrive && sessions.modeOf(client) !== 'required';
+    return heardGateways.find([client]).some(mayUseSnippet) && sessions.modeOf(client) !== 'required';
   }
 
   /**

@@ -11,6 +11,7 @@ import {
   type NetworkEnrollment,
 } from '@metad/metad-api/client';
 import { type Finding, warningOf } from './health.ts';
+import { describeDrive } from './hosts/reboots.ts';
 import type { Fault } from './member-checks.ts';
 import { ago, formatSpan, plural, printable, shellWord } from './text.ts';
 
@@ -150,6 +151,11 @@ function findEnrollmentFaults(networks: readonly NetworkEnrollment[]): Fault[] {
 /** A gateway passes on the requests of a `served` NIC, but the nodes may refuse them. */
 export function nicStateOf({ state, reason }: GatewayNic): GatewayNic['state'] | 'refused' {
   return state === 'served' && reason !== '' ? 'refused' : state;
+}
+
+/** Why a NIC gets no boot files, or ''. */
+export function nicReasonOf(nic: GatewayNic): string {
+  return nic.reason || (nic.drive === 'plain' ? `its cloud-init drive ${describeDrive(nic)}` : '');
 }
 
 /** Such as `12 up; 1 off: hv7; 2 never installed: hv8, hv9`. */

@@ -58,14 +58,14 @@ function servedNics(
   vms: VmLookup,
   counts: EnrolledCounts,
 ): GatewayNic[] {
-  return [...served].map(([client, { nic, name: vm, uuid }]) => {
+  return [...served].map(([client, { nic, name: vm, uuid, drive }]) => {
     const [mac = '', network = ''] = nic.split('@');
     const holder = readHolder(view, client);
     const host = isOtherVm(holder, uuid) ? null : (holder?.host ?? null);
     const running = host === null && vmsWithNic(vms, client).find((one) => one.uuid === uuid);
     const refusal = running && refusalOf(view, client, running, vms, counts);
     const reason = refusal ? `${refusal.problem}; ${refusal.remedy}` : '';
-    return { state: 'served', mac, network, vm, uuid, tap: '', reason, host };
+    return { state: 'served', mac, network, vm, uuid, tap: '', reason, host, ...(drive && { drive }) };
   });
 }
 

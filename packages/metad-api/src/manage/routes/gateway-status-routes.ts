@@ -1,6 +1,7 @@
 import { createRoute } from '@hono/zod-openapi';
 import { GATEWAY_NOTES_LEVEL } from '@metad/kv-store/internal';
 import { z } from 'zod';
+import { DRIVE_STATES } from '../../client/delivery-vms.ts';
 import {
   GATEWAY_PROBLEMS,
   GATEWAY_STATES,
@@ -54,6 +55,7 @@ const NIC = z.object({
   tap: z.string(),
   reason: z.string().describe('Why it is not served, or why its VM is not enrolled'),
   host: z.string().nullable(),
+  drive: z.enum(DRIVE_STATES).exactOptional().describe('The cloud-init drive of its VM, if it has one'),
 } satisfies ShapeOf<GatewayNic>);
 
 const ENROLLMENT = z.object({

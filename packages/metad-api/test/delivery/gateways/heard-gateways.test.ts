@@ -93,7 +93,7 @@ test.each([
   ['unknown', { product: '' }, 'unknown'],
   ['of a later release', { product: '' }, 'unknown'],
   ['unknown', { product: 'OpenStack Nova' }, 'safe'],
-  ['snippet', { product: '', noCloud: true }, 'unknown'],
+  ['unknown', { product: '', noCloud: true }, 'at-risk'],
   ['snippet', undefined, 'unknown'],
 ])('with the drive %s and the SMBIOS data %j, a reboot is %s', async (drive, smbios, reboot) => {
   const { vmOf, gateway } = await open();
@@ -102,16 +102,24 @@ test.each([
 });
 
 test.each([
-  ['snippet', 'off', 200],
-  ['unknown', 'off', 200],
-  ['snippet', 'required', 409],
-  [undefined, 'off', 409],
+  ['snippet', 'OpenStack Nova', 'off', 200],
+  ['unknown', '', 'off', 200],
+  ['unknown', 'OpenStack Nova', 'off', 409],
+  ['plain', '', 'off', 409],
+  ['snippet', '', 'required', 409],
+  [undefined, '', 'off', 409],
 ])(
-  'with the drive %s and session tokens %s, a boot report with another id gets %i',
-  async (drive, session, status) => {
+  'with the drive %s, the product %j and session tokens %s, a boot report with another id gets %i',
+  async (drive, product, session, status) => {
     const { node, gateway } = await open();
     await node.write('PUT', '/v1/networks/red', { reports: true, session });
-    await gateway.report([guideVm(NIC, { drive })]);
+    await gateway.report([guideVm(NIC, { drive, smbios: { product } })]);
     expect(await gateway.phoneHome(NIC, 'instance_id=of-the-drive')).toBe(status);
   },
 );
+
+test("a gateway's details show the drive of a VM without a host", async () => {
+  const { node, gateway } = await open();
+  await gateway.report([guideVm('52:54:00:00:00:14@red', { drive: 'plain' })]);
+  expect(await node.get('/v1/gateway-status/hv')).toMatchObject({ nics: [{ host: null, drive: 'plain' }] });
+});

@@ -1,5 +1,5 @@
 import type { GatewayNic } from '@metad/metad-api/client';
-import { factsOf, faultOf, labelOf, nicStateOf } from '../../shared/gateway-checks.ts';
+import { factsOf, faultOf, labelOf, nicReasonOf, nicStateOf } from '../../shared/gateway-checks.ts';
 import { printable } from '../../shared/text.ts';
 import { Badge, Card, Facts, PageHead, Table } from '../parts/layout.tsx';
 import { asSentence, Failure, Loaded, Notice } from '../parts/notice.tsx';
@@ -65,7 +65,7 @@ export function GatewayPage({ name }: { readonly name: string }) {
 const TONES = { served: 'good', unserved: 'bad', refused: 'bad', ignored: 'plain' } as const;
 
 function NicRow({ nic }: { readonly nic: GatewayNic }) {
-  const { vm, mac, network, host, tap, reason } = nic;
+  const { vm, mac, network, host, tap } = nic;
   const state = nicStateOf(nic);
   const cell = (text: string) => (text === '' ? '–' : <Text of={text} />);
   return (
@@ -79,7 +79,7 @@ function NicRow({ nic }: { readonly nic: GatewayNic }) {
       </td>
       <td>{cell(tap)}</td>
       <td class="muted">
-        <bdi>{printable(reason)}</bdi>
+        <bdi>{printable(nicReasonOf(nic))}</bdi>
       </td>
     </tr>
   );

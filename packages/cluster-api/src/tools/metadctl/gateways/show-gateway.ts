@@ -9,6 +9,7 @@ import {
   faultOf,
   isStatusUnavailable,
   labelOf,
+  nicReasonOf,
   nicStateOf,
   shortDigest,
   stateOf,
@@ -106,7 +107,7 @@ function statusCells(status: GatewayStatus): string[] {
 export function formatGateway(gateway: GatewayDetails): string {
   const facts = factsOf(gateway).map(([label, text]) => [`  ${label.toLowerCase()}:`, text]);
   const nics = gateway.nics.map((nic) =>
-    [nic.vm, nic.mac, nic.network, nic.host, nicStateOf(nic), nic.tap, nic.reason].map((cell) =>
+    [nic.vm, nic.mac, nic.network, nic.host, nicStateOf(nic), nic.tap, nicReasonOf(nic)].map((cell) =>
       printable(cell || '-'),
     ),
   );

@@ -14,7 +14,7 @@ const DRIVES = {
 };
 
 /** Empty if the VM has no cloud-init drive. */
-export function describeDrive(vm: HostVm | undefined): string {
+export function describeDrive(vm: Pick<HostVm, 'drive'> | undefined): string {
   return vm?.drive === undefined ? '' : (DRIVES[vm.drive] ?? DRIVES.unknown);
 }
 
