@@ -104,14 +104,8 @@ export async function measureMergedProfiles({ dir, passes, scale }: SuiteOptions
     repeated(passes, (pass) => bootsOf(pass, size)),
   );
   printTable(
-    [`${joined.length} bytes of user-data`, ...servers.map(({ name }) => name), 'ratio', 'goal'],
-    [
-      [
-        "the node's CPU for a first boot, ms",
-        ...[three, one, three / one].map((value) => digits(value, 2)),
-        'at most 1.1',
-      ],
-    ],
+    [`${joined.length} bytes of user-data`, ...servers.map(({ name }) => name), 'ratio'],
+    [["the node's CPU for a first boot, ms", ...[three, one, three / one].map((value) => digits(value, 2))]],
   );
   for (const { child } of servers) await end(child, 'SIGTERM');
 }
