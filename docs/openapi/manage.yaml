@@ -1292,7 +1292,6 @@ components:
                   - name
                   - uuid
                   - product
-                  - drive
                   - reboot
                   - cause
                   - remedy
@@ -15999,6 +15998,13 @@ paths:
                           type:
                             - string
                             - "null"
+                        drive:
+                          type: string
+                          enum:
+                            - snippet
+                            - plain
+                            - unknown
+                          description: The cloud-init drive of its VM, if it has one
                       required:
                         - state
                         - mac
@@ -16144,6 +16150,13 @@ paths:
                           type:
                             - string
                             - "null"
+                        drive:
+                          type: string
+                          enum:
+                            - snippet
+                            - plain
+                            - unknown
+                          description: The cloud-init drive of its VM, if it has one
                       required:
                         - state
                         - mac

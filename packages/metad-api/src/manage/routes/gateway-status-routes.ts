@@ -55,7 +55,7 @@ const NIC = z.object({
   tap: z.string(),
   reason: z.string().describe('Why it is not served, or why its VM is not enrolled'),
   host: z.string().nullable(),
-  drive: z.enum(DRIVE_STATES).exactOptional().describe('The cloud-init drive of its VM, if it has one'),
+  drive: z.enum(DRIVE_STATES).optional().describe('The cloud-init drive of its VM, if it has one'),
 } satisfies ShapeOf<GatewayNic>);
 
 const ENROLLMENT = z.object({

@@ -112,7 +112,7 @@ const HOST_VM = z.object({
   product: z.string().nullable().describe('The SMBIOS product. Any text'),
   drive: z
     .enum(DRIVE_STATES)
-    .exactOptional()
+    .optional()
     .describe("Whether its cloud-init drive has metad's snippet. Absent without a drive"),
   reboot: z.enum(REBOOT_STATES).describe('Whether a cloud-init guest can reboot without the cluster'),
   cause: z.string().nullable().describe('Why it is at risk, or unknown'),
