@@ -26,6 +26,8 @@ FAILURE = "metad: this VM has only the settings of its drive. To ask again, run:
 # In place of the host's files. The script makes `cloud-init status` show an error.
 FAILED = {"meta-data": b"{}", "vendor-data": b"", "user-data": ("#!/bin/sh\necho '%s' >&2\nexit 1\n" % FAILURE).encode()}
 FREQUENCIES = {"text/x-shellscript-" + name: name for name in ("per-boot", "per-instance", "per-once")}
+# This snippet is vendor-data too, and the next boot must run it.
+KEEP_SNIPPET = b'#cloud-config-jsonp\n[{"op": "add", "path": "/vendor_data", "value": {"enabled": true}}]'
 LOG = logging.getLogger("metad")
 
 # cloud-init reads these. It rebuilds its configuration at each boot, so each boot needs the files.
@@ -104,16 +106,33 @@ def fetch(method, path, headers=None):
 
 def add_files(source, files):
     """cloud-init ranks the drive's user-data over vendordata2, and that over vendor-data."""
-    vendor_data = split(source, files["vendor-data"], "metad-1-")
-    source.vendordata2 = split(source, files["user-data"], "metad-2-")
+    user_data = split(source, files["user-data"], "metad-2-")
+    vendor_parts = []
+    if allows_vendor_data(user_data):
+        vendor_parts = split(source, files["vendor-data"], "metad-1-").get_payload()
+    else:
+        user_data.attach(split(source, KEEP_SNIPPET, "metad-3-").get_payload(0))
+    source.vendordata2 = user_data
     source.vendordata2_raw = files["user-data"]
     # cloud-init is walking through this message, and comes to the new parts next.
-    for part in vendor_data.get_payload():
+    for part in vendor_parts:
         source.get_vendordata().attach(part)
     source.metadata = {**json.loads(files["meta-data"]), **source.metadata}
     source.has_metad_files = True
     # Jinja reads its variables from the file that this writes.
     source.persist_instance_data()
+
+
+def allows_vendor_data(user_data):
+    """cloud-init has checked `vendor_data: {enabled: false}` before the host's user-data arrived."""
+    enabled = None
+    for part in user_data.get_payload():
+        text = util.fully_decoded_payload(part) if part.get_content_type() == "text/cloud-config" else ""
+        setting = util.load_yaml(text, default={}).get("vendor_data") if "vendor_data" in text else None
+        # In files that metad has joined, the first value stays.
+        if isinstance(setting, dict) and (enabled is None or "no_replace" not in part.get("Merge-Type", "")):
+            enabled = setting.get("enabled", enabled)
+    return enabled is None or util.is_true(enabled)
 
 
 def split(source, content, prefix):

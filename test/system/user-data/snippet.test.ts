@@ -53,6 +53,10 @@ const BOOTS = {
   withoutSnippet: bootOf('g', { snippet: '' }),
   lateSnippet: bootOf('g'),
   withTokens: bootOf('h', { statuses: [401] }),
+  noVendorData: bootOf('j', {
+    files: { ...FILES, 'user-data': '#cloud-config\nvendor_data: {enabled: false}\nlocale: ours' },
+  }),
+  noVendorDataAgain: bootOf('j'),
   perBoot: bootOf('i', {
     files: {
       'meta-data': '{}',
@@ -115,6 +119,18 @@ describe.each(['bookworm', 'trixie'])('the snippet in the cloud-init of %s', (su
   test('gets a session token if it needs one', () => {
     expect(after('withTokens')).toMatchObject({ scripts: after('first').scripts, warnings: [] });
   });
+
+  test.each(['noVendorData', 'noVendorDataAgain'] as const)(
+    "lets the host's user-data disable its vendor-data: %s",
+    (boot) => {
+      expect(after(boot)).toMatchObject({
+        config: { locale: 'ours', vendor_data: { enabled: true } },
+        scripts: [],
+        warnings: [],
+      });
+      expect(after(boot).config).not.toHaveProperty('ntp');
+    },
+  );
 
   test('puts a script for each boot where cloud-init runs it', () => {
     expect(after('perBoot').scripts).toEqual([[0, 'again']]);
