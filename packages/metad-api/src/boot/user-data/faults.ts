@@ -48,7 +48,7 @@ function findFileFault(text: string): string | null {
 }
 
 /** Explains a text whose first line cloud-init does not know. */
-function whyUnknown(text: string): string | null {
+export function whyUnknown(text: string): string | null {
   if (text.trim() === '') return null;
   if (text.startsWith('\ufeff')) return BOM;
   // The base64 of `#cloud-config`, of `#!/`, of two MIME headers, and of the start of a gzip file.

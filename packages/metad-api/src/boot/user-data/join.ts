@@ -1,9 +1,9 @@
 import { isUtf8 } from 'node:buffer';
 import { cachedByContent } from '../files/cached-by-content.ts';
-import { MAX_PARTS, withRealType } from './faults.ts';
+import { MAX_PARTS, whyUnknown, withRealType } from './faults.ts';
 import { HEAD_BYTES, typeByFirstLine, unpack } from './format.ts';
 import { type MimePart, mimeParts } from './mime.ts';
-import { findOtherAgentsFault } from './other-agents.ts';
+import { findOtherAgentsFault, isForOtherAgent } from './other-agents.ts';
 
 // Joins the `user-data` or the `vendor-data` of several owners into one multi-part file. cloud-init merges the parts,
 // because only the guest can render their templates. All nodes must make the same bytes.
@@ -114,6 +114,7 @@ function partsOf(bytes: Buffer): MimePart[] | string {
 function findPartObstacle({ type, content }: MimePart): string | null {
   const text = content.toString();
   if (!isUtf8(content)) return 'it is not UTF-8 text';
+  if (type === 'text/plain' && !isForOtherAgent(content)) return `it ${whyUnknown(text)}`;
   if (!JOINABLE.test(type) || (type === 'text/jinja2' && findOtherAgentsFault(text) !== undefined))
     return OTHER_FORMAT;
   const hasOwnRules = /config|jinja/.test(type) && /^["']?merge_(?:how|type)["']? *:/m.test(text);

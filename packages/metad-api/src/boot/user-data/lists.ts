@@ -9,9 +9,7 @@ const [MAX_INLINE_MAPS, MAX_INLINE_TOKENS] = [16, 500];
 
 /** The keys of a cloud-config that have a list, such as `ntp.servers`. It goes by lines, so it also works on a template. */
 export function listsIn(bytes: Buffer | undefined): string[] {
-  const text = (bytes && unpackedText(bytes)) ?? '';
-  if (!/^(?:##[\t ]*template:.*\r?\n)?#cloud-config\s/.test(text)) return [];
-  const lines = text.split(/\r?\n/, MAX_LINES).filter((line) => !/^\s*(?:#|\{[%#]|$)/.test(line));
+  const lines = linesOf(bytes).filter((line) => !/^\s*\{[%#]/.test(line));
   const lists: string[] = [];
   let parents: { readonly indent: number; readonly key: string; readonly isMap: boolean }[] = [];
   let inlineMaps = 0;
@@ -32,6 +30,21 @@ export function listsIn(bytes: Buffer | undefined): string[] {
     if (inline.type === 'read') lists.push(...listsAt(path, inline.value));
   }
   return lists;
+}
+
+/** The top-level keys of a cloud-config that have nothing after them, which YAML reads as null. */
+export function emptyKeysIn(bytes: Buffer): string[] {
+  return linesOf(bytes).flatMap((line, i, lines) => {
+    const key = /^(\w{1,64}):[\t ]*(?:#|$)/.exec(line)?.[1];
+    return key !== undefined && /^(?:\w|$)/.test(lines[i + 1] ?? '') ? key : [];
+  });
+}
+
+/** The lines of a cloud-config, without blank ones and comments. */
+function linesOf(bytes: Buffer | undefined): string[] {
+  const text = (bytes && unpackedText(bytes)) ?? '';
+  if (!/^(?:##[\t ]*template:.*\r?\n)?#cloud-config\s/.test(text)) return [];
+  return text.split(/\r?\n/, MAX_LINES).filter((line) => !/^\s*(?:#|$)/.test(line));
 }
 
 function listsAt(path: string, value: Value): string[] {

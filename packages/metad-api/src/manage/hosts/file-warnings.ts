@@ -8,7 +8,7 @@ import {
 } from '@metad/kv-store/internal';
 import { warningsOfForeignNics } from '../../boot/network/nics.ts';
 import { findJoinObstacle } from '../../boot/user-data/join.ts';
-import { listsIn } from '../../boot/user-data/lists.ts';
+import { emptyKeysIn, listsIn } from '../../boot/user-data/lists.ts';
 import { bootWarnings, bootWarningsByFile, lostList, MAX_WARNINGS_PER_FILE } from '../../boot/warnings.ts';
 import { allows, type Identity } from '../../credentials/credential.ts';
 import { inTurns, type Steps } from '../../steps.ts';
@@ -112,7 +112,23 @@ function* checkJoined(files: readonly (OwnedFile & { readonly bytes: Buffer })[]
     const all = [...texts.map((text) => `${name}: ${text}`), ...alone].slice(0, MAX_WARNINGS_PER_FILE);
     warnings.push(...all.map((text) => ({ owner, text })));
   }
+  for (const name of SCRIPTS)
+    warnings.push(...(yield* checkEmptyKeys(joined.filter((one) => one.name === name))));
   return warnings;
+}
+
+/** A key whose entries are all commented out is harmless in a single file. But as the last value, its null wins. */
+function* checkEmptyKeys(files: readonly (OwnedFile & { readonly bytes: Buffer })[]): Steps<FileWarning[]> {
+  const byKey = new Map<string, FileWarning | null>();
+  for (const { name, owner, bytes } of files) {
+    for (const key of emptyKeysIn(bytes).filter((one) => byKey.has(one))) {
+      const text = `${name}: its empty ${key} drops the entries of the earlier files; remove the key, or write null if you mean that`;
+      byKey.set(key, { owner, text });
+    }
+    for (const path of listsIn(bytes)) byKey.set(path.replace(/\..*/, ''), null);
+    yield;
+  }
+  return [...byKey.values()].filter((one) => one !== null).slice(0, MAX_WARNINGS_PER_FILE);
 }
 
 /** The text of a warning for a host. One about a profile's file names the profile. */

@@ -22,6 +22,9 @@ test.for<[reason: RegExp, file: unknown]>([
   [/unlike Ignition/, IGNITION],
   [/unlike Ignition/, '#include\nfile:///etc/more'],
   [/unlike Ignition/, '#ps1\necho 1'],
+  [/byte order mark/, `\ufeff${FIRST}`],
+  [/no first line/, 'packages: [first]'],
+  [/is base64/, btoa(FIRST)],
   [/merge_how/, `${FIRST}merge_how: list(append)`],
   [/damaged gzip/, { base64: gzipSync(FIRST).subarray(0, 15).toString('base64') }],
   [/when unpacked/, { base64: gzipSync(FIRST.padEnd(MAX_JOINED_BYTES + 1)).toString('base64') }],
@@ -86,6 +89,18 @@ test('warnings cover each part, and name its profile', async () => {
     expect.stringMatching(/^user-data: .*from the profile "base"/),
     expect.stringContaining('ignores its packages'),
   ]);
+});
+
+test('an empty key warns if it drops the list of an earlier file', async () => {
+  const { must, get } = await stacked();
+  for (const harmless of ['packages: null', 'packages:\n# - a\n- b', 'runcmd:']) {
+    await must(`PUT ${WEB}`, having(`#cloud-config\n${harmless}\n`));
+    expect((await get(HOST)).warnings).toBeUndefined();
+  }
+  await must(`PUT ${WEB}`, having('#cloud-config\npackages:\n# - a\nlocale: C\n'));
+  expect(String((await get(HOST)).warnings)).toMatch(/empty packages drops.*"web"/);
+  await must(`PATCH ${HOST}`, { ...having(FIRST), merge: true });
+  expect((await get(HOST)).warnings).toBeUndefined();
 });
 
 test('below its level, only merge: false is accepted', async () => {
