@@ -28,3 +28,10 @@ test('metadctl turns merge on and off, shows the parts, and keeps it in an expor
   await site.must(`apply ${folder} --yes`);
   expect(await served()).toEqual(['own', 'web', 'base']);
 });
+
+test('--merge and --no-merge exclude each other', async () => {
+  const site = await Site.open();
+  await site.must('host add web-1 10.0.0.1');
+  for (const line of ['profile set web', 'host add web-2 10.0.0.2', 'host edit web-1'])
+    expect(await site.run(`${line} --merge --no-merge`), line).toMatchObject({ code: 2 });
+});

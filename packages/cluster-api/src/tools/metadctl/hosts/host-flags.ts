@@ -24,6 +24,7 @@ export interface HostFlags extends WriteFlags, GrantFlags {
   readonly instance_id?: string;
   readonly tenant?: string;
   readonly merge?: boolean | undefined;
+  readonly no_merge?: true | undefined;
   readonly network?: readonly string[];
   /** The JWT audiences for which the host may get identity tokens. */
   readonly audience?: readonly string[];
@@ -66,9 +67,11 @@ export function noMergeOption(): Option {
 
 /** Throws a CommandError if the cluster is too old for `--merge`. An old node would only call the field unknown. */
 export async function expectMerge(
-  { merge }: Pick<HostFlags, 'merge'>,
+  { merge, no_merge }: Pick<HostFlags, 'merge' | 'no_merge'>,
   session: ManageSession,
 ): Promise<void> {
+  // Commander's `conflicts` would also refuse the value that `--no-merge` implies.
+  if (merge && no_merge) throw new CommandError('give either --merge or --no-merge', EXIT.usage);
   if (merge) await expectFeatures([{ feature: '--merge', level: MERGE_LEVEL }], session);
 }
 

@@ -33,7 +33,9 @@ import {
 } from '../hosts/host-flags.ts';
 import { allProfiles, firstProfiles, readExistingProfile } from '../hosts/profiles.ts';
 
-interface SetFlags extends WriteFlags, Pick<HostFlags, 'cloud_init' | 'remove_file' | 'tenant' | 'merge'> {
+interface SetFlags
+  extends WriteFlags,
+    Pick<HostFlags, 'cloud_init' | 'remove_file' | 'tenant' | 'merge' | 'no_merge'> {
   readonly data?: string;
 }
 
@@ -80,14 +82,14 @@ async function planSet(
   {
     files,
     data,
-    flags: { tenant, merge, remove_file: removes },
+    flags: { tenant, merge, no_merge, remove_file: removes },
   }: { files: BootFiles | null; data: Parsed | null; flags: SetFlags },
   session: ManageSession,
 ): Promise<PlannedWrite> {
   const { client, signal } = session;
   const state = await client.profiles.get(name, { signal });
   if (!state.found) await firstProfiles(session);
-  await expectMerge({ merge }, session);
+  await expectMerge({ merge, no_merge }, session);
   const [before, path] = [state.found ? state.value : null, profilePathOf(name)];
   const wanted = files || removes ? { ...files, removes } : null;
   const stored = await readStoredFiles(path, wanted ? before?.files : [], session);
