@@ -11,8 +11,8 @@ import {
   type NetworkEnrollment,
 } from '@metad/metad-api/client';
 import { type Finding, warningOf } from './health.ts';
-import { describeDrive } from './hosts/reboots.ts';
 import type { Fault } from './member-checks.ts';
+import { describeDrive } from './reboots.ts';
 import { ago, formatSpan, plural, printable, shellWord } from './text.ts';
 
 // The words for the condition of gateways. The node decides their states and problems, and this file adds the remedies.

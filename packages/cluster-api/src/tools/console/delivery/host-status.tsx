@@ -1,6 +1,6 @@
 import type { HostCondition, HostStanding, HostVm, RosterHost } from '@metad/metad-api/client';
 import { conditionLabel } from '../../shared/hosts/conditions.ts';
-import { REBOOT_RISK } from '../../shared/hosts/reboots.ts';
+import { REBOOT_RISK } from '../../shared/reboots.ts';
 import { printable } from '../../shared/text.ts';
 import { Badge } from '../parts/layout.tsx';
 import { asSentence, Notice } from '../parts/notice.tsx';

@@ -3,7 +3,7 @@ import type { HostReport, ManagedHost, RosterHost } from '@metad/metad-api/clien
 import { HOST_MEMBERS } from '@metad/metad-api/internal/host-members';
 import type { Grant } from '../../shared/grant.ts';
 import { withProfileKey } from '../../shared/hosts/profile-changes.ts';
-import { describeDrive, describeReboot } from '../../shared/hosts/reboots.ts';
+import { describeDrive, describeReboot } from '../../shared/reboots.ts';
 import { Badge, Card, Facts } from '../parts/layout.tsx';
 import { useEmptyTargets } from '../parts/path-hints.tsx';
 import { DataLink, GatewayLink, ProfileLinks, shortened, Text, Time } from '../parts/text.tsx';

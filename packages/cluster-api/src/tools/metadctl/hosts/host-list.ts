@@ -7,7 +7,7 @@ import { grantOf } from '../../shared/grant.ts';
 import { conditionLabel, vmNameOf } from '../../shared/hosts/conditions.ts';
 import { readNetworksIfAllowed } from '../../shared/hosts/held-networks.ts';
 import { type AddressGrant, firstGrant, type Host, hostOf, nameIn } from '../../shared/hosts/host.ts';
-import { describeReboot } from '../../shared/hosts/reboots.ts';
+import { describeReboot } from '../../shared/reboots.ts';
 import { plural, printable } from '../../shared/text.ts';
 import { collect, parseNetwork, parseProfileName } from '../framework/argument-parsers.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';

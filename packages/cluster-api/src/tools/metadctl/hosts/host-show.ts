@@ -9,7 +9,7 @@ import { conditionLabel, conditionLines } from '../../shared/hosts/conditions.ts
 import { type AddressGrant, firstGrant, grantsDiffer, type Host } from '../../shared/hosts/host.ts';
 import { identityFields } from '../../shared/hosts/host-changes.ts';
 import { withProfileKey } from '../../shared/hosts/profile-changes.ts';
-import { describeDrive, describeReboot, REBOOT_RISK } from '../../shared/hosts/reboots.ts';
+import { describeDrive, describeReboot, REBOOT_RISK } from '../../shared/reboots.ts';
 import { printable } from '../../shared/text.ts';
 import {
   type ManageSession,
