@@ -43,6 +43,7 @@ export * from './commands/admin.ts';
 export type { ChangeKind, ConditionKind } from './commands/command.ts';
 export { isAdminCommand, isRegistryCommand, mayGrowState } from './commands/command-table.ts';
 export {
+  ASSIGNMENTS_LEVEL,
   BACKUP_PLACES_LEVEL,
   BACKUPS_LEVEL,
   COMPARISON_LEVEL,

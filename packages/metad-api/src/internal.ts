@@ -11,6 +11,7 @@ export { bootWarningsByFile } from './boot/warnings.ts';
 export { isPlaceName, MAX_PLACE_NAME_LENGTH } from './client/backup-places.ts';
 export { STATE_FILTERS } from './client/delivery-states.ts';
 export { REBOOT_STATES } from './client/delivery-vms.ts';
+export { BRIDGE_NAME, BRIDGE_PATTERN, MAX_VLAN } from './client/gateway-assignments.ts';
 export { settingOfCertificate } from './credentials/credential.ts';
 export { fingerprintOf, gatewayKeysIn, restoredGatewayKeys } from './credentials/gateway-keys.ts';
 export { credentialsIn } from './credentials/stored-credentials.ts';

@@ -262,6 +262,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   const heartbeats = new GatewayHeartbeats({ ...heard, freshness, inventories, describeNode });
   const relayed = new GatewayRequests({
     ...parts,
+    replica,
     metadata,
     gateways,
     callers,
@@ -289,6 +290,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
       guestCounter,
       heardGateways,
       inventories,
+      gateways,
       gatewayWatch,
       scans: new Scans(replica.state, feed),
       settings,

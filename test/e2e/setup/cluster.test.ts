@@ -73,7 +73,7 @@ test('all machines are lost, and one command restores the cluster at other addre
   const { lab } = site;
   expect(daysLeft(lab.read('10.0.0.1', 'etc/metad/node-1.crt'))).toBe(3650);
   expect(await site.ok(`metadctl cluster add-learner 10.0.0.6 ${PACKAGE}`)).toContain(
-    'metad-gateway prefer https://10.0.0.6:9611',
+    'metadctl gateway assign NAME... --prefer https://10.0.0.6:9611',
   );
   expect(readdirSync(lab.path('10.0.0.6', 'etc/metad')).sort()).toEqual([
     'invitation',

@@ -9,6 +9,7 @@ import type { Version } from '../commands/version.ts';
 import { decodeNames } from './history/history-changes.ts';
 import { ClientRows } from './hosts/client-rows.ts';
 import { RegistryView } from './hosts/registry-view.ts';
+import { SettingsTable } from './settings/settings-table.ts';
 import type { Position } from './tables/position.ts';
 
 /** Maximum number of versions to search for changes below a path. The search delays all writes. */
@@ -30,11 +31,13 @@ export class Preconditions {
   readonly #registry: RegistryView;
   readonly #rulesVersion: Database.Statement<[host: string], number>;
   readonly #clients: ClientRows;
+  readonly #settings: SettingsTable;
   /** The networks with mappings. Finding them reads every row, so the conditions of a write share the result. */
   #networks: ReadonlySet<string> | null = null;
 
   constructor(db: Database.Database) {
     this.#clients = new ClientRows(db);
+    this.#settings = new SettingsTable(db);
     this.#registry = new RegistryView(db);
     this.#rulesVersion = db.prepare<[string], number>('SELECT version FROM rules WHERE host = ?').pluck();
     this.#trees = { data: prepareTree(db, 'data'), mapping: prepareTree(db, 'mapping') };
@@ -58,6 +61,8 @@ export class Preconditions {
 
   #check(condition: Precondition, position: Position): 'holds' | 'fails' | 'askHistory' {
     const { tree, path } = condition;
+    if (tree === 'setting')
+      return resultOf(condition.type === 'equals' && this.#settings.get(path.slice(1)) === condition.value);
     if (tree === 'hostData' || tree === 'profileData')
       return condition.type === 'unchangedSince' && condition.version <= position.version
         ? lookBack(condition.version, position)
@@ -79,7 +84,7 @@ export class Preconditions {
 
   /** Checks a precondition on rules or on a record. These have one row each. */
   #checkSingleRow(
-    kind: Exclude<ConditionKind, TreeName | 'hostData' | 'profileData'>,
+    kind: Exclude<ConditionKind, TreeName | 'hostData' | 'profileData' | 'setting'>,
     condition: Precondition,
     position: Position,
   ) {

@@ -181,6 +181,7 @@ const CONDITION_KINDS: readonly ConditionKind[] = [
   'hostData',
   'profile',
   'profileData',
+  'setting',
 ];
 
 function contentFields(command: ContentCommand | LeaderCommand): Plain[] {
@@ -372,7 +373,11 @@ function readCondition(value: unknown): Precondition {
     return { type: 'unchangedSince', ...target, version: readVersion(rest[0]) };
   if (type === CONDITION.absent && rest.length === 0) return { type: 'absent', ...target };
   if (type === CONDITION.present && rest.length === 0) return { type: 'present', ...target };
-  if (type === CONDITION.equals && rest.length === 1 && (tree === 'data' || tree === 'mapping'))
+  if (
+    type === CONDITION.equals &&
+    rest.length === 1 &&
+    (tree === 'data' || tree === 'mapping' || tree === 'setting')
+  )
     return { type: 'equals', ...target, tree, value: readText(rest[0]) };
   throw new CommandFormatError(`unknown precondition code ${Number(type)}, or wrong fields`);
 }

@@ -12,9 +12,10 @@ export type ChangeKind = TreeName | 'rules' | RecordKind;
 /**
  * The kinds of things that a precondition can check. For rules and records its path is `/NAME`. For
  * `hostData` the path `/NAME` stands for the branch `/nodes/NAME` of the data, and for `profileData` for `/profiles/NAME`.
+ * A `setting` has the path `/NAME`, allows only `equals`, and is empty if it is not set.
  */
 export type ConditionKind =
-  TreeName | 'rules' | 'host' | 'range' | 'network' | 'hostData' | 'profile' | 'profileData';
+  TreeName | 'rules' | 'host' | 'range' | 'network' | 'hostData' | 'profile' | 'profileData' | 'setting';
 
 /**
  * One change of the state. Its paths are canonical and its content is checked before it is proposed. So applying it
@@ -80,7 +81,12 @@ export type Precondition =
   /** There is a value at or below the path. Always holds for the root, which reads find in an empty tree too. */
   | { readonly type: 'present'; readonly tree: ConditionKind; readonly path: string }
   /** The path itself has this value, even if the value is hidden (as `/a` is while `/a/b` exists). */
-  | { readonly type: 'equals'; readonly tree: TreeName; readonly path: string; readonly value: string };
+  | {
+      readonly type: 'equals';
+      readonly tree: TreeName | 'setting';
+      readonly path: string;
+      readonly value: string;
+    };
 
 /** One request to the manage API: applied as one version, or not at all. */
 export interface WriteCommand {

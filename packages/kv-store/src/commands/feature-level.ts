@@ -107,6 +107,9 @@ export const REATTACH_LEVEL = 8;
 /** A profile or a host may add its boot files to the earlier ones: see `winningFiles`. */
 export const MERGE_LEVEL = 8;
 
+/** The cluster may assign networks and nodes to gateways. For that, a precondition may compare a setting. */
+export const ASSIGNMENTS_LEVEL = 8;
+
 /**
  * The highest level that this release knows. Raise it for a new feature, unless no release has this level yet. A new
  * command also needs a row in command-table.ts. Tests replace this value.

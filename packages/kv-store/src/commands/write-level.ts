@@ -1,6 +1,7 @@
 import type { Operations, Precondition, WriteCommand } from './command.ts';
 import { COMMANDS, WRITE_FORMATS, type WriteLevel } from './command-table.ts';
 import {
+  ASSIGNMENTS_LEVEL,
   FIRST_FEATURE_LEVEL,
   HOST_TEXTS_LEVEL,
   HOSTS_LEVEL,
@@ -41,6 +42,7 @@ export function levelOfWrite(write: WriteCommand): WriteLevel {
   if (level === REATTACH_LEVEL || write.operations.some((one) => one.type === 'enrollHost' && one.proof))
     return REATTACH_LEVEL;
   if (write.operations.some(namesMerge)) return MERGE_LEVEL;
+  if (write.preconditions.some(({ tree }) => tree === 'setting')) return ASSIGNMENTS_LEVEL;
   if (
     write.operations.some(namesProfile) ||
     write.preconditions.some(({ tree }) => tree === 'profile' || tree === 'profileData')

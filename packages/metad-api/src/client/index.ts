@@ -60,6 +60,13 @@ export type {
   ValueList,
   WritePreview,
 } from './dry-runs.ts';
+export type {
+  AssignedNetwork,
+  AssignmentChange,
+  AssignmentResult,
+  AssignmentStatus,
+  SkippedGateway,
+} from './gateway-assignments.ts';
 export type { IdentityToken, IdentityTokenOptions } from './identity-tokens.ts';
 export type {
   ManageConnectionOptions,

@@ -3,6 +3,13 @@ import type { SilentNode } from './delivery.ts';
 import type { DriveState } from './delivery-vms.ts';
 import { isList, isRecord } from './documents.ts';
 import { targetOf } from './exchange.ts';
+import type {
+  AssignedNetwork,
+  AssignmentChange,
+  AssignmentResult,
+  AssignmentStatus,
+  SkippedGateway,
+} from './gateway-assignments.ts';
 import {
   expectDocument,
   type ManageCalls,
@@ -12,12 +19,15 @@ import {
 } from './manage-call.ts';
 import { segmentOf } from './managed-records.ts';
 import { MetadError } from './metad-error.ts';
+import { pause } from './node-ring.ts';
 
 /** One key of a gateway. A gateway is listed twice while its key is rotated. */
 export interface ManagedGateway {
   readonly name: string;
-  /** The networks whose NICs it may name. */
+  /** The networks whose NICs it may name, besides the assigned ones. */
   readonly networks: readonly string[];
+  /** See `NewGateway`. Absent if there is none. */
+  readonly managedBridges?: readonly string[];
   /** The SHA-256 of the public key (SPKI), in hex. */
   readonly fingerprint: string;
   /** ISO 8601. */
@@ -28,6 +38,8 @@ export interface ManagedGateway {
 
 export interface NewGateway {
   readonly networks: readonly string[];
+  /** The bridges on which it may be assigned networks, as in its file. `*` matches any text. It needs feature level 8. */
+  readonly managedBridges?: readonly string[];
   /** An Ed25519 public key, as PEM. */
   readonly publicKey: string;
   /** A date (`2027-01-31`) or a time from now (`90d`, `12h`). Default: never. */
@@ -60,6 +72,8 @@ export type GatewayState = (typeof GATEWAY_STATES)[number];
  * - `duplicate`: one of its NICs is also active on another hypervisor, and that is no migration.
  * - `shared`: several hypervisors use its file from `metadctl gateway add`, so one can hide the silence of another.
  * - `warnings`: it reports a fault of its hypervisor or its file, such as a missing bridge.
+ * - `restore`: it keeps its assignment from before a restore, until an admin accepts that of this cluster.
+ * - `assignment`: its file forbids a part of its assignment.
  */
 export const GATEWAY_PROBLEMS = [
   'silent',
@@ -70,6 +84,8 @@ export const GATEWAY_PROBLEMS = [
   'duplicate',
   'shared',
   'warnings',
+  'restore',
+  'assignment',
 ] as const;
 export type GatewayProblemKind = (typeof GATEWAY_PROBLEMS)[number];
 
@@ -103,6 +119,8 @@ export interface GatewayStatus {
   readonly authorities: readonly string[] | null;
   /** The number of its NICs in each state. */
   readonly counts: Readonly<Record<GatewayNic['state'], number>> | null;
+  /** Absent if it has never had an assignment. */
+  readonly assignment?: AssignmentStatus;
 }
 
 /** One NIC on a hypervisor. All texts but `host` come from the gateway, and are untrusted. Each may be empty. */
@@ -147,6 +165,8 @@ export interface GatewayStatusList {
   readonly unresponsive: readonly SilentNode[];
   /** Absent if no network enrolls VMs, and up to release 0.7.0. */
   readonly enrollment?: readonly NetworkEnrollment[];
+  /** The newest revision of assignments that the node knows. Absent before the first. */
+  readonly revision?: number;
 }
 
 /** The response body of `GET /v1/gateway-status/{name}`. For a gateway that is not heard, it has the last report. */
@@ -155,6 +175,8 @@ export interface GatewayDetails extends GatewayStatus {
   readonly nics: readonly GatewayNic[];
   /** Its own warnings, each member that it can't connect to, and each voter of another cluster. Untrusted text. */
   readonly warnings: readonly string[];
+  /** The networks that the cluster assigns to it. Absent if `assignment` is. */
+  readonly assigned?: readonly AssignedNetwork[];
 }
 
 /** The gateways on hypervisors, which name guests by their NICs: `manage.gateways`. It needs feature level 6. */
@@ -189,6 +211,47 @@ export class ManagedGateways {
     return this.#calls.write({ method: 'DELETE', target: targetOfName(name, keep) }, options);
   }
 
+  /** Changes the networks and the preferred nodes of gateways, in one write. It is safe to repeat, and needs feature level 8. */
+  async assign(change: AssignmentChange, options: WriteOptions = {}): Promise<AssignmentResult> {
+    try {
+      const { document } = await this.#calls.make(
+        { method: 'PATCH', target: '/v1/gateways', body: change },
+        options,
+      );
+      return expectDocument(document, isAssignmentResult, 'an assignment');
+    } catch (error) {
+      if (!(error instanceof MetadError) || error.status !== 405) throw error;
+      throw new MetadError(error.kind, 'assignments of gateways need feature level 8: upgrade all nodes', {
+        status: 405,
+      });
+    }
+  }
+
+  /**
+   * Waits until the gateways of `assign` have applied it, except those that are `off`. `refused` has those whose file forbids a part
+   * of their assignment. After `timeoutMs` (default: a minute), it fails with `unknownOutcome`, and the change stays stored.
+   */
+  async waitUntilApplied(
+    result: Pick<AssignmentResult, 'gateways' | 'revision'>,
+    { timeoutMs = APPLY_TIMEOUT_MS, signal }: CallOptions = {},
+  ): Promise<{ readonly off: readonly string[]; readonly refused: readonly SkippedGateway[] }> {
+    const [names, deadline] = [new Set(result.gateways), performance.now() + timeoutMs];
+    for (;;) {
+      const { gateways, revision = 0 } = await this.status({
+        signal,
+        timeoutMs: Math.max(deadline - performance.now(), LAST_POLL_MS),
+      });
+      const meant = gateways.filter(({ name, removed }) => names.has(name) && !removed);
+      // A node that lags would compare with the assignments from before the change.
+      const behind = meant.filter((one) => revision < result.revision || !hasApplied(one, result.revision));
+      const awaited = behind.filter(({ state }) => state !== 'off');
+      if (awaited.length === 0 && revision >= result.revision)
+        return { off: behind.map(({ name }) => name), refused: meant.flatMap(refusalsOf) };
+      if (performance.now() >= deadline) throw notApplied(awaited);
+      await pause(APPLY_POLL_MS, signal ? [signal] : []);
+    }
+  }
+
   /** Returns the condition of all gateways. It needs no quorum. A node of release 0.6.0 or older gives `notFound`. */
   async status(options: CallOptions = {}): Promise<GatewayStatusList> {
     const document = await this.#calls.ask({ method: 'GET', target: STATUS_PATH }, options);
@@ -211,6 +274,36 @@ export class ManagedGateways {
 }
 
 const STATUS_PATH = '/v1/gateway-status';
+const APPLY_TIMEOUT_MS = 60_000;
+const APPLY_POLL_MS = 250;
+const LAST_POLL_MS = 2000;
+const MAX_NAMED = 10;
+
+function hasApplied({ assignment }: GatewayStatus, revision: number): boolean {
+  return assignment?.state === 'pending' ? assignment.applied >= revision : assignment?.state !== 'waiting';
+}
+
+function refusalsOf({ name, problems }: GatewayStatus): SkippedGateway[] {
+  return problems.flatMap(({ kind, message }) => (kind === 'assignment' ? { name, reason: message } : []));
+}
+
+function notApplied(gateways: readonly GatewayStatus[]): MetadError {
+  const named = gateways
+    .slice(0, MAX_NAMED)
+    .map(
+      ({ name, state, assignment }) =>
+        `${name} (${assignment?.state === 'waiting' ? 'waits after a restore' : state})`,
+    );
+  const more = gateways.length > MAX_NAMED ? ` and ${gateways.length - MAX_NAMED} more` : '';
+  return new MetadError(
+    'unknownOutcome',
+    `the assignment is stored, but not yet applied by ${named.join(', ')}${more}`,
+  );
+}
+
+function isAssignmentResult(document: unknown): document is AssignmentResult {
+  return isRecord(document) && Array.isArray(document.gateways) && typeof document.revision === 'number';
+}
 
 function statusTargetOf(name: string): string {
   return targetOf(STATUS_PATH, `/${segmentOf(name)}`, {});

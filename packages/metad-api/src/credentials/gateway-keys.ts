@@ -1,6 +1,7 @@
 import { hash, type KeyObject } from 'node:crypto';
 import type { Setting } from '@metad/kv-store';
 import { GATEWAY_NOTE_SETTING, type SettingsReader } from '@metad/kv-store/internal';
+import { restoredAssignments } from './assignments.ts';
 
 // A gateway proves itself with a private key that only its hypervisor has. The state has the fingerprint of the public
 // key. Keys are stored apart from the credentials, because a gateway's key gives no access to the manage API. And
@@ -11,14 +12,18 @@ const GATEWAY_KEYS = 'gateway/key/';
 /** Revoked keys give no access. They are kept to recognise a gateway that has missed the rotation of its key. */
 const REVOKED_KEYS = 'gateway/revoked/';
 const MAX_REVOKED_KEYS = 4000;
+/** Every list and every write of gateways reads all keys. */
+export const MAX_GATEWAY_KEYS = 4000;
 
 /** One key of a gateway. A gateway has two while its key is rotated. */
 export interface GatewayKey {
   /** See `fingerprintOf`. */
   readonly fingerprint: string;
   readonly name: string;
-  /** The networks whose NICs the gateway may name. */
+  /** The networks whose NICs the gateway may name without an assignment. `GatewayAccess` knows all. */
   readonly networks: readonly string[];
+  /** Patterns of the bridges on which it may be assigned networks. Absent if there is none. */
+  readonly managedBridges?: readonly string[];
   /** In ms since 1970. It also orders the keys of one name. */
   readonly createdAt: number;
   /** In ms since 1970; null: it never expires. */
@@ -106,10 +111,12 @@ export function gatewayNote<Kind extends keyof GatewayNotes>(
 /**
  * Returns the keys of gateways among the settings of a backup. A restore keeps them: a backup has no private key, and
  * otherwise no VM would boot until every hypervisor had a new file. It also keeps the notes and the revoked keys, so that
- * a gateway that does not find the restored cluster gets a warning.
+ * a gateway that does not find the restored cluster gets a warning. The assignments stay too.
  */
 export function restoredGatewayKeys(before: readonly Setting[]): Setting[] {
   const under = (prefix: string) => before.filter(([name]) => name.startsWith(prefix));
   const keys = under(GATEWAY_KEYS);
-  return keys.length === 0 ? [] : [...keys, ...under(REVOKED_KEYS), ...under(GATEWAY_NOTE_SETTING)];
+  return keys.length === 0
+    ? []
+    : [...keys, ...under(REVOKED_KEYS), ...under(GATEWAY_NOTE_SETTING), ...restoredAssignments(before)];
 }

@@ -1,5 +1,7 @@
 import type { StateView, Version } from '@metad/kv-store';
 import { type EnrollHost, networkNameOf, PROFILE_NAME } from '@metad/kv-store/internal';
+import { Assignments, revisionIn } from '../credentials/assignments.ts';
+import { accessOf, type GatewayAccess } from '../credentials/gateway-access.ts';
 import {
   type GatewayKey,
   gatewayKeyAt,
@@ -16,6 +18,7 @@ import {
   OTHER_NICS_HEADER,
   PROOF,
   PROOF_HEADER,
+  SEGMENT_HEADER,
   TAGS_HEADER,
   UUID,
   UUID_HEADER,
@@ -66,10 +69,11 @@ export class Gateways {
   readonly #feed: Feed;
   readonly #now: () => number;
   /** The keys that were found at `#version`. Misses are not cached, so unknown keys can't fill it. */
-  readonly #found = new Map<string, GatewayKey>();
+  readonly #found = new Map<string, GatewayAccess>();
   #version: Version | null = null;
+  #assignments: Assignments | null = null;
   /** The last result of `findNic`, which is called several times for one request. */
-  #last: { readonly request: Sender; readonly key: GatewayKey; readonly nic: Checked<NamedNic> } | null =
+  #last: { readonly request: Sender; readonly key: GatewayAccess; readonly nic: Checked<NamedNic> } | null =
     null;
   /** By the header with the NIC. A guest's requests all name it alike. */
   readonly #nics = new Map<string, KnownNic>();
@@ -83,12 +87,14 @@ export class Gateways {
     this.#maxNics = maxEntries / 4;
     feed.listen((changes) => {
       // A repair replaces the rows without a new version.
-      if (changes.some(({ type }) => type === 'reset')) this.#found.clear();
+      if (!changes.some(({ type }) => type === 'reset')) return;
+      this.#found.clear();
+      this.#assignments = null;
     });
   }
 
   /** Returns a valid key, or why it is refused. It may open a read transaction, so it must not run inside one. */
-  check(fingerprint: string): Checked<GatewayKey> {
+  check(fingerprint: string): Checked<GatewayAccess> {
     const key = this.#find(fingerprint);
     if (key === null) return UNKNOWN_KEY;
     if (!hasExpired(key, this.#now())) return ok(key);
@@ -97,8 +103,27 @@ export class Gateways {
   }
 
   /** Returns a key even if it has expired or is revoked. Null for that of a stranger. Must not run inside a transaction. */
-  recall(fingerprint: string): GatewayKey | null {
-    return this.#find(fingerprint) ?? this.#feed.read((view) => revokedKeyAt(view, fingerprint));
+  recall(fingerprint: string): GatewayAccess | null {
+    return (
+      this.#find(fingerprint) ??
+      this.#feed.read((view) => this.#accessOf(view, revokedKeyAt(view, fingerprint)))
+    );
+  }
+
+  /** Returns all keys that are not revoked. */
+  keys(view: StateView): GatewayAccess[] {
+    const assignments = this.assignments(view);
+    return gatewayKeysIn(view).map((key) => accessOf(key, assignments));
+  }
+
+  /** Reads only one setting, unless the assignments have changed. */
+  assignments(view: StateView): Assignments {
+    if (this.#assignments?.revision !== revisionIn(view)) this.#assignments = new Assignments(view);
+    return this.#assignments;
+  }
+
+  #accessOf(view: StateView, key: GatewayKey | null): GatewayAccess | null {
+    return key && accessOf(key, this.assignments(view));
   }
 
   /** Returns the NIC that a request names, if the key of its connection allows that. */
@@ -110,11 +135,11 @@ export class Gateways {
     return this.#last.nic;
   }
 
-  #readNic(request: Sender, key: GatewayKey): Checked<NamedNic> {
+  #readNic(request: Sender, key: GatewayAccess): Checked<NamedNic> {
     const nic = request.header(NIC_HEADER) ?? '';
     const known = this.#nics.get(nic);
     if (known !== undefined && isRepeat(known, request, key)) return known.result;
-    const client = readNic(nic, key);
+    const client = readNic(nic, key, request.header(SEGMENT_HEADER));
     if (client.type === 'problem') return client;
     const read = readGuest(request, client.value, key);
     if (this.#nics.size >= this.#maxNics) this.#nics.clear();
@@ -141,30 +166,32 @@ export class Gateways {
   /** Whether a gateway with a valid key may name NICs of this network. It reads all keys. */
   serves(view: StateView, network: string): boolean {
     const now = this.#now();
-    return gatewayKeysIn(view).some((key) => key.networks.includes(network) && !hasExpired(key, now));
+    return this.keys(view).some((key) => key.reads(network) && !hasExpired(key, now));
   }
 
-  #find(fingerprint: string): GatewayKey | null {
+  #find(fingerprint: string): GatewayAccess | null {
     const { version } = this.#feed;
     if (version !== this.#version) this.#found.clear();
     this.#version = version;
-    const key = this.#found.get(fingerprint) ?? this.#feed.read((view) => gatewayKeyAt(view, fingerprint));
+    const key =
+      this.#found.get(fingerprint) ??
+      this.#feed.read((view) => this.#accessOf(view, gatewayKeyAt(view, fingerprint)));
     if (key !== null) this.#found.set(fingerprint, key);
     return key;
   }
 }
 
-function isRepeat(known: KnownNic, request: Sender, { name, networks }: GatewayKey): boolean {
+function isRepeat(known: KnownNic, request: Sender, { name, reads }: GatewayAccess): boolean {
   return (
     known.result.value.gateway === name &&
-    networks.includes(known.network) &&
+    reads(known.network, request.header(SEGMENT_HEADER)) &&
     known.address === request.header(GUEST_ADDRESS_HEADER) &&
     known.vm === request.header(VM_HEADER) &&
     known.uuid === request.header(UUID_HEADER)
   );
 }
 
-function readGuest(request: Sender, client: string, key: GatewayKey): KnownNic {
+function readGuest(request: Sender, client: string, key: GatewayAccess): KnownNic {
   const [address, vm, uuid] = [GUEST_ADDRESS_HEADER, VM_HEADER, UUID_HEADER].map((name) =>
     request.header(name),
   );
@@ -181,11 +208,18 @@ function readGuest(request: Sender, client: string, key: GatewayKey): KnownNic {
 }
 
 /** Returns the name of the client for a gateway's `MAC@NETWORK`, if its key allows that network. */
-export function readNic(text: string, { name, networks }: GatewayKey): Checked<string> {
+export function readNic(
+  text: string,
+  { name, reads, managedBridges }: GatewayAccess,
+  segment?: string,
+): Checked<string> {
   const [, mac, network = ''] = NIC.exec(text) ?? [];
   if (mac === undefined || !NETWORK_NAME.test(network)) return NO_NIC;
-  if (networks.includes(network)) return ok(inNetwork(mac, network));
-  const message = `the gateway ${name} may not ask for the network ${network}; make a new file with metadctl gateway add`;
+  if (reads(network, segment)) return ok(inNetwork(mac, network));
+  const advice = managedBridges
+    ? `see its networks and bridges in metadctl gateway show ${name}`
+    : 'make a new file with metadctl gateway add';
+  const message = `the gateway ${name} may not ask for the network ${network}; ${advice}`;
   return refuse({ reason: 'forbidden', message });
 }
 

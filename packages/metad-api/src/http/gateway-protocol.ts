@@ -9,6 +9,8 @@ export const MULTIPLEXED_PROTOCOL = 'metad-gateway/2';
 
 /** The guest's NIC, as `MAC@NETWORK`. An answer repeats it, and a gateway relays no answer without it. */
 export const NIC_HEADER = 'x-metad-gateway-nic';
+/** Only for a NIC in an assigned network: its `BRIDGE` or `BRIDGE:VLAN`, percent-encoded. */
+export const SEGMENT_HEADER = 'x-metad-gateway-segment';
 /** The IP address that the guest used. */
 export const GUEST_ADDRESS_HEADER = 'x-metad-gateway-address';
 /** The name of the VM, percent-encoded. */
@@ -26,7 +28,7 @@ export const PROOF = /^[\da-f]{32}$/;
 export const REPORT_HEADER = 'x-metad-gateway-vms';
 /** Present if the guest sent `X-Forwarded-For`. */
 export const GUEST_FORWARDED_HEADER = 'x-metad-gateway-forwarded';
-/** Marks a gateway's own request: `status` for a probe, `heartbeats` for their stream, or `vms` or `inventory` for that list. */
+/** Marks a gateway's own request: `status` for a probe, `heartbeats` for their stream, or `vms`, `inventory` or `assignment` for that list. */
 export const QUERY_HEADER = 'x-metad-gateway-query';
 /** In an answer: the name of the host that has the NIC, percent-encoded. */
 export const HOST_HEADER = 'x-metad-gateway-host';

@@ -4,7 +4,7 @@ import { type Holder, isOtherVm } from '../hosts/enrollment.ts';
 import type { Gateways } from '../hosts/gateways.ts';
 import { type Answer, CONNECTION_RESET, withFields } from '../http/answer.ts';
 import type { EventSink, ResponseWriter, Sender } from '../http/api-request.ts';
-import { HOST_HEADER, NIC_HEADER, SINCE_HEADER } from '../http/gateway-protocol.ts';
+import { HOST_HEADER, NIC_HEADER, SEGMENT_HEADER, SINCE_HEADER } from '../http/gateway-protocol.ts';
 import { STATUS_OF } from '../http/problem.ts';
 
 /** Returns the header fields that tell a gateway for which NIC and host an answer is. */
@@ -24,6 +24,8 @@ export class ConfirmingWriter implements ResponseWriter {
   readonly #request: Sender;
   readonly #client: string;
   readonly #uuid: string | undefined;
+  #sink: EventSink | null = null;
+  #isAnswered = false;
 
   constructor(gateways: Gateways, writer: ResponseWriter, request: Sender, { client, uuid }: Caller) {
     this.#gateways = gateways;
@@ -33,17 +35,34 @@ export class ConfirmingWriter implements ResponseWriter {
     this.#uuid = uuid;
   }
 
+  /** Whether the request is still open, and a change of the assignments could take its network away. */
+  get isWithdrawable(): boolean {
+    if (this.#isAnswered) return false;
+    const key = this.#gateways.check(this.#request.gatewayKey ?? '');
+    return key.type === 'ok' && key.value.managedBridges !== undefined;
+  }
+
+  /** Resets only this request, because the guests of other networks share its connection. */
+  endIfWithdrawn(): void {
+    if (this.#isAllowed()) return;
+    if (this.#sink === null) this.answer(CONNECTION_RESET, '');
+    else this.#sink.destroy();
+  }
+
   answer(answer: Answer, requestId: string): void {
+    if (this.#isAnswered) return;
     // A reset and a 500 show no data, so they need no check of the key. That check reads the state, which may be
     // unreadable now.
     const isFault = answer === CONNECTION_RESET || answer.status === STATUS_OF.internal;
     const fields = isFault ? confirmationOf(this.#request, null) : this.#confirm(answer.status);
     this.#writer.answer(fields === null ? CONNECTION_RESET : withFields(answer, fields), requestId);
+    this.#isAnswered = true;
   }
 
   open(fields: readonly string[], requestId: string): EventSink {
     const confirmation = this.#confirm(200) ?? confirmationOf(this.#request, null);
     const sink = this.#writer.open([...fields, ...confirmation], requestId);
+    this.#sink = sink;
     return {
       write: (chunk) => {
         if (this.#confirm(200) !== null) return sink.write(chunk);
@@ -56,10 +75,16 @@ export class ConfirmingWriter implements ResponseWriter {
     };
   }
 
+  #isAllowed(): boolean {
+    const key = this.#gateways.check(this.#request.gatewayKey ?? '');
+    return (
+      key.type === 'ok' && key.value.reads(networkNameOf(this.#client), this.#request.header(SEGMENT_HEADER))
+    );
+  }
+
   /** Returns the confirmation, or null if the guest may not get a response with this status now. */
   #confirm(status: number): string[] | null {
-    const key = this.#gateways.check(this.#request.gatewayKey ?? '');
-    if (key.type === 'problem' || !key.value.networks.includes(networkNameOf(this.#client))) return null;
+    if (!this.#isAllowed()) return null;
     const holder = this.#gateways.holders.get(this.#client);
     if (!isOtherVm(holder, this.#uuid)) return confirmationOf(this.#request, holder);
     return status < STATUS_OF.badRequest ? null : confirmationOf(this.#request, null);

@@ -1,4 +1,4 @@
-import type { GatewayKey } from '../credentials/gateway-keys.ts';
+import type { GatewayAccess } from '../credentials/gateway-access.ts';
 import type { HeardGateways } from '../delivery/gateways/heard-gateways.ts';
 import type { Inventories } from '../delivery/gateways/inventories.ts';
 import type { Gateways } from '../hosts/gateways.ts';
@@ -26,6 +26,8 @@ interface Listener {
   readonly sink: EventSink;
   readonly fingerprint: string;
   readonly address: string;
+  /** The revision of its assignment that it was last told. */
+  assignment?: number | undefined;
 }
 
 /** The part of the status that is the same for all gateways. */
@@ -125,20 +127,21 @@ export class GatewayHeartbeats {
     for (const listener of hasChanged || isBeat ? this.#listeners.values() : urgent ? [urgent] : []) {
       const key = this.#keyOf(listener);
       if (key === null) continue;
-      const { name, networks } = key;
+      const { name, networks, revision: assignment } = key;
       const wantsInventory = this.#parts.inventories.wantedFrom(name, listener.address);
       const isUrgent = listener === urgent;
       const line =
-        hasChanged || isUrgent || wantsInventory !== undefined
-          ? `${JSON.stringify({ name, networks, ...condition, ...(isUrgent && { wantsVms }), wantsInventory })}\n`
+        hasChanged || isUrgent || wantsInventory !== undefined || assignment !== listener.assignment
+          ? `${JSON.stringify({ name, networks, assignment, ...condition, ...(isUrgent && { wantsVms }), wantsInventory })}\n`
           : beat;
+      listener.assignment = assignment;
       // A gateway that does not read must not fill this node's memory.
       if (!listener.sink.write(line)) listener.sink.destroy();
     }
   }
 
   /** Ends the stream if its key is no longer valid. */
-  #keyOf({ fingerprint, sink }: Listener): GatewayKey | null {
+  #keyOf({ fingerprint, sink }: Listener): GatewayAccess | null {
     const key = this.#parts.gateways.check(fingerprint);
     if (key.type === 'ok') return key.value;
     sink.destroy();

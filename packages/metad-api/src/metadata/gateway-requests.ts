@@ -1,3 +1,4 @@
+import { UNASSIGNED } from '../credentials/assignments.ts';
 import { MAX_REPORT_BYTES, readReport } from '../delivery/gateways/gateway-report.ts';
 import type { HeardGateways } from '../delivery/gateways/heard-gateways.ts';
 import type { Inventories } from '../delivery/gateways/inventories.ts';
@@ -9,10 +10,12 @@ import type { ApiRequest, ResponseWriter } from '../http/api-request.ts';
 import { NIC_HEADER, QUERY_HEADER, REPORT_HEADER } from '../http/gateway-protocol.ts';
 import { canonicalAddress } from '../http/ip-address.ts';
 import type { Observer } from '../http/observer.ts';
-import { badRequest, type Checked, ok, refuse, STATUS_OF } from '../http/problem.ts';
+import { badRequest, type Checked, ok, refuse, STATUS_OF, unavailable } from '../http/problem.ts';
 import { readBody } from '../http/read-body.ts';
 import type { Transfers } from '../http/transfers.ts';
 import type { Freshness } from '../read/freshness.ts';
+import { isInvited, type Replica } from '../replica.ts';
+import type { ChangeFeed } from '../wait/change-feed.ts';
 import { ConfirmingWriter, confirmationOf } from './confirming-writer.ts';
 import type { GatewayHeartbeats } from './gateway-heartbeats.ts';
 import type { MetadataApi } from './metadata-api.ts';
@@ -22,10 +25,12 @@ import { errorAnswer } from './reply.ts';
 const GATEWAY_ROUTE = 'gateway';
 
 const UNKNOWN_QUERY = badRequest(
-  'X-Metad-Gateway-Query: expected "status", or "heartbeats", "vms" or "inventory" in a POST',
+  'X-Metad-Gateway-Query: expected "status" or "assignment", or "heartbeats", "vms" or "inventory" in a POST',
 );
 
 interface RequestParts {
+  readonly replica: Replica;
+  readonly feed: ChangeFeed;
   readonly metadata: MetadataApi;
   readonly gateways: Gateways;
   readonly callers: Callers;
@@ -45,9 +50,15 @@ interface RequestParts {
  */
 export class GatewayRequests {
   readonly #parts: RequestParts;
+  readonly #withdrawable = new Set<ConfirmingWriter>();
 
   constructor(parts: RequestParts) {
     this.#parts = parts;
+    parts.feed.listen((changes) => {
+      // The store reports a write of settings as a change of data without paths.
+      if (changes.some((one) => one.type === 'reset' || (one.type === 'data' && one.paths.length === 0)))
+        for (const writer of this.#withdrawable) writer.endIfWithdrawn();
+    });
   }
 
   /** Answers one request of a connection that has proved the key `fingerprint`. Never throws. */
@@ -57,7 +68,12 @@ export class GatewayRequests {
       const caller = request.header(QUERY_HEADER) === undefined ? callers.identify(request) : null;
       if (caller?.client) {
         heardGateways.noteRequest(caller.gateway ?? '', addressOf(request), caller.client);
-        metadata.handle(request, new ConfirmingWriter(this.#parts.gateways, writer, request, caller));
+        const confirming = new ConfirmingWriter(this.#parts.gateways, writer, request, caller);
+        metadata.handle(request, confirming);
+        if (confirming.isWithdrawable) {
+          this.#withdrawable.add(confirming);
+          request.onDone(() => this.#withdrawable.delete(confirming));
+        }
       } else
         this.#answerGateway(request, writer, fingerprint).catch((error) =>
           this.#fail(request, writer, error),
@@ -118,11 +134,12 @@ export class GatewayRequests {
     const key = gateways.check(fingerprint);
     if (key.type === 'problem') return key;
     const query = request.header(QUERY_HEADER);
+    if (query === 'assignment') return this.#assignment(key.value.name);
     const isForNic = query === undefined || request.header(NIC_HEADER) !== undefined;
     const nic = isForNic ? gateways.findNic(request, fingerprint) : null;
     if (nic?.type === 'problem') return nic;
     if (query !== 'status') return refuse(UNKNOWN_QUERY);
-    const { name, networks } = key.value;
+    const { name, networks, revision: assignment } = key.value;
     const caller = nic && callers.identify(request);
     const holder = !caller?.client || caller.refusal ? null : gateways.holders.get(caller.client);
     const wantsVms = heardGateways.noteProbe(key.value, addressOf(request), request.header(REPORT_HEADER));
@@ -132,11 +149,26 @@ export class GatewayRequests {
     const answer = jsonAnswer({
       name,
       networks,
+      assignment,
       ...about,
       ...(wantsVms && { wantsVms }),
       wantsInventory,
     });
     return ok(caller === null ? answer : withFields(answer, confirmationOf(request, holder)));
+  }
+
+  /** The answer includes bridges that the key does not allow, so that it is the same for all keys of a gateway. */
+  #assignment(gateway: string): Checked<Answer> {
+    const { replica, feed, gateways, heartbeats } = this.#parts;
+    const status = replica.status();
+    if (status.trusted === undefined || isInvited(status) || !heartbeats.condition.current)
+      return refuse(
+        unavailable('only a current node that is trusted like a voter tells assignments: ask another one'),
+      );
+    const assignments = feed.read((view) => gateways.assignments(view));
+    const { revision, prefer, replaces } = assignments.assignees.get(gateway) ?? UNASSIGNED;
+    const { cluster } = status.trusted;
+    return ok(jsonAnswer({ cluster, revision, networks: assignments.networksOf(gateway), prefer, replaces }));
   }
 
   async #takeReport(request: ApiRequest, fingerprint: string): Promise<Checked<Answer>> {

@@ -64,6 +64,16 @@ const PROBLEMS: Readonly<
     label: 'warnings',
     remedy: (name) => `see metadctl gateway show ${name}, and metad-gateway status on its hypervisor`,
   },
+  restore: {
+    label: 'waits after a restore',
+    remedy: (name) =>
+      `see the differences in metadctl gateway show ${name}, and repeat the lost changes. To drop them instead, run metadctl gateway assign ${name} --accept`,
+  },
+  assignment: {
+    label: 'refused assignment',
+    remedy: (name) =>
+      `take that part back with metadctl gateway assign ${name}, or change the file on its hypervisor`,
+  },
 };
 
 export function stateOf({ state }: Pick<GatewayStatus, 'state'>): string {
@@ -168,7 +178,7 @@ export function countByState(gateways: readonly GatewayStatus[]): string {
   }).join('; ');
 }
 
-function listNames(gateways: readonly Pick<GatewayStatus, 'name'>[]): string {
+export function listNames(gateways: readonly Pick<GatewayStatus, 'name'>[]): string {
   const names = gateways.slice(0, MAX_NAMES).map(({ name }) => printable(name));
   const more = gateways.length - MAX_NAMES;
   return names.join(', ') + (more > 0 ? ` and ${more.toLocaleString('en')} more` : '');
@@ -211,6 +221,16 @@ export function factsOf(gateway: GatewayStatus): [label: string, text: string][]
     ['CA', ca],
     ['Guard', guard],
     ['NICs', nics],
+    ['Assignment', describeAssignment(gateway)],
+    ['Prefers', printable(gateway.assignment?.prefer.join(' ') || '-')],
   ];
   return facts.filter(([, text]) => text !== '-');
+}
+
+function describeAssignment({ assignment }: GatewayStatus): string {
+  if (assignment === undefined) return '-';
+  const { state, revision, applied } = assignment;
+  const last =
+    applied > 0 ? `it has revision ${applied}` : 'the gateway must have release 0.8.0, and reach a voter';
+  return `revision ${revision} is ${printable(state)}${state === 'pending' ? `; ${last}` : ''}`;
 }

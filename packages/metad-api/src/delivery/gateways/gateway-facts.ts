@@ -48,6 +48,8 @@ export function detailsOf(senders: readonly Sender[], view: StateView, vms: VmLo
       ...body.unreachable.map(({ url, reason }) => `no new connection to ${url}: ${reason}`),
       ...body.otherClusters.map((url) => `${url} is a voter of another cluster`),
       ...body.warnings,
+      ...(body.assignment?.waiting ?? []),
+      ...(body.assignment?.refused ?? []),
     ]),
   };
 }

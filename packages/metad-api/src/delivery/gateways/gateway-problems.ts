@@ -75,6 +75,14 @@ export function problemsOf(heard: readonly Sender[], duplicates: readonly string
       'runs on several hypervisors, at',
       heard.filter((one) => heard.some((other) => runConcurrently(one, other))).map(({ address }) => address),
     ),
+    restore: formatList(
+      'keeps its assignment from before a restore:',
+      bodies.flatMap(({ assignment }) => assignment?.waiting ?? []),
+    ),
+    assignment: formatList(
+      'refuses a part of its assignment:',
+      bodies.flatMap(({ assignment }) => assignment?.refused ?? []),
+    ),
     warnings: formatList(
       'warns:',
       bodies.flatMap(({ warnings }) => warnings),
@@ -96,7 +104,7 @@ function runConcurrently(one: Sender, other: Sender): boolean {
 }
 
 /** Returns '' if there are no items. */
-function formatList(start: string, items: readonly string[]): string {
+export function formatList(start: string, items: readonly string[]): string {
   const distinct = [...new Set(items)];
   const more = distinct.length > MAX_LISTED_ITEMS ? ` and ${distinct.length - MAX_LISTED_ITEMS} more` : '';
   return distinct.length === 0 ? '' : `${start} ${distinct.slice(0, MAX_LISTED_ITEMS).join(', ')}${more}`;

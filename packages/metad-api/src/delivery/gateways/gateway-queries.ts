@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import type { SilentNode } from '../../client/delivery.ts';
-import type { GatewayKey } from '../../credentials/gateway-keys.ts';
+import type { GatewayAccess } from '../../credentials/gateway-access.ts';
 import type { Gateways } from '../../hosts/gateways.ts';
 import { isInvited, type Replica } from '../../replica.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
@@ -58,7 +58,7 @@ export interface QueryParts {
 
 /** A report that a member has, and this node may lack. */
 interface RemoteReport {
-  readonly key: GatewayKey;
+  readonly key: GatewayAccess;
   readonly sender: Sender;
   readonly digest: string;
   readonly confirmedAt: number;
@@ -110,7 +110,8 @@ export class GatewayQueries {
     if (query.kind === 'gatewayReport') {
       const { report } =
         heardGateways.senders.get(query.name)?.find((one) => one.report?.digest === query.digest) ?? {};
-      const [whole, end] = [report ? JSON.stringify(report.body) : '', query.from + PAGE_CHARACTERS];
+      const whole = report ? (report.original?.text ?? JSON.stringify(report.body)) : '';
+      const end = query.from + PAGE_CHARACTERS;
       return JSON.stringify({ text: whole.slice(query.from, end), next: end < whole.length ? end : null });
     }
     const senders = [...heardGateways.senders.values()].flat();
@@ -175,6 +176,7 @@ export class GatewayQueries {
     if (digest === null) return null;
     if (digest !== sender.report?.digest) return { key, sender, digest, confirmedAt, isHearsay };
     sender.confirmedAt = Math.max(sender.confirmedAt, confirmedAt);
+    if (row.key === sender.key) this.#parts.heardGateways.review(sender, key);
     if (this.#parts.heardGateways.isRecent(confirmedAt)) mergeNics(sender, row.nics, this.#parts.clock.now());
     return null;
   }

@@ -1,6 +1,6 @@
 import { z } from 'zod';
 import { DRIVE_STATES } from '../../client/delivery-vms.ts';
-import type { GatewayKey } from '../../credentials/gateway-keys.ts';
+import type { GatewayAccess } from '../../credentials/gateway-access.ts';
 import { MAX_FACTS, readNic } from '../../hosts/gateways.ts';
 import { MAX_VM_NAME_BYTES, PROOF, UUID } from '../../http/gateway-protocol.ts';
 import { badRequest, type Checked, ok, refuse } from '../../http/problem.ts';
@@ -81,6 +81,16 @@ const REPORT = z
     warnings: listOf(REASON, MAX_WARNINGS),
     unreachable: listOf(z.object({ url: TEXT, reason: REASON }), 64),
     otherClusters: listOf(TEXT, 64),
+    /** The assignment that it has stored and follows. Absent up to release 0.7.0. */
+    assignment: z
+      .object({
+        cluster: TEXT,
+        revision: z.int().min(0),
+        /** How the assignment of a restored cluster differs. */
+        waiting: listOf(REASON, MAX_WARNINGS).optional(),
+        refused: listOf(REASON, MAX_WARNINGS).optional(),
+      })
+      .optional(),
   })
   .refine(({ vms, unserved }) => vms.length + unserved.length <= MAX_NICS_PER_REPORT);
 
@@ -91,12 +101,14 @@ export interface GatewayReport {
   readonly body: Readonly<z.output<typeof REPORT>>;
   /** The served NICs, by the client name under which the nodes know each. */
   readonly served: ReadonlyMap<string, ServedNic>;
-  /** The length of its text. */
+  /** The length of its text, and that of `original`. */
   readonly size: number;
+  /** Kept if the key did not allow a NIC at this revision of its assignment, because this node may have lagged. */
+  readonly original?: { readonly text: string; readonly revision: number | undefined };
 }
 
 /** Parses a report. A NIC in a network that the key does not allow counts as unserved. */
-export function readReport(text: string, digest: string, key: GatewayKey): Checked<GatewayReport> {
+export function readReport(text: string, digest: string, key: GatewayAccess): Checked<GatewayReport> {
   const body = DIGEST.test(digest) ? parseWithSchema(REPORT, text) : null;
   if (body === null)
     return refuse(badRequest(`expected a digest, and a report of at most ${MAX_NICS_PER_REPORT} NICs`));
@@ -112,7 +124,9 @@ export function readReport(text: string, digest: string, key: GatewayKey): Check
         body.warnings = [FORBIDDEN_NICS, ...body.warnings].slice(0, MAX_WARNINGS);
     }
   }
-  return ok({ digest, body: { ...body, vms: [...served.values()] }, served, size: text.length });
+  const report = { digest, body: { ...body, vms: [...served.values()] }, served, size: text.length };
+  if (served.size === body.vms.length || key.managedBridges === undefined) return ok(report);
+  return ok({ ...report, size: 2 * text.length, original: { text, revision: key.revision } });
 }
 
 /**
@@ -123,5 +137,10 @@ export function shortened({ digest, body }: GatewayReport): GatewayReport {
   const warnings = ['the reports of all gateways are too large, so a node has dropped the NICs of this one'];
   const [unreachable, otherClusters] = [body.unreachable.slice(0, 1), body.otherClusters.slice(0, 1)];
   const rest = { ...body, vms: [], unserved: [], stopped: undefined, warnings, unreachable, otherClusters };
-  return { digest, body: rest, served: new Map(), size: 0 };
+  const assignment = body.assignment && {
+    ...body.assignment,
+    waiting: body.assignment.waiting?.slice(0, 1),
+    refused: body.assignment.refused?.slice(0, 1),
+  };
+  return { digest, body: { ...rest, assignment }, served: new Map(), size: 0 };
 }

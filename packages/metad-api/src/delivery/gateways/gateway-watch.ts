@@ -1,12 +1,14 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Setting, type StateView, writeOf } from '@metad/kv-store';
 import { GATEWAY_NOTES_LEVEL } from '@metad/kv-store/internal';
+import type { AssignmentStatus } from '../../client/gateway-assignments.ts';
 import type {
   GatewayDetails,
   GatewayState,
   GatewayStatus,
   GatewayStatusList,
 } from '../../client/managed-gateways.ts';
+import { type Assignee, revisionIn, UNASSIGNED } from '../../credentials/assignments.ts';
 import {
   type GatewayNotes,
   gatewayKeysIn,
@@ -102,15 +104,63 @@ export class GatewayWatch {
       ...one,
       reason: one.reason + otherCause,
     }));
-    return { gateways: this.#statusesOf(view, this.#collect(view)), unresponsive };
+    const revision = revisionIn(view);
+    return {
+      gateways: this.#statusesOf(view, this.#collect(view)),
+      unresponsive,
+      ...(revision > 0 && { revision }),
+    };
   }
 
   show(view: StateView, name: string): GatewayDetails | null {
     const known = this.#collect(view, name);
     const [status] = this.#statusesOf(view, known);
-    return status
-      ? { ...status, ...detailsOf(known[0]?.senders ?? [], view, this.#parts.heardGateways.vms) }
-      : null;
+    if (status === undefined) return null;
+    const { gateways, heardGateways } = this.#parts;
+    const assigned = gateways
+      .assignments(view)
+      .networksOf(name)
+      .map(({ handover: _, ...one }) => one);
+    return {
+      ...status,
+      ...detailsOf(known[0]?.senders ?? [], view, heardGateways.vms),
+      ...(status.assignment && { assigned }),
+    };
+  }
+
+  /**
+   * Returns the revision of this cluster that a gateway has applied, or the other cluster whose assignment it follows. Null if
+   * it has told no trusted node. If several hypervisors share its file, the slowest counts.
+   */
+  confirmationOf(
+    name: string,
+  ): { readonly applied: number; readonly otherCluster: string | undefined } | null {
+    const { heardGateways, replica } = this.#parts;
+    const reported = (heardGateways.senders.get(name) ?? [])
+      .toSorted((a, b) => b.acceptedAt - a.acceptedAt)
+      .filter(({ acceptedAt }, at) => at === 0 || heardGateways.isRecent(acceptedAt))
+      .map(({ isHearsay, report }) => (isHearsay ? undefined : report?.body.assignment));
+    if (!reported.some(Boolean)) return null;
+    const cluster = replica.status().trusted?.cluster;
+    return {
+      applied: Math.min(...reported.map((one) => (one && one.cluster === cluster ? one.revision : 0))),
+      otherCluster: reported.find((one) => one?.cluster && one.cluster !== cluster)?.cluster,
+    };
+  }
+
+  #assignmentOf(
+    { name, problems }: GatewayStatus,
+    { revision, prefer }: Assignee = UNASSIGNED,
+  ): AssignmentStatus | null {
+    const isWaiting = problems.some(({ kind }) => kind === 'restore');
+    if (revision === 0 && !isWaiting) return null;
+    const applied = this.confirmationOf(name)?.applied ?? 0;
+    return {
+      state: isWaiting ? 'waiting' : applied < revision ? 'pending' : 'applied',
+      revision,
+      applied,
+      prefer,
+    };
   }
 
   /**
@@ -156,6 +206,7 @@ export class GatewayWatch {
     const { heardGateways, clock } = this.#parts;
     const duplicates = findDuplicates(heardGateways);
     const canStoreNotes = supportsNotes(view);
+    const { assignees } = this.#parts.gateways.assignments(view);
     return gateways.flatMap((known) => {
       const { name, senders, removed, markedOff } = known;
       if (removed && senders.length === 0) return [];
@@ -164,7 +215,9 @@ export class GatewayWatch {
         state === 'silent'
           ? [silenceOf(senders[0])]
           : problemsOf(senders, duplicates.get(name) ?? [], heardGateways);
-      return { name, state, problems, removed, markedOff, ...factsOf(senders, clock.now()) };
+      const status = { name, state, problems, removed, markedOff, ...factsOf(senders, clock.now()) };
+      const assignment = this.#assignmentOf(status, assignees.get(name));
+      return { ...status, ...(assignment && { assignment }) };
     });
   }
 

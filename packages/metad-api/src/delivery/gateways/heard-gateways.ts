@@ -1,9 +1,9 @@
 import type { HostRecord } from '@metad/kv-store/internal';
 import { Groups } from '../../compact-set.ts';
-import type { GatewayKey } from '../../credentials/gateway-keys.ts';
+import type { GatewayAccess } from '../../credentials/gateway-access.ts';
 import { isOtherVm } from '../../hosts/enrollment.ts';
 import type { Clock } from '../../wait/deadlines.ts';
-import { type GatewayReport, type ServedNic, shortened } from './gateway-report.ts';
+import { type GatewayReport, readReport, type ServedNic, shortened } from './gateway-report.ts';
 import { VmIndex } from './vm-index.ts';
 
 // A gateway is the metadata proxy on a hypervisor. It probes the nodes, and reports its running VMs to them. This file
@@ -110,7 +110,7 @@ export class HeardGateways {
   }
 
   /** Notes a probe or an acknowledgement with a valid key. Returns whether this node wants the report with that digest. */
-  noteProbe(key: GatewayKey, address: string, digest: string | undefined): boolean {
+  noteProbe(key: GatewayAccess, address: string, digest: string | undefined): boolean {
     const sender = this.admitTrusted(key.name, address);
     if (sender === null) return false;
     const now = this.#clock.now();
@@ -119,17 +119,26 @@ export class HeardGateways {
     if (digest === undefined) return false;
     if (sender.report?.digest !== digest) return true;
     sender.confirmedAt = now;
+    this.review(sender, key);
     return false;
   }
 
-  noteReport(key: GatewayKey, address: string, report: GatewayReport): void {
+  /** Reads a report with forbidden NICs again, if the gateway's assignment has changed since. */
+  review(sender: Sender, key: GatewayAccess): void {
+    const { report } = sender;
+    if (report?.original === undefined || report.original.revision === key.revision) return;
+    const read = readReport(report.original.text, report.digest, key);
+    if (read.type === 'ok') this.put(sender, read.value, sender.confirmedAt);
+  }
+
+  noteReport(key: GatewayAccess, address: string, report: GatewayReport): void {
     this.noteProbe(key, address, undefined);
     const sender = this.at(key.name, address);
     if (sender !== undefined) this.put(sender, report, this.#clock.now());
   }
 
   /** Notes a connection or a probe with a key that was valid once. */
-  noteRefusal(key: GatewayKey, address: string): void {
+  noteRefusal(key: GatewayAccess, address: string): void {
     const sender = this.admitTrusted(key.name, address);
     if (sender === null) return;
     sender.key = key.fingerprint;

@@ -8,6 +8,7 @@ import type { DeliveryTracker } from '../../delivery/peer-queries/delivery-track
 import type { Scans } from '../../delivery/scan/scans.ts';
 import type { GuestCounter } from '../../delivery/states/guest-counter.ts';
 import type { Callers } from '../../hosts/callers.ts';
+import type { Gateways } from '../../hosts/gateways.ts';
 import type { Networks } from '../../hosts/networks.ts';
 import { type Answer, answerOf } from '../../http/answer.ts';
 import { canonicalAddress } from '../../http/ip-address.ts';
@@ -59,6 +60,7 @@ export interface ManageParts {
   /** Answers questions about the requests of guests, from the request logs of the nodes. */
   readonly deliveryTracker: DeliveryTracker;
   readonly guestCounter: GuestCounter;
+  readonly gateways: Gateways;
   readonly heardGateways: HeardGateways;
   readonly inventories: Inventories;
   readonly gatewayWatch: GatewayWatch;

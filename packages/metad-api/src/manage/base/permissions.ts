@@ -136,7 +136,7 @@ const NOT_YET: Problem = advised(
 const CHANGED_SETTINGS: Problem = {
   reason: 'conflict',
   message:
-    "this version changed credentials, session settings or the issuer and its keys, which can't be undone, or it was an erase; make a new credential, or change the settings again",
+    "this version changed credentials, gateways, session settings or the issuer and its keys, which can't be undone, or it was an erase; make a new credential, or change the settings again",
 };
 
 /**

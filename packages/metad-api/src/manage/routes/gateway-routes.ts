@@ -1,15 +1,17 @@
 import { createPublicKey } from 'node:crypto';
 import { createRoute } from '@hono/zod-openapi';
 import type { StateView } from '@metad/kv-store';
-import { GATEWAYS_LEVEL } from '@metad/kv-store/internal';
+import { ASSIGNMENTS_LEVEL, GATEWAYS_LEVEL } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { GatewayListBody, ManagedGateway, NewGateway } from '../../client/managed-gateways.ts';
+import { unassignmentOf } from '../../credentials/assignments.ts';
 import {
   fingerprintOf,
   type GatewayKey,
   gatewayKeysIn,
   gatewayNote,
   hasExpired,
+  MAX_GATEWAY_KEYS,
   revocationOf,
   storedGatewayKey,
 } from '../../credentials/gateway-keys.ts';
@@ -35,10 +37,17 @@ import {
   READ_QUERY,
   WRITE_QUERY,
 } from '../base/common.ts';
-import { WRITE_HEADERS, WRITE_RESPONSES, write } from '../write/write.ts';
+import { noGateway, planAssignment } from '../gateways/assignment-plan.ts';
+import {
+  ASSIGNMENT_CHANGE,
+  ASSIGNMENT_RESULT,
+  MANAGED_BRIDGES,
+  MAX_CHANGE_VALUES,
+} from '../gateways/assignment-schemas.ts';
+import { AssignmentWriter } from '../gateways/assignment-writer.ts';
+import { WRITE_HEADERS, WRITE_RESPONSES, type WritePlan, write } from '../write/write.ts';
 
-/** Both numbers are limited, because every list and every write of these routes reads all keys. */
-const MAX_KEYS = 4000;
+/** Every list and every write of these routes reads the networks of all keys. */
 const MAX_NETWORKS = 256;
 
 const EXPECTED_KEY = 'expected an Ed25519 public key as PEM';
@@ -48,9 +57,9 @@ const EXPIRES = 'expected a date such as "2027-01-31", a time such as "90d" or "
 const BODY = z.strictObject({
   networks: z
     .array(z.string(EXPECTED_NETWORK).regex(NETWORK_NAME, EXPECTED_NETWORK), EXPECTED_NETWORKS)
-    .min(1, EXPECTED_NETWORKS)
     .max(MAX_NETWORKS, EXPECTED_NETWORKS)
-    .describe('The networks whose NICs it may name'),
+    .describe('The networks whose NICs it may name. May be empty with managedBridges'),
+  managedBridges: MANAGED_BRIDGES,
   publicKey: z.string(EXPECTED_KEY).max(1024, EXPECTED_KEY).describe('Ed25519, as PEM'),
   expires: z.string(EXPIRES).max(64, EXPIRES).nullable().default(null),
 } satisfies ShapeOf<NewGateway>);
@@ -59,6 +68,7 @@ const GATEWAY = z
   .object({
     name: z.string(),
     networks: z.array(z.string()),
+    managedBridges: MANAGED_BRIDGES,
     fingerprint: z.string().describe('The SHA-256 of the public key (SPKI), in hex'),
     created: z.iso.datetime(),
     expires: z.iso.datetime().nullable(),
@@ -73,15 +83,13 @@ export function levelTooLow(things: string, level: number): Problem {
   return { reason: 'conflict', message };
 }
 
-export function noGateway(name: string): Problem {
-  return { reason: 'notFound', message: `there is no gateway ${JSON.stringify(name)}` };
-}
-
 /** `/v1/gateways`: the keys with which hypervisors may ask for the NICs of some networks. */
 export function gatewayRoutes(app: PortApp, parts: ManageParts): void {
   listRoute(app, parts);
   addKeyRoute(app, parts);
-  removeRoute(app, parts);
+  const writer = new AssignmentWriter(parts);
+  assignRoute(app, parts, writer);
+  removeRoute(app, parts, writer);
 }
 
 function listRoute(app: PortApp, { freshness, trees }: ManageParts): void {
@@ -128,6 +136,8 @@ function addKeyRoute(app: PortApp, parts: ManageParts): void {
     if (problem !== null) return respond(c, problem);
     if (parts.feed.read((view) => view.featureLevel()) < GATEWAYS_LEVEL)
       return respond(c, levelTooLow('gateways', GATEWAYS_LEVEL));
+    if (wanted.value.managedBridges && parts.feed.read((view) => view.featureLevel()) < ASSIGNMENTS_LEVEL)
+      return respond(c, levelTooLow('managed bridges', ASSIGNMENTS_LEVEL));
     const stored = parts.feed.read(gatewayKeysIn);
     const key = keyToStore(wanted.value, stored);
     if (key.type === 'problem') return respond(c, key.problem);
@@ -139,7 +149,39 @@ function addKeyRoute(app: PortApp, parts: ManageParts): void {
   });
 }
 
-function removeRoute(app: PortApp, parts: ManageParts): void {
+function assignRoute(app: PortApp, parts: ManageParts, writer: AssignmentWriter): void {
+  const route = createRoute({
+    method: 'patch',
+    path: '/v1/gateways',
+    operationId: 'assignGateways',
+    tags: ['gateways'],
+    summary: 'Change the networks and the preferred nodes of gateways, in one write',
+    description:
+      'Answers 409 if a bridge or VLAN has another network, or a gateway has not confirmed its withdrawal.',
+    ...needs(['admin']),
+    request: {
+      query: WRITE_QUERY,
+      // A repeated request changes nothing.
+      headers: WRITE_HEADERS.omit({ 'idempotency-key': true }),
+      body: jsonBody(ASSIGNMENT_CHANGE),
+    },
+    'x-max-body-values': MAX_CHANGE_VALUES,
+    responses: {
+      200: response('Stored. The gateways follow within seconds', documentContent(ASSIGNMENT_RESULT)),
+    },
+  });
+  addRoute(app, route, async (c) => {
+    // A gateway may have confirmed a withdrawal only to other nodes.
+    await parts.gatewayWatch.refresh();
+    const plan = (view: StateView) =>
+      view.featureLevel() < ASSIGNMENTS_LEVEL
+        ? refuse(levelTooLow('assignments of gateways', ASSIGNMENTS_LEVEL))
+        : planAssignment(view, c.req.valid('json'), parts);
+    return respond(c, await writer.write(c, plan));
+  });
+}
+
+function removeRoute(app: PortApp, parts: ManageParts, writer: AssignmentWriter): void {
   const route = createRoute({
     method: 'delete',
     path: GATEWAY_PATH,
@@ -156,18 +198,29 @@ function removeRoute(app: PortApp, parts: ManageParts): void {
     responses: WRITE_RESPONSES,
   });
   addRoute(app, route, async (c) => {
-    // Keys that were added on other nodes must be revoked, too.
-    const problem = await parts.freshness.passBarrier();
-    if (problem !== null) return respond(c, problem);
-    const name = c.var.path.slice(1);
-    const keys = parts.feed.read(sortedKeys).filter((key) => key.name === name);
-    if (keys.length === 0) return respond(c, noGateway(name));
-    const revoked = c.req.valid('query').keep === undefined ? keys : keys.slice(0, -1);
-    const now = clusterTimeOf(parts.replica);
-    const settings = parts.feed.read((view) => revocationOf(view, revoked, now));
-    if (revoked === keys) settings.push(gatewayNote('heard', name, null), gatewayNote('off', name, null));
-    const warnings = parts.feed.read((view) => [...warningsOfRevocation(view, revoked, now)]);
-    return write(c, { operations: [{ type: 'setSettings', settings }], warnings }, parts);
+    const [name, { keep }] = [c.var.path.slice(1), c.req.valid('query')];
+    return respond(c, await writer.write(c, (view) => planRemoval(view, name, keep, parts)));
+  });
+}
+
+function planRemoval(
+  view: StateView,
+  name: string,
+  keep: 'newest' | undefined,
+  parts: ManageParts,
+): Checked<WritePlan> {
+  const keys = sortedKeys(view).filter((key) => key.name === name);
+  if (keys.length === 0) return refuse(noGateway(name));
+  const revoked = keep === undefined ? keys : keys.slice(0, -1);
+  const settings = revocationOf(view, revoked, clusterTimeOf(parts.replica));
+  if (keep === undefined) {
+    settings.push(gatewayNote('heard', name, null), gatewayNote('off', name, null));
+    if (view.featureLevel() >= ASSIGNMENTS_LEVEL)
+      settings.push(...unassignmentOf(name, parts.gateways.assignments(view)));
+  }
+  return ok({
+    operations: [{ type: 'setSettings', settings }],
+    warnings: [...warningsOfRevocation(view, revoked, parts)],
   });
 }
 
@@ -175,19 +228,27 @@ function removeRoute(app: PortApp, parts: ManageParts): void {
 function* warningsOfRevocation(
   view: StateView,
   revoked: readonly GatewayKey[],
-  now: number,
+  { gateways, replica }: ManageParts,
 ): Iterable<string> {
-  const servedBy = (keys: readonly GatewayKey[]) =>
-    new Set(keys.flatMap((key) => (hasExpired(key, now) ? [] : key.networks)));
-  const gone = new Set(revoked.map(({ fingerprint }) => fingerprint));
-  const served = servedBy(gatewayKeysIn(view).filter(({ fingerprint }) => !gone.has(fingerprint)));
-  for (const name of servedBy(revoked))
-    if (!served.has(name) && readNetwork(view, name)?.enroll?.length)
+  const valid = gateways.keys(view).filter((key) => !hasExpired(key, clusterTimeOf(replica)));
+  const { gone = [], kept = [] } = Object.groupBy(valid, (key) =>
+    revoked.some(({ fingerprint }) => fingerprint === key.fingerprint) ? 'gone' : 'kept',
+  );
+  for (const name of new Set([
+    ...gone.flatMap(({ networks }) => networks),
+    ...gateways.assignments(view).byNetwork.keys(),
+  ])) {
+    const isLost = gone.some((key) => key.reads(name)) && !kept.some((key) => key.reads(name));
+    if (isLost && readNetwork(view, name)?.enroll?.length)
       yield `the network ${name} has no gateway now, so its next VM is not enrolled; add one with metadctl gateway add`;
+  }
 }
 
 function readKey(name: string, body: z.output<typeof BODY>, now: number): Checked<GatewayKey> {
   if (!GATEWAY_NAME.test(name)) return refuse(badRequest(`${JSON.stringify(name)}: ${EXPECTED_GATEWAY}`));
+  const managedBridges = [...new Set(body.managedBridges)].sort();
+  if (body.networks.length + managedBridges.length === 0)
+    return refuse(badRequest(`networks: ${EXPECTED_NETWORKS}, unless there are managedBridges`));
   const fingerprint = readFingerprint(body.publicKey);
   if (fingerprint === null) return refuse(badRequest(`publicKey: ${EXPECTED_KEY}`));
   const expiresAt = body.expires === null ? null : readExpiry(body.expires, now);
@@ -195,7 +256,14 @@ function readKey(name: string, body: z.output<typeof BODY>, now: number): Checke
     return refuse(badRequest(`expires: ${EXPIRES}, not ${JSON.stringify(body.expires)}`));
   if (expiresAt !== null && expiresAt <= now)
     return refuse(badRequest(`expires: ${JSON.stringify(body.expires)} is in the past`));
-  return ok({ fingerprint, name, networks: [...new Set(body.networks)].sort(), createdAt: now, expiresAt });
+  return ok({
+    fingerprint,
+    name,
+    networks: [...new Set(body.networks)].sort(),
+    ...(managedBridges.length > 0 && { managedBridges }),
+    createdAt: now,
+    expiresAt,
+  });
 }
 
 function readFingerprint(pem: string): string | null {
@@ -217,11 +285,14 @@ function keyToStore(wanted: GatewayKey, stored: readonly GatewayKey[]): Checked<
     const isRepeated =
       same.name === wanted.name &&
       same.networks.join() === wanted.networks.join() &&
+      same.managedBridges?.join() === wanted.managedBridges?.join() &&
       !hasExpired(same, wanted.createdAt);
     return isRepeated ? ok(same) : conflict(`the gateway ${same.name} has this key already; make a new key`);
   }
-  if (stored.length >= MAX_KEYS)
-    return conflict(`gateways have ${MAX_KEYS} keys already; remove some with metadctl gateway remove`);
+  if (stored.length >= MAX_GATEWAY_KEYS)
+    return conflict(
+      `gateways have ${MAX_GATEWAY_KEYS} keys already; remove some with metadctl gateway remove`,
+    );
   // If the cluster's time has gone back, `keep=newest` must still keep this key.
   const earlier = stored.filter(({ name }) => name === wanted.name).map(({ createdAt }) => createdAt + 1);
   return ok({ ...wanted, createdAt: Math.max(wanted.createdAt, ...earlier) });
@@ -237,7 +308,14 @@ function* listKeys(view: StateView): Steps<Checked<Document>> {
   return ok(record({ gateways: keys.map(show) }));
 }
 
-function show({ name, networks, fingerprint, createdAt, expiresAt }: GatewayKey): Document {
+function show({ name, networks, managedBridges, fingerprint, createdAt, expiresAt }: GatewayKey): Document {
   const expires = expiresAt === null ? null : new Date(expiresAt).toISOString();
-  return record({ name, networks, fingerprint, created: new Date(createdAt).toISOString(), expires });
+  return record({
+    name,
+    networks,
+    ...(managedBridges && { managedBridges }),
+    fingerprint,
+    created: new Date(createdAt).toISOString(),
+    expires,
+  });
 }

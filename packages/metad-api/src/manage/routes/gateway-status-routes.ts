@@ -2,6 +2,7 @@ import { createRoute } from '@hono/zod-openapi';
 import { GATEWAY_NOTES_LEVEL } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import { DRIVE_STATES } from '../../client/delivery-vms.ts';
+import { ASSIGNMENT_STATES, type AssignmentStatus } from '../../client/gateway-assignments.ts';
 import {
   GATEWAY_PROBLEMS,
   GATEWAY_STATES,
@@ -23,8 +24,10 @@ import { jsonBody, needs, queryOf, response, type ShapeOf } from '../../routing/
 import { inTurns } from '../../steps.ts';
 import { documentContent, FORMAT_QUERY, type ManageParts, WRITE_QUERY } from '../base/common.ts';
 import { respondWith, UNRESPONSIVE_NODES } from '../base/delivery-answer.ts';
+import { noGateway } from '../gateways/assignment-plan.ts';
+import { ASSIGNED_NETWORK } from '../gateways/assignment-schemas.ts';
 import { WRITE_HEADERS, WRITE_RESPONSES, write } from '../write/write.ts';
-import { levelTooLow, noGateway } from './gateway-routes.ts';
+import { levelTooLow } from './gateway-routes.ts';
 
 const PROBLEM = z.object({
   kind: z.enum(GATEWAY_PROBLEMS),
@@ -44,6 +47,14 @@ const STATUS = {
   guard: z.boolean().nullable(),
   authorities: z.array(z.string()).nullable().describe("The SHA-256 of each trusted CA. Empty: the system's"),
   counts: z.object({ served: z.int(), unserved: z.int(), ignored: z.int() }).nullable(),
+  assignment: z
+    .object({
+      state: z.enum(ASSIGNMENT_STATES),
+      revision: z.int().describe('The last one that has changed its assignment'),
+      applied: z.int().describe('The revision that it has confirmed, or 0'),
+      prefer: z.array(z.string()),
+    } satisfies ShapeOf<AssignmentStatus>)
+    .optional(),
 } satisfies ShapeOf<GatewayStatus>;
 
 const NIC = z.object({
@@ -71,12 +82,14 @@ const LIST = z.object({
   gateways: z.array(z.object(STATUS)),
   unresponsive: UNRESPONSIVE_NODES,
   enrollment: z.array(ENROLLMENT).optional().describe('The networks that enroll VMs, if there are any'),
+  revision: z.int().optional().describe('The newest revision of assignments that this node knows'),
 } satisfies ShapeOf<GatewayStatusList>);
 
 const DETAILS = z.object({
   ...STATUS,
   nics: z.array(NIC),
   warnings: z.array(z.string()),
+  assigned: z.array(ASSIGNED_NETWORK).optional(),
 } satisfies ShapeOf<GatewayDetails>);
 
 const ONE_PATH = '/v1/gateway-status/:name{[^]+}';

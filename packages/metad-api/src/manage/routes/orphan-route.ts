@@ -1,9 +1,8 @@
 import { createRoute } from '@hono/zod-openapi';
-import type { StateView } from '@metad/kv-store';
 import { ENROLLMENT_LEVEL, type HostRecord, isMacClient, networkNameOf } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { OrphanList } from '../../client/managed-hosts.ts';
-import { gatewayKeysIn } from '../../credentials/gateway-keys.ts';
+import type { GatewayAccess } from '../../credentials/gateway-access.ts';
 import { conditionOf } from '../../delivery/gateways/conditions.ts';
 import { ListedVms, type ListFailure } from '../../delivery/gateways/inventories.ts';
 import type { VmLookup } from '../../delivery/gateways/vm-index.ts';
@@ -77,7 +76,7 @@ async function findOrphans(network: string | undefined, parts: ManageParts): Pro
   // Only the hosts that exist now count. The VM of a later one may be newer than the lists.
   const { version } = feed;
   const hosts = await readEnrolled(network, parts);
-  const required = feed.read((view) => gatewaysOf(view, hosts, network));
+  const required = feed.read((view) => gatewaysOf(parts.gateways.keys(view), hosts, network));
   if (required.type === 'problem') return required;
   // A VM may have moved to any hypervisor. Those of other networks don't block the answer, but their silence is a doubt.
   const installed = feed
@@ -158,7 +157,7 @@ async function readEnrolled(network: string | undefined, { feed }: ManageParts):
 
 /** A gateway counts even if its key has expired, or if it is marked as off: its hypervisor may still have VMs. */
 function gatewaysOf(
-  view: StateView,
+  all: readonly GatewayAccess[],
   hosts: readonly EnrolledHost[],
   network: string | undefined,
 ): Checked<Set<string>> {
@@ -167,9 +166,8 @@ function gatewaysOf(
     ...homes,
     ...hosts.flatMap(({ addresses }) => addresses.filter(isMacClient).map(networkNameOf)),
   ]);
-  const keys = gatewayKeysIn(view).filter((key) => key.networks.some((one) => networks.has(one)));
-  const served = new Set(keys.flatMap((key) => key.networks));
-  const lonely = homes.find((one) => !served.has(one));
+  const keys = all.filter((key) => [...networks].some((one) => key.reads(one)));
+  const lonely = [...new Set(homes)].find((one) => !keys.some((key) => key.reads(one)));
   if (lonely === undefined) return ok(new Set(keys.map(({ name }) => name)));
   const message = `the network ${lonely} has no gateway that could list its VMs; check its name, or use metadctl host remove`;
   return refuse({ reason: 'conflict', message });

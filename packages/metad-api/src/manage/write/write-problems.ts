@@ -94,6 +94,7 @@ function describeFailed(
 /** Describes a condition that did not hold at the version `now`. */
 function describeFailure(condition: Precondition, now: Version): string {
   const { tree, path } = condition;
+  if (tree === 'setting') return `the setting ${path.slice(1)} has changed`;
   if (tree === 'hostData' || tree === 'profileData')
     return `${dataPathOfCondition(condition)} has changed after the version in If-Match, or its last change is unknown`;
   const name = nameOfChanged({

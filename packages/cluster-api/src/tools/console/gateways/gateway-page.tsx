@@ -3,11 +3,13 @@ import { factsOf, faultOf, labelOf, nicReasonOf, nicStateOf } from '../../shared
 import { printable } from '../../shared/text.ts';
 import { Badge, Card, Facts, PageHead, Table } from '../parts/layout.tsx';
 import { asSentence, Failure, Loaded, Notice } from '../parts/notice.tsx';
-import { MachineLink, Text } from '../parts/text.tsx';
+import { count, MachineLink, Text } from '../parts/text.tsx';
 import { LINKS } from '../state/route.ts';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 import { GATEWAYS_POLL, GatewayBadges } from './gateways-page.tsx';
+
+const MAX_NETWORKS = 500;
 
 /** The page of one gateway, like `metadctl gateway show`. */
 export function GatewayPage({ name }: { readonly name: string }) {
@@ -53,6 +55,25 @@ export function GatewayPage({ name }: { readonly name: string }) {
                     <NicRow key={i} nic={nic} />
                   ))}
                 </Table>
+              </Card>
+            )}
+            {gateway.assigned?.[0] && (
+              <Card title="Assigned networks">
+                <Table label="Networks by bridge" heads={['Network', 'Bridge', 'VLAN']}>
+                  {gateway.assigned.slice(0, MAX_NETWORKS).map(({ network, bridge, vlan }, i) => (
+                    <tr key={i}>
+                      <th scope="row">{network}</th>
+                      <td>{bridge}</td>
+                      <td>{vlan ?? '–'}</td>
+                    </tr>
+                  ))}
+                </Table>
+                {gateway.assigned.length > MAX_NETWORKS && (
+                  <footer class="muted">
+                    The first of {count(gateway.assigned.length, 'network')}.{' '}
+                    <code>metadctl gateway show</code> lists all.
+                  </footer>
+                )}
               </Card>
             )}
           </>

@@ -106,6 +106,12 @@ export function GatewayBadges({ of }: { readonly of: GatewayStatus }) {
   return (
     <span>
       <Badge tone={tone}>{stateOf(of)}</Badge>
+      {of.assignment?.state === 'pending' && (
+        <>
+          {' '}
+          <Badge tone="plain">assignment pending</Badge>
+        </>
+      )}
       {of.problems
         .filter(({ kind }) => kind !== 'silent')
         .map((problem) => [

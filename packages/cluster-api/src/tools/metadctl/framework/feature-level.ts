@@ -29,7 +29,7 @@ export function needsUpgrade(feature: string, level = 3): CommandError {
 /** Throws a CommandError if the cluster's level is too low for a feature. Without a status, the write decides. */
 export async function expectFeatures(
   needs: readonly { readonly feature: string; readonly level: number }[],
-  { client, signal }: ManageSession,
+  { client, signal }: Pick<ManageSession, 'client' | 'signal'>,
 ): Promise<void> {
   const status = needs.length === 0 ? null : await nullIfUnsupported(client.cluster.status({ signal }));
   const unmet = status && needs.find(({ level }) => status.feature_level < level);

@@ -1,5 +1,6 @@
 import { createPublicKey, generateKeyPairSync, randomUUID } from 'node:crypto';
 import { existsSync, linkSync, rmSync } from 'node:fs';
+import { ASSIGNMENTS_LEVEL } from '@metad/kv-store/internal';
 import { networkNameOf } from '@metad/kv-store/internal/host-model';
 import type { ManagedGateway } from '@metad/metad-api/client';
 import { load } from 'js-yaml';
@@ -9,6 +10,7 @@ import { readUserText } from '../../../common/files/user-file.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { printable } from '../../shared/text.ts';
 import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
+import { expectFeatures } from '../framework/feature-level.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 
 /** Says which NICs of a hypervisor are in a network. Without a bridge, `metad-gateway setup` fills it in. */
@@ -21,6 +23,8 @@ export interface BridgedNetwork {
 export interface GatewayPlan {
   readonly name: string;
   readonly networks: readonly BridgedNetwork[];
+  /** Patterns of the bridges on which the cluster may assign networks. */
+  readonly managedBridges?: readonly string[] | undefined;
   /** The manage ports, as `https://HOST:PORT`. */
   readonly nodes: readonly string[];
   /** The manage ports that the gateway uses first while they are current. */
@@ -50,28 +54,43 @@ type Session = Pick<ManageSession, 'client' | 'signal'>;
  * file comes first, so no interruption leaves a registered key that nobody has. Throws a CommandError or a MetadError.
  */
 export async function addGateway(plan: GatewayPlan, session: Session): Promise<AddedGateway> {
-  const { name, file, expires = null } = plan;
+  const { name, file, managedBridges, expires = null } = plan;
+  if (managedBridges)
+    await expectFeatures([{ feature: '--managed_bridges', level: ASSIGNMENTS_LEVEL }], session);
   const isResumed = plan.resumes === true && existsSync(file);
   const publicKey = isResumed ? readPublicKey(plan) : writeNewFile(plan);
   const networks = [...new Set(plan.networks.map(({ network }) => network))];
   const { client, signal } = session;
   const gateway = await client.gateways
-    .add(name, { networks, publicKey, expires }, { signal })
+    .add(name, { networks, publicKey, expires, ...(managedBridges && { managedBridges }) }, { signal })
     .catch((error: unknown) => {
       // The key may be registered all the same. Without the file it is useless, and the command can be repeated.
       if (!plan.resumes) rmSync(file, { force: true });
       throw statusOf(error) === 404 ? new CommandError(NEEDS_UPGRADE) : error;
     });
+  return { ...gateway, file, createdNetworks: await createNetworks(networks, `${file} is ready`, session) };
+}
+
+export function describeCreated(network: string): string {
+  return `created the network ${network}, in which a VM waits until it has a host`;
+}
+
+/** Returns the networks that were unused, and have got settings. `done` begins the message of a failure. */
+export async function createNetworks(
+  networks: Iterable<string>,
+  done: string,
+  session: Session,
+): Promise<string[]> {
   const createdNetworks: string[] = [];
   for (const network of networks) {
     const isCreated = await maybeCreateNetwork(network, session).catch((error: unknown) => {
       const advice = `if it is new, run metadctl network set ${network} --hold_unregistered true`;
-      const message = `${file} is ready, but the network ${network} got no settings: ${reasonOf(error)}; ${advice}`;
+      const message = `${done}, but the network ${network} got no settings: ${reasonOf(error)}; ${advice}`;
       throw new CommandError(printable(message));
     });
     if (isCreated) createdNetworks.push(network);
   }
-  return { ...gateway, file, createdNetworks };
+  return createdNetworks;
 }
 
 /** The commands that turn enrollment on. */
@@ -102,7 +121,7 @@ function writeNewFile(plan: GatewayPlan): string {
 }
 
 function formatFile(plan: GatewayPlan, privateKey: string): string {
-  const { name, nodes, prefer = [], hasFixedNodes, networks, ca } = plan;
+  const { name, nodes, prefer = [], hasFixedNodes, networks, managedBridges, ca } = plan;
   // Quotes keep a name such as `10` or `no` a string.
   const quote = JSON.stringify;
   const block = (pem: string): string =>
@@ -122,7 +141,8 @@ function formatFile(plan: GatewayPlan, privateKey: string): string {
     // A gateway of release 0.6.0 refuses a file with these two.
     ...(prefer.length > 0 ? [`prefer: [${prefer.map((node) => quote(node)).join(', ')}]`] : []),
     ...(hasFixedNodes ? ['fixed_nodes: true'] : []),
-    'networks:',
+    ...(managedBridges ? [`managed_bridges: [${managedBridges.map((one) => quote(one)).join(', ')}]`] : []),
+    entries.length > 0 ? 'networks:' : 'networks: []',
     ...entries,
     ...(ca === null ? [] : [`ca: ${block(ca)}`]),
     `key: ${block(privateKey)}`,

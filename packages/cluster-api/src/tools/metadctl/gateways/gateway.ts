@@ -1,12 +1,15 @@
 import { basename } from 'node:path';
-import { GATEWAY_NAME } from '@metad/metad-api/internal';
-import { Command, InvalidArgumentError } from 'commander';
+import type { AssignedNetwork } from '@metad/metad-api/client';
+import { BRIDGE_NAME, BRIDGE_PATTERN, GATEWAY_NAME, MAX_VLAN } from '@metad/metad-api/internal';
+import { Command, InvalidArgumentError, Option } from 'commander';
 import { readUserText } from '../../../common/files/user-file.ts';
 import { isLoopback } from '../../../common/values/address.ts';
+import { duration, formatMs } from '../../../common/values/values.ts';
 import { shortDigest } from '../../shared/gateway-checks.ts';
 import { printable, shellWord, shortTime } from '../../shared/text.ts';
 import { parseNetwork } from '../framework/argument-parsers.ts';
 import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
+import { flagParser } from '../framework/flag-parser.ts';
 import {
   connectionFlagsOf,
   type ManageSession,
@@ -14,16 +17,36 @@ import {
   type ProgramOptions,
   withClient,
 } from '../framework/manage-command.ts';
-import { type AddedGateway, addGateway, type BridgedNetwork, enrollmentSteps } from './add-gateway.ts';
+import {
+  type AddedGateway,
+  addGateway,
+  type BridgedNetwork,
+  describeCreated,
+  enrollmentSteps,
+} from './add-gateway.ts';
+import { assignGateways } from './assign-gateways.ts';
 import { formatGateway, listGateways, readStatuses, requireStatuses } from './show-gateway.ts';
 
 interface AddFlags {
-  readonly network: readonly BridgedNetwork[];
+  readonly network?: readonly BridgedNetwork[];
+  readonly managed_bridges?: readonly string[];
   readonly out?: string;
   readonly nodes?: string;
   readonly prefer?: string;
   readonly fixed_nodes?: true;
   readonly expires?: string;
+}
+
+interface AssignFlags {
+  readonly all?: true;
+  readonly network?: readonly AssignedNetwork[];
+  readonly withdraw?: readonly BridgedNetwork[];
+  readonly like?: string;
+  readonly prefer?: string;
+  readonly force?: true;
+  readonly accept?: true;
+  readonly wait?: true;
+  readonly timeout: number;
 }
 
 const NAME = ['<name>', 'Name of the gateway, such as that of its hypervisor', parseName] as const;
@@ -33,6 +56,7 @@ export function gatewayCommand(options: ProgramOptions): Command {
   return new Command('gateway')
     .description('Manage the gateways on hypervisors.')
     .addCommand(addCommand(options))
+    .addCommand(assignCommand(options))
     .addCommand(listCommand(options))
     .addCommand(showCommand(options))
     .addCommand(markCommand('off', options))
@@ -46,16 +70,22 @@ For example, for a hypervisor whose VMs on the bridge br0 are in the network lan
   metadctl gateway add hv1 --network lan=br0
   scp hv1.gateway.yaml root@hv1: && ssh root@hv1 metad-gateway setup hv1.gateway.yaml
 
-To change the key or the networks, add the gateway again and install the new file. Then run
+With --managed_bridges, metadctl gateway assign adds networks later, without a new file.
+To change the key or the file's own networks, add the gateway again and install the new file. Then run
 metadctl gateway remove hv1 --keep_newest.`;
 
 function addCommand(options: ProgramOptions): Command {
   return manageCommand('add', 'Make the file for a hypervisor, with a new key. Earlier keys stay valid.')
     .argument(...NAME)
-    .requiredOption(
+    .option(
       '--network <network>',
       'A network that it may ask for: NETWORK, NETWORK=BRIDGE or NETWORK=BRIDGE:VLAN. Can be repeated',
       addNetwork,
+    )
+    .option(
+      '--managed_bridges <patterns>',
+      "Bridges on which gateway assign may give it networks, such as 'vmbr1,tn-*'",
+      parsePatterns,
     )
     .option('--out <path>', 'File to write. Default: NAME.gateway.yaml', parseFile)
     .option(
@@ -71,12 +101,15 @@ function addCommand(options: ProgramOptions): Command {
     .addHelpText('after', ADD_EXAMPLE)
     .action((name: string, flags: AddFlags, command: Command) =>
       withClient(command, options, async (session) => {
+        if (!flags.network && !flags.managed_bridges)
+          throw new CommandError('pass --network, --managed_bridges, or both', EXIT.usage);
         const { endpoints, ca } = connectionFlagsOf(command);
         const nodes = readNodes(flags.nodes ?? endpoints);
         const prefer = flags.prefer === undefined ? [] : readNodes(flags.prefer);
         const plan = {
           name,
-          networks: flags.network,
+          networks: flags.network ?? [],
+          managedBridges: flags.managed_bridges,
           nodes: nodes.map(({ origin }) => origin),
           prefer: prefer.map(({ origin }) => origin),
           hasFixedNodes: flags.fixed_nodes,
@@ -94,9 +127,77 @@ function addCommand(options: ProgramOptions): Command {
             'the file names only one node, so the gateway has no fail-over; add the others to its "nodes"',
           );
         const added = await addGateway(plan, session);
+        await warnOfDroppedBridges(added, session);
         session.show(added, { table: () => describeAdded(added), value: () => added.file });
       }),
     );
+}
+
+async function warnOfDroppedBridges(
+  { name, managedBridges }: AddedGateway,
+  { client, signal, warn }: ManageSession,
+): Promise<void> {
+  const previous = (await client.gateways.list({ signal })).filter((key) => key.name === name).at(-2);
+  const dropped = previous?.managedBridges?.filter((one) => !managedBridges?.includes(one)) ?? [];
+  if (dropped.length > 0)
+    warn(
+      `the previous key has --managed_bridges ${shellWord(dropped.join())}; the new file serves assigned networks only on the bridges that it names itself`,
+    );
+}
+
+const WAIT_MS = { min: 1000, max: 3_600_000, standard: 60_000 };
+
+const ASSIGN_EXAMPLE = `
+A gateway takes networks only on the bridges of its metadctl gateway add --managed_bridges. For example:
+
+  metadctl gateway assign --all --network red=vmbr1:20 --wait
+  metadctl gateway assign hv9 --like hv1
+  metadctl gateway assign hv1 hv2 --prefer https://10.0.0.6:9611`;
+
+function assignCommand(options: ProgramOptions): Command {
+  return manageCommand('assign', 'Change the networks or the preferred nodes of gateways, in one write.')
+    .argument('[names...]', 'Names of the gateways')
+    .option('--all', 'All gateways that exist now')
+    .option('--network <network>', 'Add NETWORK=BRIDGE or NETWORK=BRIDGE:VLAN. Can be repeated', addAssigned)
+    .option('--like <name>', 'Add all networks that are assigned to this gateway', parseName)
+    .option(
+      '--withdraw <network>',
+      'Take away NETWORK, or only NETWORK=BRIDGE or NETWORK=BRIDGE:VLAN. Can be repeated',
+      (text, earlier: BridgedNetwork[] = []) => [...earlier, parseBridged(text)],
+    )
+    .option('--prefer <urls>', 'Manage ports to use first, separated by commas, or "none"')
+    .option(
+      '--force',
+      'Take a bridge or VLAN from its old network, on all gateways, without their confirmation',
+    )
+    .option('--accept', "After a restore: replace the gateways' assignments with the cluster's")
+    .option('--wait', 'Wait until the gateways have applied their assignments')
+    .addOption(
+      new Option('--timeout <time>', 'How long to wait, such as 90s or 10m; implies --wait')
+        .argParser(flagParser(duration(WAIT_MS)))
+        .default(WAIT_MS.standard, formatMs(WAIT_MS.standard))
+        .implies({ wait: true }),
+    )
+    .addHelpText('after', ASSIGN_EXAMPLE)
+    .action((names: string[], flags: AssignFlags, command: Command) =>
+      withClient(command, options, async (session) => {
+        const { all = false, network: add, withdraw: remove, like, force, accept, wait } = flags;
+        if (all ? names.length > 0 : names.length === 0)
+          throw new CommandError('either name the gateways, or pass --all', EXIT.usage);
+        const prefer = flags.prefer === undefined ? undefined : readPreferred(flags.prefer);
+        if (!(add || remove || like || prefer || accept || wait))
+          throw new CommandError(
+            'pass --network, --like, --withdraw, --prefer, --accept or --wait',
+            EXIT.usage,
+          );
+        const change = { gateways: all ? ('all' as const) : names, add, remove, like, prefer, force, accept };
+        await assignGateways(change, wait ? flags.timeout : null, session);
+      }),
+    );
+}
+
+function readPreferred(list: string): string[] {
+  return list === 'none' ? [] : readNodes(list).map(({ origin }) => origin);
 }
 
 function listCommand(options: ProgramOptions): Command {
@@ -186,16 +287,30 @@ function parseFile(text: string): string {
   throw new InvalidArgumentError('Expected a file: the private key is never printed.');
 }
 
-const MAX_VLAN = 4094;
+function parsePatterns(text: string, earlier: readonly string[] = []): string[] {
+  const patterns = text.split(',').map((one) => one.trim());
+  if (patterns.every((one) => BRIDGE_PATTERN.test(one))) return [...new Set([...earlier, ...patterns])];
+  throw new InvalidArgumentError("Expected names of bridges with up to 15 characters, as in 'vmbr1,tn-*'.");
+}
 
-function addNetwork(text: string, earlier: readonly BridgedNetwork[] = []): BridgedNetwork[] {
+function addAssigned(text: string, earlier: readonly AssignedNetwork[] = []): AssignedNetwork[] {
+  const { network, bridge, vlan } = parseBridged(text);
+  if (bridge !== undefined) return [...earlier, { network, bridge, vlan }];
+  throw new InvalidArgumentError('Name the bridge too, as in red=vmbr1:20.');
+}
+
+function parseBridged(text: string): BridgedNetwork {
   const [, name = '', bridge, tag] = /^([^=]*)(?:=([^:]*)(?::(.*))?)?$/s.exec(text) ?? [];
   const network = parseNetwork(name);
-  if (bridge !== undefined && !/^\w[\w.+-]{0,14}$/.test(bridge))
+  if (bridge !== undefined && !BRIDGE_NAME.test(bridge))
     throw new InvalidArgumentError('Expected the name of a bridge after "=", as in lan=br0.');
   if (tag !== undefined && !(/^[1-9]\d*$/.test(tag) && Number(tag) <= MAX_VLAN))
     throw new InvalidArgumentError(`Expected a VLAN tag from 1 to ${MAX_VLAN}, as in lan=br0:20.`);
-  const vlan = tag === undefined ? undefined : Number(tag);
+  return { network, bridge, vlan: tag === undefined ? undefined : Number(tag) };
+}
+
+function addNetwork(text: string, earlier: readonly BridgedNetwork[] = []): BridgedNetwork[] {
+  const { network, bridge, vlan } = parseBridged(text);
   const same = earlier.find((one) => one.bridge === bridge && one.vlan === vlan);
   if (same === undefined) return [...earlier, { network, bridge, vlan }];
   if (same.network === network) return [...earlier];
@@ -234,15 +349,31 @@ export function certificatesIn(file: string): string[] {
   return found;
 }
 
-function describeAdded({ name, networks, file, expires, createdNetworks }: AddedGateway): string {
+function describeAdded({
+  name,
+  networks,
+  managedBridges,
+  file,
+  expires,
+  createdNetworks,
+}: AddedGateway): string {
   const end = expires === null ? '' : `, until ${shortTime(expires)}`;
+  const assigned = managedBridges ? [`the networks that you assign on ${managedBridges.join(', ')}`] : [];
   return [
-    `added the gateway ${name} for ${networks.join(', ')}${end}`,
-    ...createdNetworks.map((one) => `created the network ${one}, in which a VM waits until it has a host`),
+    `added the gateway ${name} for ${[...networks, ...assigned].join(', ')}${end}`,
+    ...createdNetworks.map(describeCreated),
     `wrote ${printable(file)}, which has its private key`,
     '',
     'Copy the file to the hypervisor, and run there as root:',
     `  metad-gateway setup ${shellWord(basename(file))}`,
+    ...(managedBridges
+      ? [
+          '',
+          'To give it a network, or all those of another gateway, run here:',
+          `  metadctl gateway assign ${name} --network NETWORK=BRIDGE:VLAN`,
+          `  metadctl gateway assign ${name} --like GATEWAY`,
+        ]
+      : []),
     ...(createdNetworks.length > 0
       ? ['', 'To give each new VM a host, run here:', ...enrollmentSteps(createdNetworks)]
       : []),

@@ -94,9 +94,17 @@ export async function listGateways(session: ManageSession): Promise<void> {
       );
 }
 
-function keyCells({ name, fingerprint, created, expires, networks }: ManagedGateway): string[] {
+function keyCells({
+  name,
+  fingerprint,
+  created,
+  expires,
+  networks,
+  managedBridges,
+}: ManagedGateway): string[] {
   const end = expires === null ? 'never' : shortTime(expires);
-  return [name, shortDigest(fingerprint), shortTime(created), end, networks.join(' ')];
+  const assigned = managedBridges ? [`assigned:${managedBridges.join()}`] : [];
+  return [name, shortDigest(fingerprint), shortTime(created), end, [...networks, ...assigned].join(' ')];
 }
 
 function statusCells(status: GatewayStatus): string[] {
@@ -111,11 +119,15 @@ export function formatGateway(gateway: GatewayDetails): string {
       printable(cell || '-'),
     ),
   );
+  const assigned = (gateway.assigned ?? []).map(({ network, bridge, vlan = '-' }) =>
+    [network, bridge, String(vlan)].map((cell) => printable(cell)),
+  );
   const warnings = gateway.problems
     .map((problem) => faultOf(gateway, problem))
     .map(({ fault, remedy }) => `warning: ${fault}\n  To repair it, ${remedy}.`);
   return [
     `${printable(gateway.name)}\n${formatTable(facts)}`,
+    assigned.length === 0 ? '' : formatTable([['ASSIGNED NETWORK', 'BRIDGE', 'VLAN'], ...assigned]),
     nics.length === 0
       ? ''
       : formatTable([['VM', 'MAC', 'NETWORK', 'HOST', 'STATE', 'TAP', 'REASON'], ...nics]),

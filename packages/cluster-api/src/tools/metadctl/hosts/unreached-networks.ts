@@ -34,7 +34,7 @@ export async function warningsOfUnreached(
     warnings.push(
       printable(
         isMacClient(ip)
-          ? `no gateway serves the network ${network}, so ${ip} gets nothing yet; check the name, or run metadctl gateway add NAME --network ${network}`
+          ? `no gateway serves the network ${network}, so ${ip} gets nothing yet; ${adviceFor(network)}`
           : `nothing leads to the network ${network}, so ${ip} gets nothing yet; check the name, or give the network a proxy or a listener`,
       ),
     );
@@ -45,9 +45,11 @@ export async function warningsOfUnreached(
 /** Warns of a network that no gateway serves. Any MAC address stands for all. */
 export async function warningsOfNoGateway(network: string, session: ManageSession): Promise<string[]> {
   if (!(await isUnreached(`02:00:00:00:00:00@${network}`, session))) return [];
-  return [
-    `no gateway serves the network ${network}; check the name, or run metadctl gateway add NAME --network ${network}`,
-  ];
+  return [`no gateway serves the network ${network}; ${adviceFor(network)}`];
+}
+
+function adviceFor(network: string): string {
+  return `check the name, or pass --network ${network}=BRIDGE to metadctl gateway assign or gateway add`;
 }
 
 async function isUnreached(ip: string, { client, signal }: ManageSession): Promise<boolean> {

@@ -66,7 +66,11 @@ export function clusterCommand(options: ProgramOptions): Command {
     .command('add-learner')
     .description('Add an invited learner that serves gateways.')
     .argument('<address>', 'Its machine', nodeAddress)
-    .option('--for <hypervisors>', 'Let the gateways at these addresses prefer it', addMachines)
+    .option(
+      '--for <hypervisors>',
+      'Write "prefer" into the files of the gateways at these addresses. Without SSH, use gateway assign --prefer',
+      addMachines,
+    )
     .option('--reports', 'Let it pass on the reports of guests')
     .option('--tokens', 'Let it pass on requests for identity tokens')
     .option('--force', 'Also at the address of a former voter')

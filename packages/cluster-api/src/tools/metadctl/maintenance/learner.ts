@@ -52,8 +52,11 @@ export async function addLearner(address: string, flags: LearnerFlags, cluster: 
 }
 
 export function tellToPrefer(address: string, cluster: KnownCluster): void {
-  const command = `metad-gateway prefer ${shellWord(endpointOf({ address }))}`;
-  cluster.print(`A gateway uses this learner once you run on its hypervisor: ${command}`);
+  const url = shellWord(endpointOf({ address }));
+  cluster.print(`To let gateways use this learner, run: metadctl gateway assign NAME... --prefer ${url}`);
+  cluster.print(
+    `With release 0.7.0, or "prefer" in its file, a gateway needs instead: metad-gateway prefer ${url}`,
+  );
 }
 
 /** Returns the record of the learner on a machine, which may have had another address. */

@@ -1,0 +1,47 @@
+import type { AssignmentChange, AssignmentResult } from '@metad/metad-api/client';
+import { listNames } from '../../shared/gateway-checks.ts';
+import { plural, printable } from '../../shared/text.ts';
+import { CommandError, conflict } from '../framework/command-error.ts';
+import type { ManageSession } from '../framework/manage-command.ts';
+import { createNetworks, describeCreated } from './add-gateway.ts';
+
+/** `gateway assign`. It fails if it skips a gateway that was named, or all of them. */
+export async function assignGateways(
+  change: AssignmentChange,
+  waitMs: number | null,
+  session: ManageSession,
+): Promise<void> {
+  const result = await session.client.gateways.assign(change, { signal: session.signal });
+  const { gateways, skipped, revision, warnings = [] } = result;
+  for (const warning of warnings) session.warn(printable(warning));
+  for (const [reason, group] of Map.groupBy(skipped, (one) => one.reason))
+    session.warn(`skipped ${listNames(group)}: ${printable(reason)}`);
+  if (gateways.length === 0) throw conflict('no gateway got the change; see metadctl gateway assign --help');
+  const networks = new Set(change.add?.map(({ network }) => network));
+  const createdNetworks = await createNetworks(networks, 'the assignment is stored', session);
+  const lines = [
+    `revision ${revision} is stored for ${listNames(gateways.map((name) => ({ name })))}`,
+    ...createdNetworks.map(describeCreated),
+  ];
+  if (waitMs !== null) lines.push(await waitForGateways(result, waitMs, session));
+  session.show(
+    { ...result, createdNetworks },
+    { table: () => lines.join('\n'), value: () => String(revision) },
+  );
+  if (change.gateways !== 'all' && skipped.length > 0)
+    throw conflict(`${listNames(skipped)} did not get the change`);
+}
+
+async function waitForGateways(
+  result: AssignmentResult,
+  timeoutMs: number,
+  { client, signal, warn }: ManageSession,
+): Promise<string> {
+  const { off, refused } = await client.gateways.waitUntilApplied(result, { signal, timeoutMs });
+  if (off.length > 0) warn(`not waiting for those that are off: ${listNames(off.map((name) => ({ name })))}`);
+  for (const [reason, group] of Map.groupBy(refused, (one) => one.reason))
+    warn(`${listNames(group)} ${printable(reason)}`);
+  if (refused.length > 0)
+    throw new CommandError(`the assignment is stored, but only partly applied by ${listNames(refused)}`);
+  return `applied by ${plural(result.gateways.length - off.length, 'gateway')}`;
+}

@@ -1,0 +1,138 @@
+import type { Precondition, Setting } from '@metad/kv-store';
+import type { SettingsReader } from '@metad/kv-store/internal';
+import { type AssignedNetwork, segmentName } from '../client/gateway-assignments.ts';
+
+// Stores what the cluster assigns to its gateways: networks on segments (bridges or VLANs), and preferred nodes.
+//
+// Most segments are on most gateways. So each gateway has a slot, and a set of gateways is a bit mask of slots. That
+// keeps 4,000 segments on 300 gateways below 1 MB.
+
+const PREFIX = 'gateway/assignment/';
+const REVISION = `${PREFIX}revision`;
+const SEGMENTS = `${PREFIX}segment/`;
+const ASSIGNEES = `${PREFIX}gateway/`;
+const MAX_REMOVED_GATEWAYS = 4000;
+
+/** It outlives its withdrawal, so that its next network is known to be another one. */
+export interface Segment extends AssignedNetwork {
+  readonly holders: bigint;
+  /** The gateways that have lost it, and may not know that yet. */
+  readonly leavers: bigint;
+  /** The revision of the last withdrawal. */
+  readonly withdrawn: number;
+  /** The revision at which it passed from another network to this one. */
+  readonly handover?: number | undefined;
+}
+
+/** A gateway that has had an assignment. */
+export interface Assignee {
+  /** Absent after its removal. The revision stays, so that it drops its networks if it is added again. */
+  readonly slot?: number;
+  readonly revision: number;
+  readonly prefer: readonly string[];
+  /** The id of the cluster whose assignment it may give up. */
+  readonly replaces?: string | undefined;
+}
+
+export const UNASSIGNED: Assignee = { revision: 0, prefer: [] };
+
+export function maskOf({ slot }: Assignee = UNASSIGNED): bigint {
+  return slot === undefined ? 0n : 1n << BigInt(slot);
+}
+
+/** Equal for names that may mean one segment. Proxmox calls VLAN 20 of `br` `brv20`, and VLAN 1 is the untagged one. */
+export function segmentId({ bridge, vlan }: Omit<AssignedNetwork, 'network'>): string {
+  return (vlan === undefined ? bridge : `${bridge}v${vlan}`).replace(/(?<=.)(v1)+$/, '');
+}
+
+export function revisionIn(view: SettingsReader): number {
+  return Number(view.setting(REVISION) ?? 0);
+}
+
+/** The assignments of all gateways at one revision. */
+export class Assignments {
+  readonly revision: number;
+  readonly assignees = new Map<string, Assignee>();
+  /** By `segmentId`. */
+  readonly segments = new Map<string, Segment>();
+  readonly byName = new Map<string, Segment>();
+  readonly byNetwork: ReadonlyMap<string, readonly Segment[]>;
+
+  constructor(view: SettingsReader) {
+    this.revision = revisionIn(view);
+    for (const [name, text] of view.settings(ASSIGNEES))
+      this.assignees.set(name.slice(ASSIGNEES.length), JSON.parse(text));
+    const usedSlots = [...this.assignees.values()].reduce((mask, one) => mask | maskOf(one), 0n);
+    for (const [name, text] of view.settings(SEGMENTS)) {
+      const segment = JSON.parse(text);
+      segment.holders = BigInt(segment.holders) & usedSlots;
+      segment.leavers = BigInt(segment.leavers) & usedSlots;
+      this.segments.set(name.slice(SEGMENTS.length), segment);
+      this.byName.set(segmentName(segment), segment);
+    }
+    this.byNetwork = Map.groupBy(this.segments.values(), ({ network }) => network);
+  }
+
+  networksOf(gateway: string): (AssignedNetwork & Pick<Segment, 'handover'>)[] {
+    const mask = maskOf(this.assignees.get(gateway));
+    return [...this.segments.values()]
+      .filter(({ holders }) => holders & mask)
+      .map(({ network, bridge, vlan, handover }) => ({
+        network,
+        bridge,
+        ...(vlan && { vlan }),
+        ...(handover && { handover }),
+      }));
+  }
+}
+
+/** Every write of assignments needs this condition, because it is computed from the stored ones. */
+export function unchangedAssignments(view: SettingsReader): Precondition {
+  return { type: 'equals', tree: 'setting', path: `/${REVISION}`, value: view.setting(REVISION) ?? '' };
+}
+
+/** Returns the settings that turn the stored assignments into these. */
+export function storedAssignments(
+  view: SettingsReader,
+  { revision, assignees, segments }: Pick<Assignments, 'revision' | 'assignees' | 'segments'>,
+): Setting[] {
+  const hex = (mask: bigint) => `0x${mask.toString(16)}`;
+  const before = new Map(view.settings(PREFIX));
+  const after = new Map([...before.keys()].map((name) => [name, ''])).set(REVISION, String(revision));
+  for (const [name, one] of assignees) after.set(ASSIGNEES + name, JSON.stringify(one));
+  for (const [id, one] of segments)
+    after.set(
+      SEGMENTS + id,
+      JSON.stringify({ ...one, holders: hex(one.holders), leavers: hex(one.leavers) }),
+    );
+  return [...after].filter(([name, text]) => text !== before.get(name));
+}
+
+/**
+ * Returns the settings that take everything from a removed gateway. They only free its slot, so a revocation is always a
+ * small write. `storedAssignments` clears the slot's bits before another gateway gets it.
+ */
+export function unassignmentOf(gateway: string, { revision, assignees }: Assignments): Setting[] {
+  const forgotten = [...assignees]
+    .filter(([name, { slot }]) => slot === undefined && name !== gateway)
+    .sort(([, a], [, b]) => b.revision - a.revision)
+    .slice(MAX_REMOVED_GATEWAYS - 1);
+  return [
+    ...forgotten.map(([name]): Setting => [ASSIGNEES + name, '']),
+    [
+      ASSIGNEES + gateway,
+      assignees.has(gateway) ? JSON.stringify({ ...UNASSIGNED, revision: revision + 1 }) : '',
+    ],
+    [REVISION, String(revision + 1)],
+  ];
+}
+
+/** An admin's acceptance was for the cluster that made the backup, so a restore drops it. */
+export function restoredAssignments(before: readonly Setting[]): Setting[] {
+  return before
+    .filter(([name]) => name.startsWith(PREFIX))
+    .map(([name, text]) => [
+      name,
+      name.startsWith(ASSIGNEES) ? JSON.stringify({ ...JSON.parse(text), replaces: undefined }) : text,
+    ]);
+}
