@@ -80,6 +80,15 @@ export async function writeSample(node: Node): Promise<string | null> {
     await write('PUT', '/v1/gateways/revoked', { networks: ['red'], publicKey });
     await write('DELETE', '/v1/gateways/revoked');
   }
+  if ((await manage(node, 'PATCH', '/v1/gateways', { gateways: [] })).status === 200) {
+    const publicKey = generateKeyPairSync('ed25519').publicKey.export({ type: 'spki', format: 'pem' });
+    await write('PUT', '/v1/gateways/managed', { networks: [], managedBridges: ['br*'], publicKey });
+    await write('PATCH', '/v1/gateways', {
+      gateways: ['managed'],
+      add: [{ network: 'red', bridge: 'br0', vlan: 20 }],
+      prefer: ['https://learner:9611'],
+    });
+  }
   return (json(created) as { token: string }).token;
 }
 

@@ -164,6 +164,16 @@ describe('the condition of a gateway', skipFor(CHROMIUM ? whyNoHypervisor() : 'c
     await untilHealthy();
   });
 
+  test('with an assignment that it has not applied', async () => {
+    await ctl(`gateway add hv2 --managed_bridges br* --nodes https://127.0.0.1:9611 --out ${folder}/hv2`);
+    await ctl('gateway assign hv2 --network red=br2:20');
+    await tab.go('#/gateways/hv2');
+    await tab.shows(tab.rows('Networks by bridge'), ['red br2 20']);
+    await tab.sees('assignment pending');
+    await tab.expectAccessible();
+    await ctl('gateway remove hv2');
+  });
+
   test('with a revoked key, until it has the new file', async () => {
     const file = join(folder, 'new.yaml');
     await ctl(

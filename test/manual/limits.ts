@@ -224,8 +224,19 @@ const ACCESS: readonly Row[] = [
   ['paths in a scope', count(`${ROUTES}/credential-routes`, 'MAX_PATHS'), '400'],
   ['lifetime of a session token', time('metad-api/sessions/sessions', 'MAX_TTL_SECONDS * 1000'), '400'],
   ['clients with their own session mode', count(`${ROUTES}/session-routes`, 'MAX_CLIENTS'), '413'],
-  ['keys of gateways', count(`${ROUTES}/gateway-routes`, 'MAX_KEYS'), '409'],
-  ['networks of a gateway', count(`${ROUTES}/gateway-routes`, 'MAX_NETWORKS'), '400'],
+  ['keys of gateways', count('metad-api/credentials/gateway-keys', 'MAX_GATEWAY_KEYS'), '409'],
+  ["networks in a gateway's file", count(`${ROUTES}/gateway-routes`, 'MAX_NETWORKS'), '400'],
+  ['assigned bridges and VLANs', count('metad-api/manage/gateways/assignment-draft', 'MAX_SEGMENTS'), '409'],
+  [
+    'patterns of managed bridges',
+    count('metad-api/manage/gateways/assignment-schemas', 'MAX_PATTERNS'),
+    '400',
+  ],
+  [
+    'assigned nodes of a gateway',
+    count('metad-api/manage/gateways/assignment-schemas', 'MAX_PREFERRED'),
+    '400',
+  ],
   [
     'revoked keys of gateways',
     count('metad-api/credentials/gateway-keys', 'MAX_REVOKED_KEYS'),

@@ -177,8 +177,15 @@ const EXAMPLES: Readonly<Record<'manage' | 'cluster', Readonly<Record<string, re
     ],
     'DELETE /v1/credentials/{name}': [{ at: 'ci', status: 404 }],
     'PUT /v1/gateways/{name}': [
-      { at: 'hv1', body: { networks: ['red'], publicKey: GATEWAY_KEY, expires: '90d' } },
+      {
+        at: 'hv1',
+        body: { managedBridges: ['br*'], networks: ['red'], publicKey: GATEWAY_KEY, expires: '90d' },
+      },
       { at: 'hv1', body: { networks: [], publicKey: GATEWAY_KEY }, status: 400 },
+    ],
+    'PATCH /v1/gateways': [
+      { body: { gateways: 'all', add: [{ network: 'blue', bridge: 'br0', vlan: 20 }] } },
+      { body: { gateways: ['hv2'] }, status: 404 },
     ],
     'GET /v1/gateways': [{}],
     'PUT /v1/gateway-status/{name}': [

@@ -48,6 +48,12 @@ export function tellFirstYear(release: '0.6.0' | '0.7.0'): void {
     await follow(RUNNING, '## Add a learner');
     await expectServed();
     expect(await on(HYPERVISOR, 'metad-gateway status')).toMatch(/10\.0\.0\.6:9611 is current/);
+    if (release === '0.7.0') return;
+    // This story goes on with the learner in the gateway's own file.
+    await operate(`metadctl gateway assign hv1 --prefer none --wait
+      metadctl cluster add-learner ${LEARNER} --for ${HYPERVISOR}`);
+    await on(HYPERVISOR, `grep '^prefer:.*${LEARNER}' /etc/metad-gateway/gateway.yaml`);
+    await expectServed();
   });
 
   test('Its data is lost', async () => {

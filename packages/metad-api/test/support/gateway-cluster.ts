@@ -45,6 +45,7 @@ export class GatewayCluster {
   readonly cutOff = new Set<number>();
   /** The length of each answer to a peer query, in bytes. */
   readonly answers: { readonly kind: string; readonly bytes: number }[] = [];
+  id = 'c';
   /** Whether the learner has joined by an invitation. */
   isLearnerInvited = false;
   /** Replaces the answers of the learner. */
@@ -90,7 +91,7 @@ export class GatewayCluster {
         id,
         members: NODES,
         isVoter: id !== LEARNER,
-        trusted: { cluster: 'c', index: 1, members: this.isLearnerInvited ? VOTERS : NODES },
+        trusted: { cluster: this.id, index: 1, members: this.isLearnerInvited ? VOTERS : NODES },
       }),
       survey: async (node, question) => {
         const mayAsk = id !== LEARNER || !this.isLearnerInvited;

@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import { writeOf } from '../../../src/commands/command.ts';
 import { GATEWAY_NOTE_SETTING } from '../../../src/commands/registry.ts';
 import type { Setting } from '../../../src/commands/state-content.ts';
+import { levelOfWrite } from '../../../src/commands/write-level.ts';
 import { applyCommands, openBoth } from '../../support/fixtures.ts';
 
 const NOTE: Setting = [`${GATEWAY_NOTE_SETTING}heard/hv1`, '1'];
@@ -17,4 +18,24 @@ test.each([
   const write = writeOf(lists.map((settings) => ({ type: 'setSettings', settings })));
   applyCommands(state, { type: 'setFeatureLevel', level }, { ...write, time: 1 });
   expect([state.version, reader.read((view) => view.setting(NOTE[0]))]).toEqual([version, '1']);
+});
+
+test('a write can depend on the value of a setting, from feature level 8 on', () => {
+  const { state, reader } = openBoth();
+  const swap = (value: string, next: string) => ({
+    ...writeOf([{ type: 'setSettings', settings: [['a/b', next]] }], {
+      preconditions: [{ type: 'equals', tree: 'setting', path: '/a/b', value }],
+    }),
+    time: 1,
+  });
+  applyCommands(
+    state,
+    { type: 'setFeatureLevel', level: 8 },
+    swap('', '1'),
+    swap('1', '2'),
+    swap('', '3'),
+    swap('1', '4'),
+  );
+  expect([state.version, reader.read((view) => view.setting('a/b'))]).toEqual([2, '2']);
+  expect(levelOfWrite(swap('', '1'))).toBe(8);
 });

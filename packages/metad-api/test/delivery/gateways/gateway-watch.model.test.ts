@@ -22,6 +22,7 @@ const ACTIONS = [
   'markOn',
   'guard',
   'restart',
+  'assign',
 ] as const;
 const STEP = fc.record({
   action: fc.constantFrom(...ACTIONS),
@@ -59,6 +60,11 @@ async function apply(
   const newest = gateway.keys.at(-1);
   if (action === 'restart') cluster.restart(...nodes);
   if (action === 'add') gateway.keys.push(await cluster.addKey(name));
+  if (action === 'assign')
+    await cluster.manage('PATCH', '/v1/gateways', {
+      gateways: [name],
+      prefer: nodes.map((id) => `https://node:${id}`),
+    });
   if (action === 'guard') gateway.hasGuard = !gateway.hasGuard;
   if ((action === 'stop' || action === 'start') && gateway.process !== null) {
     cluster.running.delete(gateway.process);
@@ -94,7 +100,9 @@ async function run(steps: readonly Step[]): Promise<void> {
     const wereFine = Object.entries(model).filter(([, gateway]) => isFine(gateway));
     const before = cluster.replica.version();
     await apply(step, model[step.name], cluster);
-    const version = ['add', 'revokeOld', 'remove'].includes(step.action) ? cluster.replica.version() : before;
+    const version = ['add', 'assign', 'revokeOld', 'remove'].includes(step.action)
+      ? cluster.replica.version()
+      : before;
     for (const ms of [0, SETTLE_MS / 3, SETTLE_MS / 3, SETTLE_MS / 3]) {
       await cluster.pass(ms);
       for (const node of NODES)

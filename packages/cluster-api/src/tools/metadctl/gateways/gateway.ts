@@ -127,8 +127,8 @@ function addCommand(options: ProgramOptions): Command {
             'the file names only one node, so the gateway has no fail-over; add the others to its "nodes"',
           );
         const added = await addGateway(plan, session);
-        await warnOfDroppedBridges(added, session);
         session.show(added, { table: () => describeAdded(added), value: () => added.file });
+        await warnOfDroppedBridges(added, session);
       }),
     );
 }

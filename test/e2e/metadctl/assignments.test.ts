@@ -1,0 +1,127 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { newGatewayKey } from '../../../packages/metad-api/test/support/gateway-node.ts';
+import { useCluster } from '../../harness/cluster.ts';
+import { metadctl, metadctlProcess } from '../../harness/metadctl.ts';
+import { waitUntil } from '../../harness/wait-until.ts';
+import { TestGateway, writeManageCertificate } from '../security/test-gateway.ts';
+
+// `gateway assign` with real nodes. The tests build on each other.
+
+const cluster = useCluster();
+const files = cluster.scratch('files');
+const tls = await writeManageCertificate(cluster.scratch('tls'));
+let node = 1;
+let hv1: TestGateway;
+
+const port = () => cluster.node(node).ports.manage;
+const argsOf = (line: string) => [
+  ...line.split(' '),
+  '--endpoints',
+  `https://127.0.0.1:${port()}`,
+  '--ca',
+  tls.ca,
+];
+const ctl = (line: string) => metadctl(...argsOf(line));
+const ended = (code: number, output: RegExp) => ({ code, output: expect.stringMatching(output) });
+const fetchAssignment = async () =>
+  JSON.parse((await hv1.ask(port(), { headers: { 'X-Metad-Gateway-Query': 'assignment' } })).text);
+
+async function confirm(more: object = {}): Promise<void> {
+  const { cluster: id, revision } = await fetchAssignment();
+  await hv1.report(port(), { assignment: { cluster: id, revision, ...more } });
+}
+
+const untilLevel = () =>
+  waitUntil(
+    async () => (await cluster.client([node]).cluster.status()).feature_level >= 8,
+    'feature level 8',
+  );
+
+beforeAll(async () => {
+  await cluster.add(node, ...tls.flags);
+  await cluster.form(1);
+  await untilLevel();
+});
+
+afterAll(() => hv1.hangUp());
+
+test('gateway add opts in, and assign waits for the gateways that have', async () => {
+  const file = join(files, 'hv1');
+  expect(await ctl(`gateway add hv1 --managed_bridges br1,tn-* --out ${file}`)).toEqual(
+    ended(0, /gateway assign hv1 --like/),
+  );
+  expect(readFileSync(file, 'utf8')).toContain('managed_bridges: ["br1", "tn-*"]\nnetworks: []\n');
+  hv1 = await TestGateway.fromFile(file);
+  await ctl(`gateway add plain --network lan=br0 --out ${files}/plain`);
+  const waiting = metadctlProcess({}, ...argsOf('gateway assign --all --network red=br1:20 --wait'));
+  await waitUntil(async () => (await fetchAssignment()).revision === 1, 'the assignment');
+  expect(await ctl('gateway show hv1')).toEqual(ended(0, /revision 1 is pending.*\nred +br1 +20/s));
+  await confirm();
+  expect(await waiting).toEqual(ended(0, /skipped plain: .*created the network red.*applied by 1 gateway/s));
+  expect(await ctl('gateway assign hv1 plain --network red=br1:20')).toEqual(ended(4, /plain did not get/));
+  expect((await ctl('host add a 52:54:00:00:00:13@red')).output).not.toContain('no gateway serves');
+});
+
+test.each(['add hv3', 'assign hv1', 'assign --wait', 'assign hv1 --all --wait', 'assign hv1 --network red'])(
+  'gateway %s is a usage error',
+  async (line) => {
+    expect((await ctl(`gateway ${line}`)).code).toBe(2);
+  },
+);
+
+test('a new hypervisor gets the networks of another, and holds up a handover until it is forced', async () => {
+  await ctl(`gateway add hv2 --managed_bridges br* --out ${files}/hv2`);
+  expect(await ctl('gateway assign hv2 --like hv1 --timeout 1s')).toEqual(ended(5, /not yet applied by hv2/));
+  await ctl('gateway off hv2');
+  await ctl('gateway assign --all --withdraw red');
+  await confirm();
+  expect(await ctl('gateway assign --all --wait')).toEqual(ended(0, /are off: hv2/));
+  expect(await ctl('gateway assign hv1 --network blue=br1:20')).toEqual(ended(1, /not confirmed by hv2;/));
+  expect((await ctl('gateway assign hv1 --network blue=br1:20 --force')).code).toBe(0);
+  expect(await ctl(`gateway add hv2 --network lan --out ${files}/next`)).toEqual(
+    ended(0, /previous key has --managed_bridges/),
+  );
+});
+
+test('a refusal fails the wait, and health warns', async () => {
+  await ctl('gateway assign hv1 --prefer https://learner:9611/');
+  await confirm({ refused: ['the file has fixed_nodes'] });
+  expect(await ctl('gateway assign hv1 --wait')).toEqual(ended(1, /hv1 refuses .*fixed_nodes/));
+  expect((await ctl('check health')).output).toMatch(/hv1 refuses .*fixed_nodes/);
+  expect(await ctl('gateway show hv1')).toEqual(ended(0, /prefers: +https:\/\/learner:9611\n/));
+  await ctl('gateway assign hv1 --prefer none');
+  expect((await fetchAssignment()).prefer).toEqual([]);
+});
+
+test('a restore keeps 300 gateways of 100 networks and one of 4,000, and a newer gateway waits for an admin', async () => {
+  const { gateways } = cluster.client([node]);
+  const add = Array.from({ length: 4000 }, (_, i) => ({ network: `n${i}`, bridge: 'tn-0', vlan: i + 1 }));
+  const names = Array.from({ length: 300 }, (_, i) => `many${i}`);
+  for (const name of names)
+    await gateways.add(name, {
+      networks: [],
+      managedBridges: ['tn-*'],
+      publicKey: newGatewayKey().publicKey,
+    });
+  await gateways.assign({ gateways: names, add: add.slice(0, 100) });
+  await gateways.assign({ gateways: ['hv1'], add });
+  const { cluster: old, ...before } = await fetchAssignment();
+  expect(before.networks).toHaveLength(4001);
+  await ctl(`backup ${files}/backup`);
+  node = 2;
+  await cluster.add(node, ...tls.flags);
+  await cluster.start(node, '--restore', `${files}/backup`);
+  await untilLevel();
+  expect(await fetchAssignment()).toMatchObject(before);
+  expect((await cluster.client([node]).gateways.show('many299')).assigned).toHaveLength(100);
+  await confirm({ cluster: old, revision: 99, waiting: ['br1:21 would lose green'] });
+  expect((await ctl('check health')).output).toMatch(/would lose green.*gateway assign hv1 --accept/s);
+  expect(await ctl('gateway assign hv1 --accept --timeout 1s')).toEqual(
+    ended(5, /hv1 \(waits after a restore\)/),
+  );
+  expect((await fetchAssignment()).replaces).toBe(old);
+  await confirm();
+  expect(await ctl('gateway assign hv1 --wait')).toEqual(ended(0, /applied by 1 gateway/));
+});
