@@ -49,17 +49,20 @@ func (p *Port) forwardRenewable(ctx context.Context, r *request) (*response, err
 	// So a guest moves to a preferred node at its next renewal. Among equal nodes, it moves only when its poll ends.
 	key := fmt.Sprintf("%s %s %s %q", preferred, r.method, r.target, r.header)
 	poll := p.unpark(key)
+	isIdle := p.isIdle(r.lease)
 	if poll == nil {
-		poll = p.startPoll(r, p.isIdle(r.lease))
+		poll = p.startPoll(r, isIdle)
 	}
-	if poll.isIdle && p.isIdle(r.lease) {
+	if poll.isIdle && isIdle {
 		if resp, err := poll.await(ctx, r.lease*3/4); err != errRenew {
 			return resp, err
 		}
+		isIdle = p.isIdle(r.lease)
 	}
-	if poll.isIdle && !p.isIdle(r.lease) {
+	// The guest has become active, so the node must answer within the guest's own timeout.
+	if poll.isIdle && !isIdle {
 		poll.cancel()
-		poll = p.startPoll(r, false)
+		poll = p.startPoll(r.withTimeout(time.Until(r.waitsUntil)), false)
 	}
 	if !poll.isIdle {
 		if resp, err := poll.await(ctx, time.Until(r.waitsUntil)+p.relay.limits.latePollGrace); err != errRenew {
@@ -111,14 +114,17 @@ func (p *Port) isIdle(lease time.Duration) bool {
 // startPoll opens a poll. An idle one ends at the port's own second of idlePeriod, so guests that began together don't return
 // together.
 func (p *Port) startPoll(r *request, isIdle bool) *standingPoll {
-	end, period := r.waitsUntil, p.relay.limits.idlePeriod
 	if isIdle {
-		end = time.Now().Add(r.lease - p.idlePhase).Truncate(period).Add(period + p.idlePhase)
+		period := p.relay.limits.idlePeriod
+		end := time.Now().Add(r.lease - p.idlePhase).Truncate(period).Add(period + p.idlePhase)
+		r = r.withTimeout(time.Until(end))
 	}
 	ctx, cancel := context.WithCancel(p.ctx)
 	poll := &standingPoll{cancel: cancel, outcome: make(chan pollOutcome), answered: make(chan struct{}), isIdle: isIdle}
+	// A fail-over changes the request, while the caller may still read it.
+	own := *r
 	go func() {
-		resp, err := p.forward(ctx, r.withTimeout(time.Until(end)))
+		resp, err := p.forward(ctx, &own)
 		close(poll.answered)
 		select {
 		case poll.outcome <- pollOutcome{resp, err}:

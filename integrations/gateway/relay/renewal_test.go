@@ -131,7 +131,7 @@ func TestOnlyIdleGuestsWaitLongerAndEachUntilItsOwnMoment(t *testing.T) {
 	for _, sent := range []string{get("/?wait=true&timeout=60", renewHeader+": true"), get("/?wait=true&prev_version=8&timeout=60"),
 		get("/?wait=true&prev_version=8&timeout=60", renewHeader+": true")} {
 		g.send(sent).expect(200, "v9.")
-		equal(t, lastTimeout(a) <= 60 && lastTimeout(a) > 50, true)
+		equal(t, lastTimeout(a), 60)
 	}
 }
 
