@@ -72,7 +72,7 @@ test('an enrollment, and the later reads of its VM', async () => {
 
 test.for([
   { size: 'small', maxCachedClients: 1000, reads: 6 },
-  { size: 'large', maxCachedClients: 16, reads: 4 },
+  { size: 'large', maxCachedClients: 16, reads: 3 },
 ])('a first read in a $size fleet', async ({ maxCachedClients, reads }) => {
   const { node, expectCosts } = await fleet({ maxCachedClients });
   const read = async () => {

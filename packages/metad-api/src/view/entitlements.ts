@@ -117,6 +117,8 @@ export class Entitlements {
   readonly #periods = new Map<string, Period>();
   readonly #maxWeight: number;
   #lastId = NO_ENTITLEMENT.id;
+  /** Whether any host had a profile at the version that was read last. */
+  #profileUse: { readonly at: Version; readonly isUsed: boolean } | null = null;
 
   constructor(options: { readonly maxCachedClients: number }) {
     this.#byClient = new BoundedCache({ maxWeight: options.maxCachedClients });
@@ -155,10 +157,18 @@ export class Entitlements {
       this.#lastId,
       rules ?? null,
       mapping,
-      view.registry().profilesOf(client),
+      this.#profilesOf(view, client),
     );
     this.#shortLived.set(client, { entitlement, readAt: at.version, period: null, rules, mapping });
     return entitlement;
+  }
+
+  /** Finding a client's host costs a twelfth of a first read. It is needless while no host has a profile. */
+  #profilesOf(view: StateView, client: string): Profiles {
+    const [registry, at] = [view.registry(), view.version()];
+    if (this.#profileUse?.at !== at)
+      this.#profileUse = { at, isUsed: registry.names('user', { limit: 1 }).length > 0 };
+    return this.#profileUse.isUsed ? registry.profilesOf(client) : undefined;
   }
 
   /** Like `known`, but also finds what `forSelf` has recently returned. */
@@ -232,6 +242,7 @@ export class Entitlements {
   }
 
   #clear(): void {
+    this.#profileUse = null;
     this.#periods.clear();
     this.#byClient.clear();
     this.#shortLived.clear();

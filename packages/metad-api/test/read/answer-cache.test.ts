@@ -219,6 +219,20 @@ test.for(['now', 'late', 'reset'])(
   },
 );
 
+test.for(['now', 'late'])('reads look for profiles only once a host has one, published: %s', async (when) => {
+  const { node, readAll } = await fleet(3, { maxCachedClients: 2 });
+  node.replica.applyAll([{ type: 'setFeatureLevel', level: MERGE_LEVEL }]);
+  await node.write('PUT', '/v1/profiles/web', {});
+  await node.write('PUT', '/v1/data/profiles/web/port', '80');
+  const lookUp = node.replica.state.read((view) => vi.spyOn(view.registry(), 'profilesOf'));
+  await readAll();
+  expect(lookUp).not.toHaveBeenCalled();
+  if (when === 'late') node.replica.holdBack();
+  await node.write('PUT', '/v1/hosts/web-9', { addresses: ['10.1.0.9'], profiles: ['web'] });
+  expect(await node.json('/self/profile', '10.1.0.9')).toEqual({ port: '80' });
+  expect(lookUp).toHaveBeenCalledWith('10.1.0.9');
+});
+
 test('two clients whose cached answers have the same key get their own responses', async () => {
   const asked = { path: '/self', form: { format: 'json', pretty: false } } as const;
   const byKey = new Map<number, string>();

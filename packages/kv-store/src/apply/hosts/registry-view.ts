@@ -168,7 +168,7 @@ export class RegistryView {
     return this.#parsed('profile', name);
   }
 
-  /** The profiles of the host that has this address. Each uncached read of a guest asks for them. */
+  /** The profiles of the host that has this address. This is in the path of guests' uncached reads. */
   profilesOf(client: string): readonly string[] | undefined {
     const text = this.#statements.profilesOf.get(client);
     return text == null ? undefined : JSON.parse(text);
