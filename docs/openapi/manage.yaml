@@ -2484,6 +2484,13 @@ components:
           type: array
           items:
             type: string
+        managedBridges:
+          type: array
+          items:
+            type: string
+            pattern: ^[\w*][\w.+*-]{0,14}$
+          maxItems: 16
+          description: Patterns of the bridges on which it may be assigned networks
         fingerprint:
           type: string
           description: The SHA-256 of the public key (SPKI), in hex
@@ -15209,6 +15216,220 @@ paths:
             text/plain; charset=utf-8:
               schema:
                 type: string
+    patch:
+      operationId: assignGateways
+      tags:
+        - gateways
+      summary: Change the networks and the preferred nodes of gateways, in one write
+      description: Answers 409 if a bridge or VLAN has another network, or a gateway has not confirmed its withdrawal.
+      security:
+        - {}
+        - token:
+            - admin
+      x-max-body-values: 57344
+      parameters:
+        - name: Accept
+          in: header
+          description: The format of the response. Without this header it is text
+          schema:
+            type: string
+            default: application/json
+        - schema:
+            type: string
+            description: Format JSON with line breaks; "false" turns it off
+          required: false
+          description: Format JSON with line breaks; "false" turns it off
+          name: pretty
+          in: query
+        - schema:
+            type: string
+          required: false
+          name: x-metad-author
+          in: header
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                gateways:
+                  anyOf:
+                    - type: string
+                      enum:
+                        - all
+                    - type: array
+                      items:
+                        type: string
+                        pattern: ^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$
+                      maxItems: 4000
+                add:
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      network:
+                        type: string
+                        pattern: ^[a-z0-9][a-z0-9._-]{0,62}$
+                      bridge:
+                        type: string
+                        pattern: ^\w[\w.+-]{0,14}$
+                      vlan:
+                        type: integer
+                        minimum: 1
+                        maximum: 4094
+                    required:
+                      - network
+                      - bridge
+                    additionalProperties: false
+                  maxItems: 8192
+                like:
+                  type: string
+                  pattern: ^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$
+                  description: Adds all networks that are assigned to this gateway
+                remove:
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      network:
+                        type: string
+                        pattern: ^[a-z0-9][a-z0-9._-]{0,62}$
+                      bridge:
+                        type: string
+                        pattern: ^\w[\w.+-]{0,14}$
+                      vlan:
+                        type: integer
+                        minimum: 1
+                        maximum: 4094
+                    required:
+                      - network
+                    additionalProperties: false
+                  maxItems: 8192
+                  description: "Comes before add. Without a bridge: on all bridges"
+                prefer:
+                  type: array
+                  items:
+                    type: string
+                    maxLength: 128
+                    pattern: ^https:\/\/([\w.-]+|\[[\da-fA-F:.]+\])(:[1-9]\d*)?$
+                  maxItems: 16
+                  description: Replaces the manage ports that they use first
+                force:
+                  type: boolean
+                  description: Takes the added bridges and VLANs from their old networks, on all gateways
+                accept:
+                  type: boolean
+                  description: "After a restore: they replace their assignments with those of this cluster"
+              required:
+                - gateways
+              additionalProperties: false
+      responses:
+        "200":
+          description: Stored. The gateways follow within seconds
+          headers:
+            X-Metad-RequestID:
+              description: Names the request in the audit, error and debug log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the response shows or has made, if any
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  gateways:
+                    type: array
+                    items:
+                      type: string
+                    description: Those that have the change, or had it already
+                  skipped:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        name:
+                          type: string
+                        reason:
+                          type: string
+                      required:
+                        - name
+                        - reason
+                    description: Those that got no part of it
+                  revision:
+                    type: integer
+                  warnings:
+                    type: array
+                    items:
+                      type: string
+                required:
+                  - gateways
+                  - skipped
+                  - revision
+            application/yaml:
+              schema:
+                type: object
+                properties:
+                  gateways:
+                    type: array
+                    items:
+                      type: string
+                    description: Those that have the change, or had it already
+                  skipped:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        name:
+                          type: string
+                        reason:
+                          type: string
+                      required:
+                        - name
+                        - reason
+                    description: Those that got no part of it
+                  revision:
+                    type: integer
+                  warnings:
+                    type: array
+                    items:
+                      type: string
+                required:
+                  - gateways
+                  - skipped
+                  - revision
+        default:
+          description: A problem
+          headers:
+            X-Metad-RequestID:
+              description: Names the request in the audit, error and debug log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the response shows or has made, if any
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: With status 401
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
   /v1/gateways/{name}:
     put:
       operationId: addGateway
@@ -15257,9 +15478,15 @@ paths:
                   items:
                     type: string
                     pattern: ^[a-z0-9][a-z0-9._-]{0,62}$
-                  minItems: 1
                   maxItems: 256
-                  description: The networks whose NICs it may name
+                  description: The networks whose NICs it may name. May be empty with managedBridges
+                managedBridges:
+                  type: array
+                  items:
+                    type: string
+                    pattern: ^[\w*][\w.+*-]{0,14}$
+                  maxItems: 16
+                  description: Patterns of the bridges on which it may be assigned networks
                 publicKey:
                   type: string
                   maxLength: 1024
@@ -15511,6 +15738,8 @@ paths:
                                   - duplicate
                                   - shared
                                   - warnings
+                                  - restore
+                                  - assignment
                               message:
                                 type: string
                             required:
@@ -15569,6 +15798,30 @@ paths:
                             - served
                             - unserved
                             - ignored
+                        assignment:
+                          type: object
+                          properties:
+                            state:
+                              type: string
+                              enum:
+                                - applied
+                                - pending
+                                - waiting
+                            revision:
+                              type: integer
+                              description: The last one that has changed its assignment
+                            applied:
+                              type: integer
+                              description: The revision that it has confirmed, or 0
+                            prefer:
+                              type: array
+                              items:
+                                type: string
+                          required:
+                            - state
+                            - revision
+                            - applied
+                            - prefer
                       required:
                         - name
                         - state
@@ -15638,6 +15891,9 @@ paths:
                         - refused
                         - examples
                     description: The networks that enroll VMs, if there are any
+                  revision:
+                    type: integer
+                    description: The newest revision of assignments that this node knows
                 required:
                   - gateways
                   - unresponsive
@@ -15677,6 +15933,8 @@ paths:
                                   - duplicate
                                   - shared
                                   - warnings
+                                  - restore
+                                  - assignment
                               message:
                                 type: string
                             required:
@@ -15735,6 +15993,30 @@ paths:
                             - served
                             - unserved
                             - ignored
+                        assignment:
+                          type: object
+                          properties:
+                            state:
+                              type: string
+                              enum:
+                                - applied
+                                - pending
+                                - waiting
+                            revision:
+                              type: integer
+                              description: The last one that has changed its assignment
+                            applied:
+                              type: integer
+                              description: The revision that it has confirmed, or 0
+                            prefer:
+                              type: array
+                              items:
+                                type: string
+                          required:
+                            - state
+                            - revision
+                            - applied
+                            - prefer
                       required:
                         - name
                         - state
@@ -15804,6 +16086,9 @@ paths:
                         - refused
                         - examples
                     description: The networks that enroll VMs, if there are any
+                  revision:
+                    type: integer
+                    description: The newest revision of assignments that this node knows
                 required:
                   - gateways
                   - unresponsive
@@ -15912,6 +16197,8 @@ paths:
                             - duplicate
                             - shared
                             - warnings
+                            - restore
+                            - assignment
                         message:
                           type: string
                       required:
@@ -15970,6 +16257,30 @@ paths:
                       - served
                       - unserved
                       - ignored
+                  assignment:
+                    type: object
+                    properties:
+                      state:
+                        type: string
+                        enum:
+                          - applied
+                          - pending
+                          - waiting
+                      revision:
+                        type: integer
+                        description: The last one that has changed its assignment
+                      applied:
+                        type: integer
+                        description: The revision that it has confirmed, or 0
+                      prefer:
+                        type: array
+                        items:
+                          type: string
+                    required:
+                      - state
+                      - revision
+                      - applied
+                      - prefer
                   nics:
                     type: array
                     items:
@@ -16018,6 +16329,25 @@ paths:
                     type: array
                     items:
                       type: string
+                  assigned:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        network:
+                          type: string
+                          pattern: ^[a-z0-9][a-z0-9._-]{0,62}$
+                        bridge:
+                          type: string
+                          pattern: ^\w[\w.+-]{0,14}$
+                        vlan:
+                          type: integer
+                          minimum: 1
+                          maximum: 4094
+                      required:
+                        - network
+                        - bridge
+                      additionalProperties: false
                 required:
                   - name
                   - state
@@ -16064,6 +16394,8 @@ paths:
                             - duplicate
                             - shared
                             - warnings
+                            - restore
+                            - assignment
                         message:
                           type: string
                       required:
@@ -16122,6 +16454,30 @@ paths:
                       - served
                       - unserved
                       - ignored
+                  assignment:
+                    type: object
+                    properties:
+                      state:
+                        type: string
+                        enum:
+                          - applied
+                          - pending
+                          - waiting
+                      revision:
+                        type: integer
+                        description: The last one that has changed its assignment
+                      applied:
+                        type: integer
+                        description: The revision that it has confirmed, or 0
+                      prefer:
+                        type: array
+                        items:
+                          type: string
+                    required:
+                      - state
+                      - revision
+                      - applied
+                      - prefer
                   nics:
                     type: array
                     items:
@@ -16170,6 +16526,25 @@ paths:
                     type: array
                     items:
                       type: string
+                  assigned:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        network:
+                          type: string
+                          pattern: ^[a-z0-9][a-z0-9._-]{0,62}$
+                        bridge:
+                          type: string
+                          pattern: ^\w[\w.+-]{0,14}$
+                        vlan:
+                          type: integer
+                          minimum: 1
+                          maximum: 4094
+                      required:
+                        - network
+                        - bridge
+                      additionalProperties: false
                 required:
                   - name
                   - state

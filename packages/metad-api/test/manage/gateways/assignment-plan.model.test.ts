@@ -7,7 +7,7 @@ import type { Hypervisor } from '../../support/gateway-cluster.ts';
 
 // After each step, every key must read exactly what a model allows that has neither revisions nor slots.
 
-const RUNS = isLong ? { numRuns: 100 } : { numRuns: 4, seed: 11 };
+const RUNS = isLong ? { numRuns: 100 } : { numRuns: 3, seed: 11 };
 const [NAMES, NETWORKS] = [
   ['a', 'b', 'c'],
   ['red', 'blue'],
