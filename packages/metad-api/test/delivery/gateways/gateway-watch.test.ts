@@ -276,6 +276,7 @@ describe('a silent gateway', () => {
       'key',
       'revoked',
       'note',
+      'assignment',
     ]);
   });
 
