@@ -33,7 +33,7 @@ func (g *gateway) report() {
 	}
 	// Skip networks without a bridge. They have only attached taps, which is no reason for an alert.
 	bridged := slices.DeleteFunc(slices.Clone(g.config.Networks), func(n config.Network) bool { return n.Bridge == "" })
-	condition := relay.Condition{Release: g.Version, HasGuard: g.guard.State().Installed, Warnings: g.warnings(bridged)}
+	condition := relay.Condition{Release: g.Version, HasGuard: g.guard.State().Installed, Warnings: g.warnings(bridged), Assignment: g.applied}
 	for _, nic := range g.ports.nics {
 		if nic.State == discovery.Served {
 			vm := relay.VM{NIC: relayNIC(nic), HasSMBIOS: nic.IsKnown, Product: nic.Product, AssetTag: nic.AssetTag, NoCloud: nic.NoCloud}

@@ -14,6 +14,7 @@ import (
 	"log/slog"
 	"time"
 
+	"metad/integrations/gateway/assignment"
 	"metad/integrations/gateway/config"
 	"metad/integrations/gateway/datapath"
 	"metad/integrations/gateway/discovery"
@@ -49,6 +50,8 @@ type gateway struct {
 	discovery *discovery.Discovery
 	ports     *ports
 	stopped   *stoppedVMs
+	follower  *assignment.Follower
+	applied   relay.Applied
 	topology  *topology.Topology
 	// When a device last changed.
 	changedAt time.Time
@@ -74,6 +77,7 @@ func Run(ctx context.Context, c *config.Config, nodes *relay.Relay, options Opti
 	}
 	// This must follow dropSysAdmin, which waits for all threads. Discovery can leave a thread stuck in a hung file system.
 	g.discovery = discovery.New(c.Networks, options.Folders)
+	g.follower = assignment.NewFollower(c, assignmentFiles(options.Folders))
 	if g.guard, err = newGuard(ctx, options.Log); err != nil {
 		return err
 	}
@@ -110,10 +114,13 @@ func (g *gateway) loop(ctx context.Context) {
 			call()
 			continue
 		case <-g.guard.rulesChanged:
-			g.syncErrors.log(g.Log, g.guard.sync(g.topology.Exempt(g.config.Networks)))
+			g.syncErrors.log(g.Log, g.guard.sync(g.topology.Exempt(g.config.Networks, g.config.ManagedBridges)))
 			g.report()
 			continue
 		case <-g.guard.linksChanged:
+			g.isStale, g.changedAt = true, time.Now()
+		case offer := <-g.relay.Offers():
+			g.follower.Offer(offer)
 			g.isStale, g.changedAt = true, time.Now()
 		case <-poll.C:
 		}
@@ -134,12 +141,14 @@ func (g *gateway) sync() error {
 		g.topology, g.isStale = t, false
 		g.ports.closeBroken(t)
 	}
-	guardErr := g.guard.sync(g.topology.Exempt(g.config.Networks))
+	guardErr := g.guard.sync(g.topology.Exempt(g.config.Networks, g.config.ManagedBridges))
+	g.followAssignment()
 	nics := g.discovery.Find(g.topology, time.Now())
+	g.deferUnguarded(nics)
 	saveErr := g.discovery.Save(g.topology)
 	serveErr := g.ports.serve(nics)
 	// These two errors are only logged. Returning them would make the gateway's start fail.
-	g.fileErrors.log(g.Log, errors.Join(g.discovery.HangError(), saveErr))
+	g.fileErrors.log(g.Log, errors.Join(g.discovery.HangError(), saveErr, g.follower.Err()))
 	g.guardErrors.log(g.Log, g.guard.check(g.ports.open))
 	return errors.Join(guardErr, serveErr)
 }

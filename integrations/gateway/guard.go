@@ -125,7 +125,7 @@ func RunGuard(ctx context.Context, path string, options Options) error {
 				return errors.Join(err, g.sync(topology.Exempt{}))
 			}
 		}
-		return g.sync(t.Exempt(file.Last.config.Networks))
+		return g.sync(t.Exempt(file.Last.config.Networks, file.Last.config.ManagedBridges))
 	}
 	if err := sync(); err != nil {
 		return err

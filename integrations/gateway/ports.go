@@ -116,7 +116,7 @@ func (p *ports) add(nic discovery.NIC, facts relay.Facts) error {
 }
 
 func relayNIC(nic discovery.NIC) relay.NIC {
-	return relay.NIC{MAC: nic.MAC, Network: nic.Network, VM: nic.VM, UUID: nic.UUID}
+	return relay.NIC{MAC: nic.MAC, Network: nic.Network, VM: nic.VM, UUID: nic.UUID, Segment: nic.Segment}
 }
 
 // close closes the connections before the wire, so that the guest learns of their end.

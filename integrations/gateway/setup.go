@@ -6,10 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"strings"
 	"time"
 
+	"metad/integrations/gateway/assignment"
 	"metad/integrations/gateway/background"
 	"metad/integrations/gateway/config"
 	"metad/integrations/gateway/datapath"
@@ -38,11 +40,18 @@ func Setup(ctx context.Context, c *config.Config, nodes *relay.Relay, options Se
 	for _, network := range c.Networks {
 		fmt.Fprintf(out, "The network %s is on %s.\n", network.Name, network.BridgeSpec())
 	}
+	if len(c.ManagedBridges) > 0 {
+		fmt.Fprintf(out, "The cluster may assign networks on %s. The guard blocks any other metadata service there, on all VLANs.\n", strings.Join(c.ManagedBridges, ", "))
+	}
 	if err := checkNodes(ctx, c, nodes, out); err != nil {
 		return err
 	}
 	var ports []Port
 	finder := discovery.New(c.Networks, options.Folders)
+	follower := assignment.NewFollower(c, assignmentFiles(options.Folders))
+	follower.IsDryRun = true
+	follower.Offer(nodes.AskAssignment(ctx))
+	finder.Places = follower.Sync(t, finder.FolderTimeout)
 	for _, nic := range finder.Find(t, time.Now()) {
 		ports = append(ports, Port{NIC: nic})
 	}
@@ -54,6 +63,11 @@ func Setup(ctx context.Context, c *config.Config, nodes *relay.Relay, options Se
 	}
 	withoutMetadata := printPlan(out, ports)
 	found := warnings(t, c.Networks)
+	for _, link := range t.Links {
+		if c.ManagedBridges.Match(link.Name) && hasRecipe(t, config.Network{Bridge: link.Name}) {
+			found = append(found, "the recipe is active on the managed bridge "+link.Name+", and the gateway blocks it")
+		}
+	}
 	// A missing or damaged file has nothing to keep.
 	if installed, err := config.Load(config.DefaultPath); err == nil {
 		found = append(found, carryOverSettings(c, installed)...)
@@ -101,6 +115,11 @@ func carryOverSettings(c, installed *config.Config) (losses []string) {
 	for _, network := range installed.Networks {
 		if !slices.Contains(c.Networks, network) {
 			lacks("the network " + network.Name + " on " + cmp.Or(network.BridgeSpec(), "no bridge"))
+		}
+	}
+	for _, pattern := range installed.ManagedBridges {
+		if !slices.Contains(c.ManagedBridges, pattern) {
+			lacks(pattern + " in managed_bridges")
 		}
 	}
 	return losses
@@ -226,5 +245,6 @@ func Uninstall(folders discovery.Folders) error {
 	for _, link := range t.Links {
 		err = errors.Join(err, link.SetGuarded(false))
 	}
-	return errors.Join(err, discovery.RemoveRunFiles(folders.Run))
+	// The bindings stay, so that a later setup still knows the taps of a former tenant.
+	return errors.Join(err, discovery.RemoveRunFiles(folders.Run), os.RemoveAll(assignmentFiles(folders).Assignment))
 }

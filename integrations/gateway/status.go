@@ -33,12 +33,13 @@ type Status struct {
 	Name    string `json:"name"`
 	Version string `json:"version"`
 	// Key is the fingerprint, as in `metadctl gateway list`.
-	Key      string              `json:"key"`
-	Networks []config.Network    `json:"networks"`
-	Nodes    []relay.NodeState   `json:"nodes"`
-	Guard    datapath.GuardState `json:"guard"`
-	Ports    []Port              `json:"ports"`
-	Warnings []string            `json:"warnings"`
+	Key        string              `json:"key"`
+	Networks   []config.Network    `json:"networks"`
+	Nodes      []relay.NodeState   `json:"nodes"`
+	Guard      datapath.GuardState `json:"guard"`
+	Ports      []Port              `json:"ports"`
+	Warnings   []string            `json:"warnings"`
+	Assignment AssignmentStatus    `json:"assignment"`
 }
 
 // Port is a NIC with its host in the cluster, and the last response that it got.
@@ -58,8 +59,10 @@ type Answer struct {
 }
 
 func (g *gateway) status() Status {
-	status := Status{Name: g.config.Name, Version: g.Version, Key: g.relay.Fingerprint, Networks: g.config.Networks,
+	status := Status{Name: g.config.Name, Version: g.Version, Key: g.relay.Fingerprint, Networks: append([]config.Network{}, g.config.Networks...),
 		Nodes: g.relay.Nodes(), Guard: g.guard.State(), Ports: []Port{}, Warnings: append(g.warnings(g.config.Networks), g.relay.Warnings()...)}
+	assigned := g.follower.Current()
+	status.Assignment = AssignmentStatus{g.applied, g.config.ManagedBridges, assigned.Networks, assigned.Prefer}
 	for _, nic := range g.ports.nics {
 		port := Port{NIC: nic}
 		if open := g.ports.open[nic.Index]; open != nil {
@@ -87,6 +90,10 @@ func addHosts(ctx context.Context, nodes *relay.Relay, ports []Port) error {
 					if answer, failures[i] = nodes.Ask(ctx, &nic); failures[i] == nil {
 						ports[i].Host = answer.Host
 					}
+					// The nodes refuse an assigned segment that has changed since. That is an answer: the NIC gets no metadata.
+					if nic.Segment != "" && relay.IsDenied(failures[i]) {
+						ports[i].Host, failures[i] = "", nil
+					}
 					// The reason of the last answer is out of date once the NIC has a host.
 					if ports[i].Host != "" {
 						ports[i].Reason = ""
@@ -102,8 +109,10 @@ func addHosts(ctx context.Context, nodes *relay.Relay, ports []Port) error {
 // warnings returns the problems of this machine, for `status` and for the report to the nodes.
 func (g *gateway) warnings(networks []config.Network) []string {
 	found := warnings(g.topology, networks)
-	if err := g.discovery.HangError(); err != nil {
-		found = append(found, err.Error())
+	for _, err := range []error{g.discovery.HangError(), g.follower.Err()} {
+		if err != nil {
+			found = append(found, err.Error())
+		}
 	}
 	return found
 }
@@ -148,6 +157,7 @@ func (s Status) Print(w io.Writer, now time.Time) {
 	for _, network := range s.Networks {
 		printRow(table, "network:", network.Name+" on "+cmp.Or(network.BridgeSpec(), "no bridge"))
 	}
+	s.Assignment.print(table)
 	for _, node := range s.Nodes {
 		printRow(table, "node:", describeNode(node))
 	}

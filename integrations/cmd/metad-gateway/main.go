@@ -42,19 +42,19 @@ Usage:
       --force     Go on although none of these nodes accepts the gateway
 
   metad-gateway status [-o|--output json]
-      List the nodes, and each port with its VM, its host and its last answer.
+      List the networks, the nodes, and each port with its VM, its host and its last answer.
 
   metad-gateway attach TAP --mac MAC [--vm NAME] [--network NETWORK]
       Serve a tap of a hypervisor other than libvirt and Proxmox, until the tap is deleted or renamed.
       --mac       MAC address of the VM's NIC
       --vm        Name of the VM, shown in status and in the request log
-      --network   Network of a tap that is on none of the gateway's bridges
+      --network   Network in the file, for a tap that is on none of the gateway's bridges
 
   metad-gateway detach TAP
       Stop serving an attached tap, and end its open requests.
 
   metad-gateway uninstall
-      Stop and disable the services, and remove the rule from the bridges. The file stays.
+      Stop and disable the services, remove the rule from the bridges, and forget the assignment. The file stays.
 
   metad-gateway run [--config FILE]
       Run the gateway in the foreground (default: ` + config.DefaultPath + `).

@@ -21,16 +21,17 @@ const DefaultPath = "/etc/metad-gateway/gateway.yaml"
 
 const maxFileBytes = 1 << 20
 
-// Config is the gateway's file. The relay checks Nodes, Prefer, CA and Key.
+// Config is the gateway's file. The relay checks Nodes, Prefer, CA and Key. The cluster may assign further networks on ManagedBridges.
 type Config struct {
-	Name          string    `yaml:"name"`
-	Nodes         []string  `yaml:"nodes"`
-	Prefer        []string  `yaml:"prefer,omitempty"`
-	FixedNodes    bool      `yaml:"fixed_nodes,omitempty"`
-	Networks      []Network `yaml:"networks"`
-	MetricsListen string    `yaml:"metrics_listen,omitempty"`
-	CA            string    `yaml:"ca"`
-	Key           string    `yaml:"key"`
+	Name           string    `yaml:"name"`
+	Nodes          []string  `yaml:"nodes"`
+	Prefer         []string  `yaml:"prefer,omitempty"`
+	FixedNodes     bool      `yaml:"fixed_nodes,omitempty"`
+	Networks       []Network `yaml:"networks"`
+	ManagedBridges Patterns  `yaml:"managed_bridges,omitempty"`
+	MetricsListen  string    `yaml:"metrics_listen,omitempty"`
+	CA             string    `yaml:"ca"`
+	Key            string    `yaml:"key"`
 }
 
 // Network says which bridge, or which VLAN of a bridge, is a network. Without a bridge, it has only the taps that
@@ -97,12 +98,12 @@ func redactYAMLError(err error) error {
 		case strings.HasSuffix(first, "not found in type config.Network"):
 			reason = "a network has only the members network, bridge and vlan"
 		case strings.HasSuffix(first, "not found in type config.Config"):
-			reason = "the file has only the members name, nodes, prefer, fixed_nodes, networks, metrics_listen, ca and key"
+			reason = "the file has only the members name, nodes, prefer, fixed_nodes, networks, managed_bridges, metrics_listen, ca and key"
 		case strings.Contains(first, "already set in type"):
 			reason = "this member is there twice"
 		case strings.HasSuffix(first, "into config.Config"):
 			reason = "this is not a gateway's file"
-		case strings.Contains(first, "into []"):
+		case strings.Contains(first, "into []") || strings.HasSuffix(first, "into config.Patterns"):
 			reason = "expected a list"
 		default:
 			reason = "a value has the wrong type"
@@ -121,7 +122,7 @@ func (c *Config) Check() error {
 	switch {
 	case len(c.Nodes) == 0:
 		return fmt.Errorf(incomplete, "nodes")
-	case len(c.Networks) == 0:
+	case len(c.Networks) == 0 && len(c.ManagedBridges) == 0:
 		return fmt.Errorf(incomplete, "networks")
 	case c.Key == "":
 		return fmt.Errorf(incomplete, "key")
@@ -132,15 +133,19 @@ func (c *Config) Check() error {
 			return fmt.Errorf("metrics_listen: %q is not an address such as 127.0.0.1:9612", c.MetricsListen)
 		}
 	}
+	if err := c.ManagedBridges.check(); err != nil {
+		return fmt.Errorf("managed_bridges: %w", err)
+	}
 	for i, network := range c.Networks {
-		if err := network.check(c.Networks[:i]); err != nil {
+		if err := network.Check(c.Networks[:i]...); err != nil {
 			return fmt.Errorf("networks: %w", err)
 		}
 	}
 	return nil
 }
 
-func (n Network) check(earlier []Network) error {
+// Check returns the first mistake. The network must not have the bridge and VLAN of an earlier one.
+func (n Network) Check(earlier ...Network) error {
 	switch {
 	case !IsNetworkName(n.Name):
 		return fmt.Errorf("%q is not the name of a network", n.Name)

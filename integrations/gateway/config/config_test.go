@@ -25,9 +25,12 @@ func TestAFileSurvivesBeingWrittenAgain(t *testing.T) {
 
 func TestMistakesAreNamed(t *testing.T) {
 	for rest, want := range map[string]string{
-		"":                                      "the file has no networks",
-		"networks: lan":                         "line 6: expected a list",
-		"networks: [{network: lan}]\nname: hv2": "line 7: this member is there twice",
+		"":                            "the file has no networks",
+		"managed_bridges: br0":        "line 6: expected a list",
+		"managed_bridges: ['br0:20']": `managed_bridges: "br0:20" is neither`,
+		"managed_bridges: [" + strings.Repeat("a,", 17) + "]": "at most 16",
+		"networks: lan":                                                     "line 6: expected a list",
+		"networks: [{network: lan}]\nname: hv2":                             "line 7: this member is there twice",
 		"networks: [{network: lan}]\n---\nname: hv2":                        "a second YAML document",
 		"networks: [{network: lan}]\nmetrics_listen: ':96120'":              `metrics_listen: ":96120"`,
 		"networks: [{network: lan, bridge: br0, vlan_id: 20}]":              "line 6: a network has only the members",
@@ -40,6 +43,19 @@ func TestMistakesAreNamed(t *testing.T) {
 	} {
 		if _, err := Parse([]byte(head + rest)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
+		}
+	}
+}
+
+func TestOnlyTheStarIsSpecialInAPattern(t *testing.T) {
+	c, err := Parse([]byte(head + `managed_bridges: [vmbr1, 'tn-*', 'a?[b].\', '*x*y']`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	for bridge, want := range map[string]bool{"vmbr1": true, "vmbr10": false, "tn-": true, "tn-red": true, "atn-red": false,
+		`a?[b].\`: true, `acb.\`: false, "xyxy": true, "xyx": false, "": false} {
+		if c.ManagedBridges.Match(bridge) != want {
+			t.Errorf("%q: want %t", bridge, want)
 		}
 	}
 }

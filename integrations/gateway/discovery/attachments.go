@@ -71,7 +71,7 @@ func (a attachments) identify(nic *NIC, t *topology.Topology, networks []config.
 		nic.Network, nic.NeedsGroup = attachment.Network, true
 		link, _ := t.ByIndex(nic.Index)
 		if !slices.ContainsFunc(networks, func(n config.Network) bool { return n.Name == nic.Network }) {
-			nic.MarkUnserved("the gateway has no network %s", nic.Network)
+			nic.MarkUnserved("the gateway has no network %s in its file, and none is assigned to this tap's bridge", nic.Network)
 		} else if master, exists := t.ByIndex(link.Master); exists && master.Kind != "bridge" && master.Kind != "vrf" {
 			nic.MarkUnserved("the guard can't protect it on %s; put it on a Linux bridge, or on none", master.Name)
 		} else if link.Group != 0 && link.Group != topology.GuardedGroup {

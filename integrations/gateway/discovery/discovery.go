@@ -3,6 +3,7 @@
 package discovery
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net"
@@ -46,6 +47,8 @@ type NIC struct {
 	// MAC is in lower case, with colons.
 	MAC     string `json:"mac,omitempty"`
 	Network string `json:"network,omitempty"`
+	// Segment is set if the cluster has assigned the network. It is BRIDGE or BRIDGE:VLAN, as the assignment spells it.
+	Segment string `json:"segment,omitempty"`
 	// Source is libvirt, proxmox or attach.
 	Source string `json:"source,omitempty"`
 	State  State  `json:"state"`
@@ -71,6 +74,9 @@ func (n *NIC) MarkUnserved(format string, args ...any) {
 	n.State, n.Reason = Unserved, fmt.Sprintf(format, args...)
 }
 
+// Place is where the cluster's assignment puts a tap. It has either Network and Segment, or a Problem, or nothing.
+type Place struct{ Network, Segment, Problem string }
+
 // Folders are the places of the files that name NICs.
 type Folders struct {
 	Libvirt, Proxmox string
@@ -90,13 +96,15 @@ var DefaultFolders = Folders{
 type Discovery struct {
 	// FolderTimeout is how long one call waits for one folder.
 	FolderTimeout time.Duration
-	networks      []config.Network
-	folders       Folders
-	libvirt       background.Task[libvirt]
-	proxmox       background.Task[proxmox]
-	attached      background.Task[attachments]
-	saved         background.Task[savedHolders]
-	holders       holders
+	// Places has the taps on managed bridges, by index.
+	Places   map[int]Place
+	networks []config.Network
+	folders  Folders
+	libvirt  background.Task[libvirt]
+	proxmox  background.Task[proxmox]
+	attached background.Task[attachments]
+	saved    background.Task[savedHolders]
+	holders  holders
 }
 
 type savedHolders struct {
@@ -145,8 +153,8 @@ func (d *Discovery) Find(t *topology.Topology, now time.Time) []NIC {
 	hang := d.HangError()
 	var nics []NIC
 	for _, link := range t.Links {
-		segment := t.SegmentOf(link)
-		nic := NIC{Index: link.Index, Tap: link.Name, Network: segment.Network(d.networks), State: Served}
+		segment, place := t.SegmentOf(link), d.Places[link.Index]
+		nic := NIC{Index: link.Index, Tap: link.Name, Network: cmp.Or(segment.Network(d.networks), place.Network), Segment: place.Segment, State: Served}
 		switch {
 		case d.attached.Last.identify(&nic, t, d.networks):
 		case identifyByLibvirt(&nic, link, byTap[link.Index]):
@@ -161,7 +169,9 @@ func (d *Discovery) Find(t *topology.Topology, now time.Time) []NIC {
 		default:
 			continue
 		}
-		if nic.Network == "" {
+		if place.Problem != "" && (nic.Network == "" || nic.State != Served) {
+			nic.MarkUnserved("%s", place.Problem)
+		} else if nic.Network == "" {
 			explainNoNetwork(&nic, link, segment)
 		}
 		nics = append(nics, nic)

@@ -123,7 +123,7 @@ func (p *Port) tryNode(ctx context.Context, n *node, state *nodeState, r *reques
 
 // wasNotProcessed tells whether the node has certainly not acted on the request.
 func wasNotProcessed(err error) bool {
-	return errors.As(err, new(unprocessedError)) || errors.As(err, new(deniedError))
+	return errors.As(err, new(unprocessedError)) || IsDenied(err)
 }
 
 // ranking gives each node a number. The lowest comes first.

@@ -22,6 +22,7 @@ import (
 type says struct {
 	cluster, role  string
 	index, version uint64
+	assignment     uint64
 	isStale        bool
 	members        []*fakeNode
 }
@@ -33,7 +34,7 @@ func (n *fakeNode) member() member {
 func (s says) at(nodes ...*fakeNode) {
 	for _, n := range nodes {
 		text, _ := json.Marshal(Status{Name: "hv1", Current: !s.isStale, Version: s.version, Members: mapSlice(s.members, (*fakeNode).member),
-			Node: identity{s.cluster, n.member().ID, s.role, s.index}})
+			Node: identity{s.cluster, n.member().ID, s.role, s.index}, Assignment: s.assignment})
 		n.onProbe(plain(http.StatusOK, string(text)))
 	}
 }

@@ -59,7 +59,7 @@ type node struct {
 
 // observations holds what the gateway knows about a node. Relay.mutex guards it.
 type observations struct {
-	// Whether the gateway's file lists the node in `nodes`, and in `prefer`.
+	// Whether the gateway's file lists the node in `nodes`, and whether the file or the assignment prefers it.
 	isSeed, isPreferred bool
 	lastProbe           probeResult
 	// The node's latest answer to a probe, and its time. A failed probe does not clear them.
@@ -74,6 +74,8 @@ type observations struct {
 	// The last problem in the log, and its time.
 	loggedProblem string
 	loggedAt      time.Time
+	// Whether the assignment is being fetched from the node, and whether the last try has failed.
+	isFetching, hasFailedFetch bool
 	// Ends the probes.
 	stop func()
 }

@@ -90,6 +90,8 @@ type Status struct {
 	Reloads int `json:"reloads"`
 	// Whether the node offers heartbeats on this connection.
 	HasHeartbeats bool `json:"heartbeats"`
+	// The revision of the gateway's assignment, or 0.
+	Assignment uint64 `json:"assignment"`
 }
 
 // Nodes returns the nodes of the configuration file in its order, and then those learned from the answers to probes.
@@ -192,7 +194,7 @@ func (r *Relay) probe(ctx context.Context, n *node, timeout time.Duration) probe
 	status, isDraining, err := r.queryStatus(ctx, n, statusRequest(nil, r.report.Load()), timeout)
 	r.sendWanted(ctx, n, status)
 	switch {
-	case errors.As(err, new(deniedError)) || errors.Is(err, errNoGateways):
+	case IsDenied(err) || errors.Is(err, errNoGateways):
 		return probeResult{health: refusing, problem: err.Error()}
 	case err != nil:
 		return probeResult{health: down, problem: err.Error()}
@@ -279,6 +281,9 @@ func (r *Relay) setState(n *node, result probeResult) {
 		n.lastStatus, n.lastStatusAt, n.identity = result.status, time.Now(), result.status.Node
 	}
 	r.updateStates(r.learnFrom(n) || result.health != health || n.identity != ident)
+	if r.running != nil {
+		r.fetchAssignment(r.running, n)
+	}
 	_, best := r.healthiest(func(*node) uint64 { return 0 }, nil)
 	if best != nil && (result.health < stale && best.health >= stale || staysStale && best.health == current) {
 		n.evict()

@@ -60,6 +60,8 @@ type NIC struct {
 	Network string
 	// The name and the UUID of its VM. Both may be empty.
 	VM, UUID string
+	// BRIDGE or BRIDGE:VLAN if the cluster has assigned the network. The nodes check that this still holds.
+	Segment string
 }
 
 // String returns the name by which the nodes know the NIC.
@@ -86,12 +88,18 @@ type Relay struct {
 
 	mutex   sync.Mutex
 	running context.Context
-	// The nodes of the file.
+	// The URLs in the file's `nodes` and `prefer`, and the preferred ones of the assignment.
+	seeds, filePrefer, assignedPrefer []string
+	// The nodes at those URLs.
 	configured  []*node
 	memberLists []*memberList
 	// The id of the cluster in use, and when it last had a current voter. The id is empty while no voter answers.
 	cluster          string
 	clusterCurrentAt time.Time
+	// The newest assignment from a node, or nil. `offers` holds it until it is received.
+	offered *Assignment
+	offers  chan *Assignment
+	fetches sync.WaitGroup
 
 	tlsConfig *tls.Config
 	log       *slog.Logger
@@ -128,7 +136,7 @@ func New(config Config) (*Relay, error) {
 		return nil, err
 	}
 	r := &Relay{hasFixedNodes: config.HasFixedNodes, memoryFile: config.MemoryFile, tlsConfig: tlsConfig, runID: rand.Text(),
-		log: config.Log, limits: defaultLimits, metrics: newMetrics()}
+		log: config.Log, limits: defaultLimits, metrics: newMetrics(), offers: make(chan *Assignment, 1)}
 	r.Fingerprint = fmt.Sprintf("%x", sha256.Sum256(certificate.Leaf.RawSubjectPublicKeyInfo))
 	for block, rest := pem.Decode(config.CA); block != nil; block, rest = pem.Decode(rest) {
 		if _, err := x509.ParseCertificate(block.Bytes); err == nil && block.Type == "CERTIFICATE" {
@@ -138,24 +146,27 @@ func New(config Config) (*Relay, error) {
 	if r.log == nil {
 		r.log = slog.New(slog.DiscardHandler)
 	}
-	for i, text := range slices.Concat(config.Nodes, config.Prefer) {
-		isSeed, list := true, "nodes"
-		if i >= len(config.Nodes) {
-			isSeed, list = false, "prefer"
-		}
+	if r.seeds, err = nodeURLs("nodes", config.Nodes); err != nil {
+		return nil, err
+	}
+	if r.filePrefer, err = nodeURLs("prefer", config.Prefer); err != nil {
+		return nil, err
+	}
+	r.known.Store(new([]*node))
+	r.configure()
+	r.known.Store(new(r.configured))
+	return r, nil
+}
+
+func nodeURLs(list string, texts []string) (urls []string, err error) {
+	for _, text := range texts {
 		url, ok := nodeURL(text)
 		if !ok {
 			return nil, fmt.Errorf("%s: %q is not the URL of a manage port with TLS, such as https://10.0.0.1:9611", list, text)
 		}
-		at := slices.IndexFunc(r.configured, func(n *node) bool { return n.url == url })
-		if at < 0 {
-			at, r.configured = len(r.configured), append(r.configured, newNode(url, tlsConfig, &r.metrics.handshakes))
-		}
-		n := r.configured[at]
-		n.isSeed, n.isPreferred = n.isSeed || isSeed, n.isPreferred || !isSeed
+		urls = append(urls, url)
 	}
-	r.known.Store(new(r.configured))
-	return r, nil
+	return urls, nil
 }
 
 // UpdateNodeLists copies the lists `nodes` and `prefer` from a relay that is not running. Requests to nodes that stay known
@@ -163,15 +174,25 @@ func New(config Config) (*Relay, error) {
 func (r *Relay) UpdateNodeLists(from *Relay) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
+	r.seeds, r.filePrefer = from.seeds, from.filePrefer
+	r.configure()
+	r.updateStates(true)
+}
+
+// configure rebuilds `configured` from the lists of URLs.
+func (r *Relay) configure() {
 	for _, n := range r.configured {
 		n.isSeed, n.isPreferred = false, false
 	}
-	r.configured = mapSlice(from.configured, func(wanted *node) *node {
-		n := r.nodeAt(wanted.url)
-		n.isSeed, n.isPreferred = wanted.isSeed, wanted.isPreferred
-		return n
-	})
-	r.updateStates(true)
+	r.configured = nil
+	urls := slices.Concat(r.seeds, r.filePrefer, r.assignedPrefer)
+	for i, url := range urls {
+		if slices.Index(urls, url) == i {
+			n := r.nodeAt(url)
+			n.isSeed, n.isPreferred = i < len(r.seeds), slices.Contains(urls[len(r.seeds):], url)
+			r.configured = append(r.configured, n)
+		}
+	}
 }
 
 // nodes returns the known nodes. The slice is never modified, so the caller needs no lock.

@@ -32,6 +32,8 @@ type Condition struct {
 	Stopped []ListedVM
 	// Whether Stopped may lack some, because a file could not be read.
 	IsStoppedPartial bool
+	// It must be abridged.
+	Assignment Applied
 }
 
 // VM describes one served NIC of a running VM.
@@ -73,7 +75,7 @@ func (r *Relay) SetCondition(c Condition) {
 	document := object{
 		"release": truncateName(c.Release), "run": r.runID, "guard": c.HasGuard, "authorities": mapSlice(firstN(r.authorities, maxAuthorities), truncateName),
 		"warnings": mapSlice(firstN(slices.Concat(found.warnings, c.Warnings), maxWarnings), truncateReason), "vms": mapSlice(c.VMs, VM.row), "unserved": mapSlice(c.Unserved, Unserved.row),
-		"otherClusters": mapSlice(found.otherClusters, truncateName),
+		"assignment": c.Assignment, "otherClusters": mapSlice(found.otherClusters, truncateName),
 		"unreachable": mapSlice(found.unreachable, func(f failure) object {
 			return object{"url": truncateName(f.url), "reason": truncateReason(f.reason)}
 		}),
@@ -97,7 +99,8 @@ func (r *Relay) SetCondition(c Condition) {
 
 func (c Condition) equals(other Condition) bool {
 	return c.HasGuard == other.HasGuard && c.IsStoppedPartial == other.IsStoppedPartial && slices.Equal(c.Warnings, other.Warnings) &&
-		slices.Equal(c.VMs, other.VMs) && slices.Equal(c.Unserved, other.Unserved) && reflect.DeepEqual(c.Stopped, other.Stopped)
+		slices.Equal(c.VMs, other.VMs) && slices.Equal(c.Unserved, other.Unserved) && reflect.DeepEqual(c.Stopped, other.Stopped) &&
+		reflect.DeepEqual(c.Assignment, other.Assignment)
 }
 
 type object = map[string]any

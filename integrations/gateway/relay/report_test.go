@@ -34,10 +34,10 @@ func TestANodeGetsTheReportThatItLacks(t *testing.T) {
 			return is
 		})
 	}
-	vms := []VM{{NIC: NIC{web.MAC, "lan", strings.Repeat("x", 200), uuid}, HasSMBIOS: true, Product: "OpenStack Nova"}, {NIC: web}}
+	vms := []VM{{NIC: NIC{web.MAC, "lan", strings.Repeat("x", 200), uuid, ""}, HasSMBIOS: true, Product: "OpenStack Nova"}, {NIC: web}}
 	condition := Condition{Release: "0.7.0", HasGuard: true, Warnings: []string{strings.Repeat("w", 600)}, VMs: vms,
 		Unserved: []Unserved{{NIC{MAC: web.MAC}, "tap1", "ignored", "on no bridge"}}}
-	start := fmt.Sprintf(`{"authorities":["%x"],`, sha256.Sum256(n.TLS.Certificates[0].Certificate[0]))
+	start := fmt.Sprintf(`{"assignment":{"cluster":"","revision":0},"authorities":["%x"],`, sha256.Sum256(n.TLS.Certificates[0].Certificate[0]))
 	r.SetCondition(condition)
 	run(t, r)
 	untilReported(start + `"guard":true,"otherClusters":[],"release":"0.7.0","run":"` + r.runID + `","unreachable":[],` +

@@ -19,6 +19,7 @@ import (
 const (
 	gatewayPrefix   = "X-Metad-Gateway-"
 	nicHeader       = gatewayPrefix + "Nic"
+	segmentHeader   = gatewayPrefix + "Segment"
 	addressHeader   = gatewayPrefix + "Address"
 	vmHeader        = gatewayPrefix + "Vm"
 	uuidHeader      = gatewayPrefix + "Uuid"
@@ -239,6 +240,9 @@ func newRequest(method, target string) *request {
 
 func (r *request) setNIC(nic NIC) {
 	r.header.Set(nicHeader, nic.header())
+	if nic.Segment != "" {
+		r.header.Set(segmentHeader, url.PathEscape(nic.Segment))
+	}
 	if nic.UUID != "" {
 		r.header.Set(uuidHeader, url.PathEscape(nic.UUID))
 	}

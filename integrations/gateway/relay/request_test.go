@@ -41,7 +41,7 @@ func TestRequestsArriveUnchanged(t *testing.T) {
 
 func TestOnlyThePortNamesTheGuest(t *testing.T) {
 	n := startNode(t, "a", protocol)
-	g := openGuest(t, newRelay(t, n), NIC{web.MAC, "lan", "wéb 3\r\nX: " + strings.Repeat("é", 100), uuid})
+	g := openGuest(t, newRelay(t, n), NIC{web.MAC, "lan", "wéb 3\r\nX: " + strings.Repeat("é", 100), uuid, ""})
 	const other = "52:54:00:00:00:14@lan"
 	forged := []string{"Connection: X-Metad-Gateway-Nic, X-Metad-Gateway-Forwarded, X-Forwarded-For, Upgrade", "Upgrade: h2c", "Trailer: X-Metad-Gateway-Nic"}
 	for name := range strings.FieldsSeq(`x-metad-gateway-nic X-METAD-GATEWAY-NIC X_Metad_Gateway_Nic X-Metad-Gateway_Nic X-Metad-Gateway-Query

@@ -101,6 +101,11 @@ func (r *response) host() string {
 // deniedError is a node's refusal of the gateway's key, or of a network.
 type deniedError struct{ error }
 
+// IsDenied tells whether a node has refused the gateway's key, a network or a segment.
+func IsDenied(err error) bool {
+	return errors.As(err, new(deniedError))
+}
+
 // rejection describes a response that the gateway can't use.
 func (r *response) rejection() error {
 	if r.StatusCode == http.StatusUnauthorized || r.StatusCode == http.StatusForbidden {

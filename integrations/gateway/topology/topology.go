@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 
 	"metad/integrations/gateway/config"
 )
@@ -135,6 +136,34 @@ func (p Segment) Network(networks []config.Network) string {
 	return ""
 }
 
+var bridgeForTag = regexp.MustCompile(`^(.+)v([1-9]\d{0,3})$`)
+
+// Specs returns each bridge and tag that the segment Is, in the form of config.Network.BridgeSpec.
+func (p Segment) Specs() []string {
+	name := p.Bridge.Name
+	switch {
+	case p.Bridge.Kind != "bridge" || p.Bridge.VLANAware && p.VLAN == 0:
+		return nil
+	case p.Bridge.VLANAware:
+		return slices.Compact([]string{p.String(), fmt.Sprintf("%s:%d", name, p.VLAN)})
+	}
+	return slices.Compact([]string{name, bridgeForTag.ReplaceAllString(name, "$1:$2")})
+}
+
+// IsOn tells whether the segment belongs to one of these bridges, whatever its VLAN.
+func (p Segment) IsOn(bridges config.Patterns) bool {
+	name := p.Bridge.Name
+	return p.Bridge.Kind == "bridge" && (bridges.Match(name) || bridges.Match(bridgeForTag.ReplaceAllString(name, "$1")))
+}
+
+// SegmentFor returns the segment of a network. Its bridge need not exist yet.
+func (t *Topology) SegmentFor(network config.Network) Segment {
+	if bridge, _ := t.ByName(network.Bridge); bridge.VLANAware {
+		return Segment{bridge, cmp.Or(network.VLAN, bridge.DefaultVLAN)}
+	}
+	return Segment{Bridge: Link{Kind: "bridge", Name: strings.Replace(network.BridgeSpec(), ":", "v", 1)}}
+}
+
 func (p Segment) String() string {
 	if p.VLAN == p.Bridge.DefaultVLAN {
 		return p.Bridge.Name
@@ -153,8 +182,9 @@ type Exempt struct {
 }
 
 // Exempt returns the ports that the guard exempts. All ports of a pve-firewall bridge are treated like its outer port,
-// because firewall rules can rewrite a frame on that bridge.
-func (t *Topology) Exempt(networks []config.Network) (exempt Exempt) {
+// because firewall rules can rewrite a frame on that bridge. No port of a managed bridge is exempt, so the guard does not depend
+// on the cluster's assignment.
+func (t *Topology) Exempt(networks []config.Network, managed config.Patterns) (exempt Exempt) {
 	for _, link := range t.Links {
 		if master, _ := t.ByIndex(link.Master); master.Kind != "bridge" {
 			continue
@@ -167,8 +197,8 @@ func (t *Topology) Exempt(networks []config.Network) (exempt Exempt) {
 					slices.ContainsFunc(vlans, func(r VLANRange) bool { return r.First <= vlan && vlan <= r.Last })
 			})
 		}
-		switch {
-		case t.SegmentOf(link).Network(networks) != "" || hasNetworkIn(port.Untagged):
+		switch segment := t.SegmentOf(link); {
+		case segment.IsOn(managed) || segment.Network(networks) != "" || hasNetworkIn(port.Untagged):
 		case hasNetworkIn(port.VLANs):
 			exempt.Trunks = append(exempt.Trunks, link.Index)
 		default:

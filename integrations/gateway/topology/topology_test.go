@@ -3,6 +3,7 @@ package topology
 import (
 	"encoding/binary"
 	"reflect"
+	"slices"
 	"testing"
 
 	"github.com/vishvananda/netlink/nl"
@@ -47,8 +48,17 @@ func TestPortsAreInTheNetworkOfTheirBridgeAndVLAN(t *testing.T) {
 		if got := machine.SegmentOf(c.port).Network(networks); got != c.network {
 			t.Errorf("%s: the network is %q, want %q", name, got, c.network)
 		}
+		segment := machine.SegmentOf(c.port)
+		for _, n := range append([]config.Network{{Bridge: "aware", VLAN: 1}, {Bridge: "vmbr0", VLAN: 1}, {Bridge: "vmbr0v20"}}, networks...) {
+			if slices.Contains(segment.Specs(), n.BridgeSpec()) != segment.Is(n.Bridge, n.VLAN) {
+				t.Errorf("%s: Is and the specs %q disagree on %s", name, segment.Specs(), n.BridgeSpec())
+			}
+		}
+		if got := machine.Exempt(nil, config.Patterns{"vmbr0", "aw*"}); segment.Bridge.Index != 0 && (got.Ports != nil || got.Trunks != nil) {
+			t.Errorf("%s: managed bridges have the foreign ports %v", name, got)
+		}
 		want := map[string]Exempt{"port": {Ports: []int{99}}, "trunk": {Trunks: []int{99}}}[c.exempt]
-		if got := machine.Exempt(networks); !reflect.DeepEqual(got, want) {
+		if got := machine.Exempt(networks, config.Patterns{"vmbr", "tn-*"}); !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: the foreign ports are %v", name, got)
 		}
 	}

@@ -1,0 +1,166 @@
+package relay
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+
+	"metad/integrations/gateway/config"
+)
+
+// This file fetches the gateway's assignment from the nodes. The package `assignment` decides whether it applies.
+
+const (
+	maxSegments = 8192
+	// A node would refuse a report with a higher revision.
+	maxRevision = 1<<53 - 1
+)
+
+// Assignment has the networks and the preferred nodes that an admin has given this gateway in the cluster. It is never modified.
+type Assignment struct {
+	Cluster string `json:"cluster"`
+	// The revisions of two clusters can't be compared.
+	Revision uint64            `json:"revision"`
+	Networks []AssignedNetwork `json:"networks"`
+	Prefer   []string          `json:"prefer"`
+	// An admin has accepted that this assignment replaces the one from that cluster.
+	Replaces string `json:"replaces,omitempty"`
+}
+
+// AssignedNetwork gives a segment to a network.
+type AssignedNetwork struct {
+	config.Network
+	// The revision at which the segment passed from another network to this one, or 0.
+	Handover uint64 `json:"handover,omitempty"`
+}
+
+// Applied names the assignment that is on disk, and that the ports follow.
+type Applied struct {
+	Cluster  string `json:"cluster"`
+	Revision uint64 `json:"revision"`
+	// How another cluster's assignment differs, while that waits for an admin.
+	Waiting []string `json:"waiting,omitempty"`
+	// The parts that the gateway's file overrules.
+	Refused []string `json:"refused,omitempty"`
+}
+
+// Abridged keeps to the limits of a report.
+func (a Applied) Abridged() Applied {
+	abridge := func(all []string) []string {
+		kept := mapSlice(firstN(all, maxWarnings), truncateReason)
+		if len(all) > maxWarnings {
+			kept[maxWarnings-1] = fmt.Sprintf("and %d more", len(all)-maxWarnings+1)
+		}
+		return kept
+	}
+	return Applied{truncateName(a.Cluster), a.Revision, abridge(a.Waiting), abridge(a.Refused)}
+}
+
+// Offers delivers each newer assignment of the cluster in use. A slow receiver gets only the latest.
+func (r *Relay) Offers() <-chan *Assignment {
+	return r.offers
+}
+
+// AskAssignment is for commands that call Check in place of Run. It returns nil if no node gives an assignment.
+func (r *Relay) AskAssignment(ctx context.Context) *Assignment {
+	r.mutex.Lock()
+	for _, n := range r.nodes() {
+		r.fetchAssignment(ctx, n)
+	}
+	r.mutex.Unlock()
+	r.fetches.Wait()
+	return r.offered
+}
+
+// wants tells whether the node may give the gateway this assignment, and whether that is news. The caller holds the mutex.
+func (r *Relay) wants(n *node, a *Assignment) bool {
+	mayGive := n.isTrustedAndCurrent() && n.state.Load().health != unused && a.Cluster == n.identity.Cluster
+	return mayGive && (r.offered == nil || a.Cluster != r.offered.Cluster || a.Revision > r.offered.Revision)
+}
+
+// fetchAssignment asks in the background for the assignment that the node's status announces. If that fails, the next heartbeat
+// repeats it. The caller holds the mutex.
+func (r *Relay) fetchAssignment(ctx context.Context, n *node) {
+	if n.lastStatus == nil || n.isFetching {
+		return
+	}
+	a := &Assignment{Cluster: n.identity.Cluster, Revision: n.lastStatus.Assignment}
+	if n.isFetching = r.wants(n, a); !n.isFetching {
+		return
+	}
+	r.fetches.Go(func() {
+		r.awaitStart()
+		var err error
+		// Revision 0 is empty, and a node before 0.8.0 would refuse the query.
+		if a.Revision > 0 {
+			a, err = r.queryAssignment(ctx, n)
+		}
+		r.mutex.Lock()
+		defer r.mutex.Unlock()
+		if err != nil && !n.hasFailedFetch {
+			r.log.Warn("can't fetch the assignment", "node", n.url, "error", err)
+		}
+		if n.isFetching, n.hasFailedFetch = false, err != nil; err == nil && r.wants(n, a) {
+			select {
+			case <-r.offers:
+			default:
+			}
+			r.offered = a
+			r.offers <- a
+		}
+	})
+}
+
+func (r *Relay) queryAssignment(ctx context.Context, n *node) (*Assignment, error) {
+	ctx, cancel := context.WithTimeout(ctx, r.limits.responseTimeout)
+	defer cancel()
+	query := newRequest(http.MethodGet, "/")
+	query.header.Set(queryHeader, "assignment")
+	resp, err := n.exchange(ctx, query, &r.limits, nil)
+	if err != nil {
+		return nil, err
+	}
+	defer resp.close()
+	if resp.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("answered %d: %s", resp.StatusCode, printable(string(resp.bodyPrefix())))
+	}
+	rest, err := io.ReadAll(io.LimitReader(resp.Body, maxListBytes))
+	if err != nil {
+		return nil, err
+	}
+	var a Assignment
+	if json.Unmarshal(append(resp.body, rest...), &a) != nil || len(a.Networks) > maxSegments || len(a.Prefer) > maxNodes || a.Revision > maxRevision {
+		return nil, errors.New("it is malformed, or exceeds a limit")
+	}
+	return &a, nil
+}
+
+// SetAssignedPrefer makes the URLs act like `prefer` in the gateway's file. It returns a sentence for each that it refuses.
+func (r *Relay) SetAssignedPrefer(texts []string) (refused []string) {
+	r.mutex.Lock()
+	defer r.mutex.Unlock()
+	var urls []string
+	for _, text := range texts {
+		switch url, ok := nodeURL(text); {
+		case !ok:
+			refused = append(refused, fmt.Sprintf("prefer %q: this is not the URL of a manage port with TLS", text))
+		case slices.Contains(r.filePrefer, url):
+		case r.hasFixedNodes:
+			refused = append(refused, "prefer "+url+": the gateway's file has fixed_nodes")
+		case len(r.filePrefer) > 0:
+			refused = append(refused, "prefer "+url+": the gateway's file prefers other nodes; `metad-gateway prefer none` ends that")
+		default:
+			urls = append(urls, url)
+		}
+	}
+	if !slices.Equal(urls, r.assignedPrefer) {
+		r.assignedPrefer = urls
+		r.configure()
+		r.updateStates(true)
+	}
+	return refused
+}
