@@ -12,6 +12,7 @@ import { describeMachine, loadAverage } from './report.mjs';
 import { measureAgent } from './suites/agent.ts';
 import { measureAgentFleet } from './suites/agent-fleet.ts';
 import { measureApply } from './suites/apply.ts';
+import { measureAssignments } from './suites/assignments.ts';
 import { measureBackups } from './suites/backup.ts';
 import { measureBootStorm } from './suites/boot-storm.ts';
 import { measureComparisons } from './suites/compare.ts';
@@ -49,6 +50,7 @@ const SUITES = {
   wake: measureWakes,
   agent: measureAgent,
   gateway: measureGateway,
+  assignments: measureAssignments,
   gateways: measureGateways,
   'agent-fleet': measureAgentFleet,
   'gateway-learners': measureGatewayLearners,
@@ -90,6 +92,7 @@ suites (default: ${DEFAULT_SUITES.join(', ')})
               variable BENCH_CONFD names its binary); needs Go
   gateway     metad-gateway with 250 ports: time until a new one is served, memory, a read compared with the HAProxy
               recipe, and what other traffic loses; needs Go, root, nft and haproxy
+  assignments  time until a gateway serves a new tenant's VM, also beside 4,000 networks; needs root
   gateways    10,000 waiting guests behind 100 gateways while nodes crash, hang and restart, compared with the same on
               the metadata port
   old-gateways  the same with 2,000 guests, and with gateways or nodes of release 0.6.0

@@ -37,7 +37,10 @@ const TABLES = {
       'boot-storm': ['10 boots', 'plain port', 'gateways'],
     }),
   ...(!isShortPass &&
-    whyNoHypervisor() === null && { gateway: ['a gateway with', 'a read, median', 'TCP between two VMs'] }),
+    whyNoHypervisor() === null && {
+      gateway: ['a gateway with', 'a read, median', 'TCP between two VMs'],
+      assignments: ['one more network'],
+    }),
   first: ['first GET /self', 'kept connections', 'new connections', 'CPU of a first read'],
   fleet: ['GET /self, JSON', 'one change answers', "cloud-init's crawl"],
   profiles: ['a change of user-data', "the node's CPU", 'the state', 'After each change'],

@@ -70,7 +70,7 @@ export class Hypervisor {
   }
 
   /** Starts the node in `folder`, and writes FILE for networks such as `lan=br0`. Makes no bridge, and starts no gateway. */
-  static async start(folder: string, networks: readonly string[]): Promise<Hypervisor> {
+  static async start(folder: string, networks: readonly string[], addFlags = ''): Promise<Hypervisor> {
     const hypervisor = await Hypervisor.startEmpty();
     const { flags, ca } = await writeManageCertificate(folder);
     const ports = `--listen 127.0.0.1:${METADATA_PORT} --listen_manage 127.0.0.1:9611 --listen_cluster 127.0.0.1:9613`;
@@ -78,7 +78,7 @@ export class Hypervisor {
     await hypervisor.startNode(join(folder, 'data'));
     await hypervisor.run(
       `${process.execPath} ${METADCTL} gateway add hv1 ${networks.map((one) => `--network ${one}`).join(' ')} \
-        --out ${FILE} --endpoints https://127.0.0.1:9611 --ca ${ca}`,
+        --out ${FILE} --endpoints https://127.0.0.1:9611 --ca ${ca} ${addFlags}`,
     );
     return hypervisor;
   }
