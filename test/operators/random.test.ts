@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { printedChanges } from '../../packages/cluster-api/src/tools/metadctl/framework/format-differences.ts';
 import { type Difference, differencesIn } from '../../packages/cluster-api/src/tools/shared/differences.ts';
+import type { ChangePage } from '../../packages/metad-api/src/client/documents.ts';
 import { listening } from '../../packages/metad-api/test/support/listening.ts';
 import { isLong, seeds } from '../effort.ts';
 import { waitFor } from '../wait-for.ts';
@@ -137,6 +138,11 @@ class Model {
     expect(foretold, 'preview differs').toEqual({ changes: foretold.changes, ...real });
     const changes: readonly Difference[] = foretold.changes ?? [];
     const happened = await site.manage(`/v1/diff?from=${from}`);
+    const followed: ChangePage = await site.manage(`/v1/changes?from=${from}`);
+    expect(
+      followed.changes.flatMap(({ changed }) => changed),
+      'a follower lacks changes',
+    ).toEqual(expect.arrayContaining(happened.changes));
     const rows = changes.filter(({ place }) => /^(\/|(mapping|rules) of \d)/.test(place));
     expect(sorted(rows), 'preview lacks changes').toEqual(
       sorted(printedChanges(differencesIn(happened.changes))),

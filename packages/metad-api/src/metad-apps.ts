@@ -22,6 +22,7 @@ import { type Checked, STATUS_OF } from './http/problem.ts';
 import { type GatewayStream, StreamExchange } from './http/stream-exchange.ts';
 import { Transfers, type TransfersInUse } from './http/transfers.ts';
 import type { TokenSigner } from './identity/token-claims.ts';
+import { HistoryWaits } from './manage/history/history-waits.ts';
 import { IsolationWarnings } from './manage/isolation/isolation-warnings.ts';
 import { createManageApp } from './manage/manage-app.ts';
 import type { MetricsPage } from './manage/routes/node-routes.ts';
@@ -271,7 +272,9 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     inventories,
     heartbeats,
   });
+  const historyWaits = new HistoryWaits({ ...common, freshness });
   const manage = createManageApp({
+    historyWaits,
     parts: {
       replica,
       feed,
@@ -300,7 +303,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     certificateOf: dependencies.certificateOf,
     guard: dependencies.guard,
   });
-  const held = () => waits.used + catchUp.count + feedCatchUp.count;
+  const held = () => waits.used + catchUp.count + feedCatchUp.count + historyWaits.budget.used;
   return {
     ...compatibleMembers(
       { metadata: (request, writer) => metadata.handle(request, writer), manage, claimants },
@@ -354,6 +357,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
       heartbeats.stop();
       gatewayWatch.stop();
       waiters.stop();
+      historyWaits.stop();
       streams.stop();
       catchUp.stop();
       feedCatchUp.stop();

@@ -48,6 +48,7 @@ describe('the manage API', () => {
     '/v1/history',
     '/v1/history/zone?limit=1',
     '/v1/history?tree=rule',
+    '/v1/changes?from=1',
     '/v1/diff?from=1',
     '/v1/diff?from=0&to=1&path=/nodes',
     `/v1/explain?ip=${client}&path=/self`,

@@ -94,6 +94,7 @@ const EXAMPLES: Readonly<Record<'manage' | 'cluster', Readonly<Record<string, re
     'GET /v1/rollout/{version}': [{ at: '2?state=idle,behind&active=60' }, { at: '999', status: 410 }],
     'GET /v1/history': [{ at: '?limit=3' }],
     'GET /v1/history/{path}': [{ at: 'a' }],
+    'GET /v1/changes': [{ at: '?from=1' }, { at: '?from=999999', status: 410 }],
     'GET /v1/diff': [{ at: '?from=1' }, { at: '?from=2&to=1', status: 400 }],
     'POST /v1/batch-preview': [
       { at: '?reach=true', body: { do: [{ put: '/v1/hosts/tried', value: { addresses: [] } }] } },

@@ -128,3 +128,14 @@ test('history looks past a page whose versions have nothing to show', async () =
   const { output } = await run('history', '/shop-1', '--tree', 'host', '--limit', '1', '-o', 'value');
   expect(output).toBe(`${added}\n`);
 });
+
+test('diff reads all pages', async () => {
+  const many = Object.fromEntries(Array.from({ length: 2100 }, (_, i) => [`k${i}`, 'x']));
+  const { version } = await cluster.client([1]).data.merge('/many', many);
+  const { output } = await run('diff', '--from', String(version - 1), '-o', 'value');
+  expect(output.trim().split('\n')).toEqual(
+    Object.keys(many)
+      .map((key) => `/many/${key}`)
+      .toSorted(),
+  );
+});

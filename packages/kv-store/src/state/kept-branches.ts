@@ -1,5 +1,6 @@
 import type Database from 'better-sqlite3';
 import { asideTables } from '../apply/history/aside-tables.ts';
+import type { ChangedName } from '../apply/history/history-changes.ts';
 import type { ChangeKind } from '../commands/command.ts';
 import { isAtOrBelow, parentOf, ROOT, rangeBelow } from '../commands/path.ts';
 import { RECORD_KINDS, type RecordKind } from '../commands/registry.ts';
@@ -58,6 +59,13 @@ export class KeptBranches {
   hasAt(version: Version, tree: TreeName, path: string): boolean {
     const { from } = rangeBelow(path);
     return this.#seeks(version, tree).some((seek) => seek(path) === path || seek(from)?.startsWith(from));
+  }
+
+  /** All names of these kinds that the version changed. No statement stays open, so the caller may pause. */
+  *names(version: Version, kinds: readonly ChangeKind[]): Generator<ChangedName> {
+    for (const kind of kinds)
+      for (const seek of this.#seeks(version, kind))
+        for (let name = seek(''); name !== undefined; name = seek(`${name}\0`)) yield [kind, name];
   }
 
   /** The records that the version changed. Only hosts and profiles have their earlier text. */

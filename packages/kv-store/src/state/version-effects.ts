@@ -1,6 +1,6 @@
 import type Database from 'better-sqlite3';
 import { asideTables } from '../apply/history/aside-tables.ts';
-import { decodeValues, type PriorValue } from '../apply/history/history-changes.ts';
+import { decodeNames, decodeValues, type PriorValue } from '../apply/history/history-changes.ts';
 import { IS_UNDOABLE } from '../apply/history/kept-values.ts';
 import { ClientRows } from '../apply/hosts/client-rows.ts';
 import { type AccessPrior, EarlierAccess } from '../apply/hosts/earlier-access.ts';
@@ -102,6 +102,12 @@ export class VersionEffects {
   listed(version: Version): readonly PriorValue[] | null {
     const text = this.#statements.changes.get(version);
     return text == null ? null : decodeValues(text);
+  }
+
+  /** The names that the history lists for a version; null if they were too many. */
+  names(version: Version): ReturnType<typeof decodeNames> | null {
+    const text = this.#statements.changes.get(version);
+    return text == null ? null : decodeNames(text);
   }
 
   /** The old values that are kept for an undo, data and files last. Lacks those of a very large deletion. */

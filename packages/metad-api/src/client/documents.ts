@@ -44,6 +44,8 @@ export interface RecordChange {
   readonly after?: JsonValue;
 }
 
+export type HistoryTree = 'data' | 'mapping' | 'rule' | 'host' | 'range' | 'network' | 'profile';
+
 export interface HistoryEntry {
   readonly version: number;
   /** ISO 8601, from the clock of the leader. */
@@ -54,8 +56,12 @@ export interface HistoryEntry {
   /** Null when the change was too large to be kept. */
   readonly changed: readonly Change[] | null;
   readonly records?: readonly RecordChange[];
-  /** Further changes, whose old values were erased. The path of a file is `HOST/FILE`. */
-  readonly erased?: readonly { readonly kind: 'data' | 'file'; readonly path: string }[];
+  /** Further changes, whose old values were erased. The path of a file is `HOST/FILE`. Only `follow` gives `after`. */
+  readonly erased?: readonly {
+    readonly kind: 'data' | 'file';
+    readonly path: string;
+    readonly after?: JsonValue;
+  }[];
   /** The branches that contain the changes, if these were too large to be kept, but can be undone. */
   readonly within?: readonly Pick<Change, 'kind' | 'path'>[];
   /**
@@ -74,6 +80,13 @@ export interface HistoryPage {
   readonly next: number | null;
 }
 
+export interface ChangePage {
+  /** Oldest first. */
+  readonly changes: readonly (HistoryEntry & { readonly changed: readonly Change[] })[];
+  /** The page has every change up to this version. */
+  readonly next: number;
+}
+
 export interface Diff {
   readonly from: number;
   readonly to: number;
@@ -81,6 +94,8 @@ export interface Diff {
   readonly records?: readonly RecordChange[];
   /** Whether `changes` is incomplete because of the limit. */
   readonly truncated: boolean;
+  /** Pass it to get the next page. Null on the last page. Absent up to release 0.7.0. */
+  readonly cursor?: string | null;
 }
 
 /** A branch of the data tree that a path of the metadata API shows, directly or through the mapping. */
@@ -202,6 +217,15 @@ export function isHistoryPage(document: unknown): document is HistoryPage {
     isVersion(document.from) &&
     isList(document.changes, isHistoryEntry) &&
     (document.next === null || isVersion(document.next))
+  );
+}
+
+export function isChangePage(document: unknown): document is ChangePage {
+  return (
+    isRecord(document) &&
+    isVersion(document.next) &&
+    isList(document.changes, isHistoryEntry) &&
+    document.changes.every(({ changed }) => changed !== null)
   );
 }
 

@@ -60,6 +60,7 @@ export type {
   ValueList,
   WritePreview,
 } from './dry-runs.ts';
+export type { FollowEvent, FollowOptions } from './follow.ts';
 export type { IdentityToken, IdentityTokenOptions } from './identity-tokens.ts';
 export type {
   ManageConnectionOptions,

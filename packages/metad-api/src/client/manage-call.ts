@@ -18,6 +18,7 @@ import { type CallOptions, type CallPlan, call } from './call.ts';
 import { Connection, type ConnectionOptions } from './connection.ts';
 import { type DownloadPlan, download } from './download.ts';
 import type { NodeAnswer, Outgoing } from './exchange.ts';
+import { type FollowEvent, type FollowOptions, follow } from './follow.ts';
 import { MetadError } from './metad-error.ts';
 import type { Warned } from './problem-details.ts';
 import { type WatchOptions, type WatchSettings, watch } from './watch.ts';
@@ -278,6 +279,10 @@ export class ManageCalls {
     options: WatchOptions & Pick<WatchSettings, 'network'>,
   ): AsyncGenerator<MetadataState, void, undefined> {
     return watch(this.#connection, path, { ...options, tree, attemptTimeoutMs: WATCH_ATTEMPT_TIMEOUT_MS });
+  }
+
+  follow(path: string, options: FollowOptions): AsyncGenerator<FollowEvent, void, undefined> {
+    return follow(this.#connection, path, options);
   }
 
   download<T>(

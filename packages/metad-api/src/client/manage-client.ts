@@ -10,6 +10,7 @@ import {
   type EraseBody,
   type Explanation,
   type HistoryPage,
+  type HistoryTree,
   isDiff,
   isExplanation,
   isHistoryPage,
@@ -20,6 +21,7 @@ import {
 } from './documents.ts';
 import { DryRuns } from './dry-runs.ts';
 import { nameList, targetOf } from './exchange.ts';
+import type { FollowEvent, FollowOptions } from './follow.ts';
 import {
   expectDocument,
   expectState,
@@ -52,8 +54,6 @@ import {
 } from './managed-records.ts';
 import { type ManagedReports, REPORTS } from './managed-reports.ts';
 import { ManagedTree, type TreeWriteOptions } from './managed-tree.ts';
-
-type HistoryTree = 'data' | 'mapping' | 'rule' | 'host' | 'range' | 'network' | 'profile';
 
 export interface HistoryOptions extends ManageReadOptions {
   /** The tree that `path` belongs to. Default: the data; for the path `/`, everything. */
@@ -97,6 +97,8 @@ export interface DiffQuery {
   readonly tree?: HistoryTree | undefined;
   /** Maximum number of changes: at most 1000, the default. */
   readonly limit?: number | undefined;
+  /** The cursor of the page before. */
+  readonly cursor?: string | null | undefined;
 }
 
 /**
@@ -237,12 +239,20 @@ export class MetadManageClient {
     return expectDocument(document, isHistoryPage, 'a page of the history');
   }
 
-  /** Compares two versions. Fails with `gone` when `from` is older than the history. */
+  /**
+   * Yields each version that changes something at or below a path, once and in order. It has no deadline, survives
+   * failed nodes, and throws only if its request is refused.
+   */
+  follow(path = '/', options: FollowOptions = {}): AsyncGenerator<FollowEvent, void, undefined> {
+    return this.#calls.follow(path, options);
+  }
+
+  /** Compares two versions, in pages. Fails with `gone` when `from` is older than the history. */
   async diff(
-    { from, to, path, tree, limit }: DiffQuery,
+    { from, to, path, tree, limit, cursor }: DiffQuery,
     { consistency, ...options }: ManageReadOptions = {},
   ): Promise<Diff> {
-    const target = targetOf('/v1/diff', '/', { from, to, path, tree, limit, consistency });
+    const target = targetOf('/v1/diff', '/', { from, to, path, tree, limit, cursor, consistency });
     const { document } = await this.#calls.read(target, options);
     return expectDocument(document, isDiff, 'a list of differences');
   }

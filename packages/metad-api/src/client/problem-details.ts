@@ -7,6 +7,8 @@ export const REMEDIES = [
   'expose',
   /** Look for another version in the history. */
   'readHistory',
+  /** Read the present state, and follow the changes from there. */
+  'listAnew',
   /** Write a range instead of an address. */
   'useRange',
   /** Give the network the session mode `off`. */

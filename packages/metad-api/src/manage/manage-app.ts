@@ -12,7 +12,9 @@ import { nodeListener } from '../routing/node-listener.ts';
 import { type ManageParts, manageErrorFormat } from './base/common.ts';
 import { dataTree } from './commands/data-tree.ts';
 import { MAPPING_SCHEMAS, mappingTree } from './commands/mapping-tree.ts';
+import type { HistoryWaits } from './history/history-waits.ts';
 import { batchRoute } from './routes/batch-route.ts';
+import { changesRoute } from './routes/changes-route.ts';
 import { clientRoutes } from './routes/client-routes.ts';
 import { credentialRoutes } from './routes/credential-routes.ts';
 import { activityRoutes } from './routes/delivery/activity-routes.ts';
@@ -63,6 +65,7 @@ export interface ManageApp {
  */
 export function createManageApp(options: {
   readonly parts: ManageParts;
+  readonly historyWaits: HistoryWaits;
   readonly transfers: Transfers;
   readonly observer: Observer;
   readonly metrics: MetricsPage | undefined;
@@ -122,6 +125,7 @@ export function createManageApp(options: {
   guestRoute(app, parts);
   rolloutRoute(app, parts);
   historyRoutes(app, treeKinds, parts);
+  changesRoute(app, treeKinds, { ...parts, historyWaits: options.historyWaits });
   eraseRoutes(app, parts);
   networkRoutes(app, parts);
   gatewayRoutes(app, parts);

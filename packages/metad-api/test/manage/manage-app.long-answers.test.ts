@@ -27,6 +27,7 @@ async function changedNode(): Promise<TestNode> {
 /** `minTurns`: the read needs more turns, as each one reads at most 512 of the 6000 leaves or changes. */
 const TARGETS = [
   { what: 'an earlier version', target: '/v1/data/big?version=2', minTurns: 80 },
+  { what: 'a page of changes', target: '/v1/changes?from=2&path=/big&limit=1', minTurns: 10 },
   { what: 'a difference', target: '/v1/diff?from=2&path=/big&limit=10', minTurns: 80 },
   { what: 'a page of the history', target: '/v1/history/big?before=3', minTurns: 30 },
   { what: 'an explanation', target: `/v1/explain?ip=${CLIENT}&path=/big`, minTurns: 10 },
@@ -113,7 +114,10 @@ test('an explanation and a diff of large values are truncated, and say so', asyn
   expect(answer).toMatchObject({ status: 200, truncated: true });
   expect(Object.keys(answer.document)).toHaveLength(4);
   const { changes, ...diff } = (await get('/v1/diff?from=1')) as { changes: unknown[] };
-  expect([changes.length, diff]).toEqual([4, { from: 1, to: 65, truncated: true }]);
+  expect([changes.length, diff]).toEqual([
+    4,
+    { from: 1, to: 65, truncated: true, cursor: expect.any(String) },
+  ]);
   // More than the metadata API sends.
   fill(64, 65);
   expect((await node.metadata('/large')).status).toBe(413);

@@ -7,7 +7,7 @@ import {
   type Version,
   version as versionOf,
 } from '@metad/kv-store';
-import { hasLayers, isRecordKind, RECORD_KINDS, targetsOf } from '@metad/kv-store/internal';
+import { hasLayers, isRecordKind, RECORD_KINDS, REPAIR_AUTHOR, targetsOf } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { Change, RecordChange } from '../../client/documents.ts';
 import type { Problem } from '../../http/problem.ts';
@@ -77,6 +77,12 @@ export function* entriesOf(view: StateView): Generator<HistoryEntry, void, undef
   }
 }
 
+/** The history after a version, oldest first. */
+export function* entriesAfter(view: StateView, from: Version): Generator<HistoryEntry, void, undefined> {
+  for (let at = view.effects().after(from); at !== null; at = view.effects().after(at))
+    yield* view.history({ before: at, limit: 1 });
+}
+
 /** The history, then the older versions that can still be undone although the history no longer has them. */
 export function* entriesWithUndoable(view: StateView): Generator<HistoryEntry, void, undefined> {
   yield* entriesOf(view);
@@ -87,6 +93,14 @@ export function* entriesWithUndoable(view: StateView): Generator<HistoryEntry, v
     yield entry;
     before = versionOf(entry.version - 1);
   }
+}
+
+/**
+ * Whether this is the version that follows a repair of damaged data. It names no changed path, so only the history of
+ * the root lists it.
+ */
+export function isRepair({ author, changes }: Pick<HistoryEntry, 'author' | 'changes'>): boolean {
+  return author === REPAIR_AUTHOR && changes?.length === 0;
 }
 
 /** The length of the texts in a change. */
@@ -146,7 +160,7 @@ export class PastValues {
   }
 }
 
-function keyOf(kind: Kind, path: string): string {
+export function keyOf(kind: Kind, path: string): string {
   return `${kind} ${path}`;
 }
 
@@ -224,8 +238,8 @@ export class ChangeList {
   }
 
   /** Adds a change whose old value was erased. As an ordinary change it would look like a creation. */
-  addErased({ kind, path }: ChangedPath): void {
-    this.#erased.push(record({ kind, path }));
+  addErased({ kind, path }: ChangedPath, after?: Document): void {
+    this.#erased.push(record({ kind, path, ...(after !== undefined && { after }) }));
   }
 
   /** Returns the fields of the response. The changes of data, mappings and rules are in the field `name`. */

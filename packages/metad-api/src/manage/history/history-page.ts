@@ -7,7 +7,7 @@ import {
   type Version,
   version,
 } from '@metad/kv-store';
-import { clientAt, REPAIR_AUTHOR } from '@metad/kv-store/internal';
+import { clientAt } from '@metad/kv-store/internal';
 import { type Checked, ok } from '../../http/problem.ts';
 import { type Document, record } from '../../render/document.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../steps.ts';
@@ -17,6 +17,7 @@ import {
   costOf,
   entriesWithUndoable,
   type HistoryScope,
+  isRepair,
   isSameDocument,
   PastValues,
   presentDocument,
@@ -143,14 +144,6 @@ class HistoryPage {
       return later.isErased ? undefined : priorDocument(kind, later.value);
     return this.#unknownFrom === Number.POSITIVE_INFINITY ? presentDocument(view, change) : undefined;
   }
-}
-
-/**
- * Whether this is the version that follows a repair of damaged data. It names no changed path, so only the history of
- * the root lists it.
- */
-function isRepair({ author, changes }: Pick<HistoryEntry, 'author' | 'changes'>): boolean {
-  return author === REPAIR_AUTHOR && changes?.length === 0;
 }
 
 /** Finds the value after each change. The changes must be visited from the newest to the oldest. */

@@ -22,6 +22,12 @@ interface HistoryRequest {
   readonly path: string;
 }
 
+export interface RequestedScope extends HistoryScope {
+  readonly key: string;
+  /** The branches of the data that it covers. */
+  readonly branches: readonly string[];
+}
+
 const TREE_OF: Readonly<Record<HistoryChange['kind'], Tree>> = {
   data: 'data',
   mapping: 'mapping',
@@ -49,11 +55,13 @@ export function findHistoryLack({ identity, tree = 'data', path }: HistoryReques
 export function readScope(
   { identity, tree, path }: HistoryRequest,
   treeKinds: TreeKinds,
-): Checked<HistoryScope & { readonly key: string }> {
+): Checked<RequestedScope> {
   const wantedTree = tree ?? (path === ROOT ? null : 'data');
   const stored = wantedTree === null || path === ROOT ? ok(ROOT) : locate(wantedTree, path, treeKinds);
   if (stored.type === 'problem') return stored;
+  const readable = allows(identity, 'read', path) ? [path] : (identity.scopes.read ?? []);
   return ok({
+    branches: (tree ?? 'data') === 'data' ? readable.filter((one) => isAtOrBelow(one, path)) : [],
     key: JSON.stringify([tree, wantedTree, stored.value, identity.scopes]),
     covers: (change) => {
       const profile = change.kind === 'file' ? profileNameOf(fileOwnerOf(change.path)) : null;

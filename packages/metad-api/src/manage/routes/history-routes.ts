@@ -22,22 +22,22 @@ import {
 import { findReadLack } from '../base/permissions.ts';
 import type { TreeKinds } from '../commands/tree-commands.ts';
 import { CHANGE, RECORDS } from '../history/changes.ts';
-import { readDiff } from '../history/diff.ts';
+import { readDiff, readDiffCursor } from '../history/diff.ts';
 import { readHistoryPage } from '../history/history-page.ts';
 import { findHistoryLack, HISTORY_TREES, readScope } from '../history/history-scope.ts';
 import { previewOf, refuseConditions, WRITE_HEADERS, WRITE_RESPONSES, write } from '../write/write.ts';
 
 const STANDARD_PAGE = 100;
-const MAX_LIMIT = 1000;
+export const MAX_LIMIT = 1000;
 const MAX_AUTHOR_CHARACTERS = 1024;
 
 const TREE = z
   .enum(HISTORY_TREES, 'expected "data", "mapping", "rule", "host", "range", "network" or "profile"')
   .optional();
-const PARTIAL = SWITCH.describe(
+export const PARTIAL = SWITCH.describe(
   'List the changes that the credential may read, even if it may not read the whole path',
 );
-const QUERY = z.object({ limit: LIMIT.optional(), tree: TREE, ...READ_QUERY });
+export const QUERY = z.object({ limit: LIMIT.optional(), tree: TREE, ...READ_QUERY });
 const AUTHOR = z
   .string()
   .max(MAX_AUTHOR_CHARACTERS, `expected at most ${MAX_AUTHOR_CHARACTERS} characters`)
@@ -50,9 +50,14 @@ const HISTORY_QUERY = QUERY.extend({
   author: AUTHOR,
   owners: OWNERS,
 });
-const DIFF_QUERY = QUERY.extend({ from: VERSION, to: VERSION.optional(), path: z.string().default('/') });
+const DIFF_QUERY = QUERY.extend({
+  from: VERSION,
+  to: VERSION.optional(),
+  path: z.string().default('/'),
+  cursor: z.string().optional().describe('The cursor of the page before'),
+});
 
-const VERSION_CHANGES = z
+export const VERSION_CHANGES = z
   .object({
     version: z.int(),
     time: z.iso.datetime(),
@@ -62,9 +67,11 @@ const VERSION_CHANGES = z
     records: RECORDS,
     erased: z
       .array(
-        z.object({ kind: z.enum(['data', 'file']), path: z.string() } satisfies ShapeOf<
-          NonNullable<HistoryEntry['erased']>[number]
-        >),
+        z.object({
+          kind: z.enum(['data', 'file']),
+          path: z.string(),
+          after: z.unknown().optional(),
+        } satisfies WideShapeOf<NonNullable<HistoryEntry['erased']>[number]>),
       )
       .optional()
       .describe('Further changes, whose old values were erased'),
@@ -92,6 +99,7 @@ const DIFF = z.object({
   changes: z.array(CHANGE),
   records: RECORDS,
   truncated: z.boolean(),
+  cursor: z.string().nullable().optional().describe('Leads to the next page; null on the last one'),
 } satisfies WideShapeOf<Diff>);
 
 /** Routes that list, compare and undo earlier versions. */
@@ -167,7 +175,9 @@ function diffRoute(app: PortApp, treeKinds: TreeKinds, { freshness, settings, tr
     const scope = readScope(asked, treeKinds);
     if (scope.type === 'problem') return respond(c, scope.problem);
     const from = versionOf(query.from);
-    const to = query.to === undefined ? null : versionOf(query.to);
+    const page = readDiffCursor(query);
+    if (page.type === 'problem') return respond(c, page.problem);
+    const { to, after } = page.value;
     if (to !== null && to < from)
       return respond(c, badRequest(`to: version ${to} is older than "from" (${from})`));
     const problem =
@@ -175,8 +185,10 @@ function diffRoute(app: PortApp, treeKinds: TreeKinds, { freshness, settings, tr
       (await freshness.ensureVersion(to ?? from, http, query.consistency ?? 'linearizable'));
     if (problem !== null) return respond(c, problem);
     const limit = Math.min(query.limit ?? MAX_LIMIT, MAX_LIMIT);
-    const key = `diff ${from} ${to} ${limit} ${scope.value.key}`;
-    return answerDocument(c, trees, key, (view) => readDiff(view, { scope: scope.value, from, to, limit }));
+    const key = `diff ${from} ${to} ${query.cursor} ${limit} ${scope.value.key}`;
+    return answerDocument(c, trees, key, (view) =>
+      readDiff(view, { scope: scope.value, from, to, after, limit }),
+    );
   });
 }
 

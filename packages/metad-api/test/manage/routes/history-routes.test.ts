@@ -3,6 +3,7 @@ import { writeOf } from '@metad/kv-store';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { isLong } from '../../../../../test/effort.ts';
+import type { Diff } from '../../../src/client/documents.ts';
 import { Cursors, writeDirectly } from '../../support/large-tree.ts';
 import { JSON_TYPE, settle, TestNode } from '../../support/test-node.ts';
 
@@ -301,7 +302,13 @@ test('a diff lists exactly the paths with different values', async () => {
       const [status, document] = await get(node, `/v1/diff?from=${from}${to === newest ? '' : `&to=${to}`}`);
       expect([status, document]).toEqual([
         200,
-        { from, to, changes: expect.toSatisfy((listed) => sameChanges(listed, changes)), truncated: false },
+        {
+          from,
+          to,
+          changes: expect.toSatisfy((listed) => sameChanges(listed, changes)),
+          truncated: false,
+          cursor: null,
+        },
       ]);
     }),
     { numRuns: isLong ? 240 : 15 },
@@ -332,11 +339,11 @@ describe('diff', () => {
     ];
     expect(await get(node, '/v1/diff?from=1&to=5')).toEqual([
       200,
-      { from: 1, to: 5, changes: all, truncated: false },
+      { from: 1, to: 5, changes: all, truncated: false, cursor: null },
     ]);
     expect(await get(node, '/v1/diff?from=1&limit=2')).toEqual([
       200,
-      { from: 1, to: 5, changes: all.slice(0, 2), truncated: true },
+      { from: 1, to: 5, changes: all.slice(0, 2), truncated: true, cursor: expect.any(String) },
     ]);
     expect(await get(node, '/v1/diff?from=1&tree=rule&path=10.1.0.1')).toMatchObject([
       200,
@@ -346,12 +353,33 @@ describe('diff', () => {
     expect(await get(node, '/v1/diff?from=1&to=1')).toMatchObject([200, { changes: [] }]);
   });
 
-  test.each(['', 'from=x', 'from=2&to=1', 'from=0&tree=x', 'from=0&limit=0', 'from=0&path=/a&tree=mapping'])(
-    '"%s" is refused',
-    async (query) => {
-      expect((await get(new TestNode(), `/v1/diff?${query}`))[0]).toBe(400);
-    },
-  );
+  test('its pages compare the same versions, although writes go on', async () => {
+    const node = new TestNode();
+    await node.write('PUT', '/v1/data', { a: '1', 'b c\né': '1', d: '1' });
+    await node.write('PUT', '/v1/rule', { '10.1.0.1': [], '10.1.0.2': [] });
+    const diff = async (query: string) => (await get(node, `/v1/diff?${query}`))[1] as Diff;
+    const whole = await diff('from=0');
+    const pages = [await diff('from=0&limit=1')];
+    for (const { cursor } of pages) {
+      await node.write('PUT', '/v1/data', { d: `v${pages.length}`, e: 'new' });
+      if (cursor) pages.push(await diff(`from=0&limit=1&cursor=${cursor}`));
+    }
+    expect(pages.map(({ changes }) => changes)).toEqual(whole.changes.map((change) => [change]));
+    for (const other of ['from=1', 'from=0&to=3'])
+      expect(await diff(`${other}&cursor=${pages[0]?.cursor}`)).toMatchObject({ code: 400 });
+  });
+
+  test.each([
+    '',
+    'from=0&cursor=x',
+    'from=x',
+    'from=2&to=1',
+    'from=0&tree=x',
+    'from=0&limit=0',
+    'from=0&path=/a&tree=mapping',
+  ])('"%s" is refused', async (query) => {
+    expect((await get(new TestNode(), `/v1/diff?${query}`))[0]).toBe(400);
+  });
 });
 
 /** Makes a thousand versions, which set the paths to 0, 1, and so on. */

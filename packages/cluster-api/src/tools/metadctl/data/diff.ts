@@ -18,7 +18,7 @@ import {
 import { parseVersion, treeOption } from './history.ts';
 import { readContent } from './selection.ts';
 
-/** Differences that a table shows. The API lists no more, either. */
+/** Differences that a table shows. The other formats have all. */
 const MAX_SHOWN = 1000;
 
 const NOTES = `
@@ -73,7 +73,20 @@ async function compare(
   const last = to ?? from;
   if (last > client.version)
     throw new CommandError(`there is no version ${last}; the newest is ${client.version}`, EXIT.notFound);
-  return client.diff({ from, to, path, tree }, { signal });
+  return readAllPages(client, { from, to, path, tree }, signal);
+}
+
+/** The result is still truncated if the node has release 0.7.0 or an older one, which sends no cursor. */
+async function readAllPages(client: MetadManageClient, query: DiffQuery, signal: AbortSignal): Promise<Diff> {
+  let page = await client.diff(query, { signal });
+  const pages = [page];
+  while (page.cursor) {
+    page = await client.diff({ ...query, cursor: page.cursor }, { signal });
+    pages.push(page);
+  }
+  const { from, to, truncated } = page;
+  const [changes, records] = [pages.flatMap((one) => one.changes), pages.flatMap((one) => one.records ?? [])];
+  return { from, to, changes, ...(records.length > 0 && { records }), truncated };
 }
 
 /**
