@@ -263,6 +263,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   const heartbeats = new GatewayHeartbeats({ ...heard, freshness, inventories, describeNode });
   const relayed = new GatewayRequests({
     ...parts,
+    replica,
     metadata,
     gateways,
     callers,
@@ -292,6 +293,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
       guestCounter,
       heardGateways,
       inventories,
+      gateways,
       gatewayWatch,
       scans: new Scans(replica.state, feed),
       settings,

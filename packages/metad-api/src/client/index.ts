@@ -61,6 +61,13 @@ export type {
   WritePreview,
 } from './dry-runs.ts';
 export type { FollowEvent, FollowOptions } from './follow.ts';
+export type {
+  AssignedNetwork,
+  AssignmentChange,
+  AssignmentResult,
+  AssignmentStatus,
+  SkippedGateway,
+} from './gateway-assignments.ts';
 export type { IdentityToken, IdentityTokenOptions } from './identity-tokens.ts';
 export type {
   ManageConnectionOptions,
