@@ -34,7 +34,11 @@ export const SHORT_PASS = {
     'test/faults/lagging-learner.test.ts',
   ],
   /** Not run, because `earlier-releases` is of the same kind. */
-  represented: ['test/e2e/upgrades/earlier-hosts.test.ts', 'test/e2e/upgrades/table-layout.test.ts'],
+  represented: [
+    'test/e2e/upgrades/earlier-history.test.ts',
+    'test/e2e/upgrades/earlier-hosts.test.ts',
+    'test/e2e/upgrades/table-layout.test.ts',
+  ],
 };
 
 /** The number of faults in the kill loop, the wait checker and the leader kills. `npm run faults` sets it. */

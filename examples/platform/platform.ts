@@ -27,8 +27,9 @@ async function addTenant(tenant: string, bridge: string, vlan: string, userDataF
   });
   for (const { name, reason } of assigned.skipped) console.error(`skipped ${name}: ${reason}`);
   if (assigned.gateways.length === 0) return fail(`no gateway manages the bridge ${bridge}`);
-  await manage.gateways.waitUntilApplied(assigned);
-  console.log(`${tenant} is served by ${assigned.gateways.join(', ')}`);
+  const { refused } = await manage.gateways.waitUntilApplied(assigned);
+  for (const { name, reason } of refused) fail(`${name}: ${reason}`);
+  console.log(`${tenant} is assigned to ${assigned.gateways.join(', ')}`);
 }
 
 /** The job's id is the idempotency key. So a late retry does not bring back a VM that was removed meanwhile. */

@@ -54,7 +54,10 @@ async function boot(vm: number): Promise<string> {
 beforeAll(async () => {
   await cluster.add(1, ...tls.flags);
   await cluster.form(1);
-  await waitUntil(async () => (await cluster.client().cluster.status()).feature_level >= 8, 'feature level 8');
+  await waitUntil(
+    async () => (await cluster.client().cluster.status()).feature_level >= 8,
+    'feature level 8',
+  );
   const [file, endpoint] = [join(files, 'hv1.yaml'), `https://127.0.0.1:${port()}`];
   const flags = ['--managed-bridges', 'vmbr1', '--out', file, '--endpoints', endpoint, '--ca', tls.ca];
   await metadctlOk('gateway', 'add', 'hv1', ...flags);
@@ -67,9 +70,9 @@ test('add-tenant can be repeated, and takes no VLAN from another tenant', async 
   const file = join(files, 'user-data');
   writeFileSync(file, USER_DATA);
   const add = (tenant: string) => run('add-tenant', tenant, 'vmbr1', '20', file);
-  expect(await add('red')).toEqual([0, 'red is served by hv1']);
+  expect(await add('red')).toEqual([0, 'red is assigned to hv1']);
   const version = await cluster.version(1);
-  expect(await add('red')).toEqual([0, 'red is served by hv1']);
+  expect(await add('red')).toEqual([0, 'red is assigned to hv1']);
   expect(await cluster.version(1)).toBe(version);
   expect(await add('blue')).toEqual([1, expect.stringContaining('red')]);
 });
@@ -95,7 +98,9 @@ test('follow lists, follows enrollments, and resumes after a crash', async () =>
   const followed = await boot(2);
   await untilStored(followed);
   await first.end('SIGKILL');
-  expect(first.log).toBe(`enrolled ${listed} of red: "web-1"\nlisted all hosts\nenrolled ${followed} of red: "web-2"\n`);
+  expect(first.log).toBe(
+    `enrolled ${listed} of red: "web-1"\nlisted all hosts\nenrolled ${followed} of red: "web-2"\n`,
+  );
 
   await cluster.client().hosts.delete(listed);
   const missed = await boot(3);

@@ -551,21 +551,3 @@ test(
     await waitUntil(() => cluster.process(31).log.includes('already at feature level 2'), 'a warning');
   },
 );
-
-test('changes can be followed once one node of 0.7.0 is upgraded', WITH_RELEASES, async () => {
-  for (const id of [1, 2, 3]) {
-    await cluster.add(id);
-    cluster.install(id, buildRelease('0.7.0'));
-  }
-  await cluster.form(3);
-  const writer = cluster.client([1]);
-  const { version } = await writer.data.merge('/a', 'old');
-  await expect(cluster.client().follow().next()).rejects.toMatchObject({ kind: 'notFound' });
-  await replace(3, METAD);
-  const events = cluster.client().follow('/a', { from: version - 1 });
-  expect((await events.next()).value).toMatchObject({ version, changed: [{ after: 'old' }] });
-  const next = events.next();
-  await replace(3, METAD);
-  await writer.data.merge('/a', 'new');
-  expect((await next).value).toMatchObject({ changed: [{ after: 'new' }] });
-});

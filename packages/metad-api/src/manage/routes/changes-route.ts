@@ -17,6 +17,7 @@ import { needs, queryOf, response } from '../../routing/schemas.ts';
 import { documentAnswer, documentContent, type ManageParts, VERSION } from '../base/common.ts';
 import type { TreeKinds } from '../commands/tree-commands.ts';
 import { type ChangeQuery, readChangePage } from '../history/change-page.ts';
+import { CHANGE } from '../history/changes.ts';
 import { findHistoryLack, readScope } from '../history/history-scope.ts';
 import type { HistoryWaits } from '../history/history-waits.ts';
 import { MAX_LIMIT, PARTIAL, QUERY, VERSION_CHANGES } from './history-routes.ts';
@@ -29,7 +30,7 @@ const CHANGES_QUERY = QUERY.extend({
   partial: PARTIAL,
 });
 const PAGE = z.object({
-  changes: z.array(VERSION_CHANGES),
+  changes: z.array(z.object({ ...VERSION_CHANGES.shape, changed: z.array(CHANGE) })),
   next: z.int().describe('The next "from". It also advances over the changes of others'),
 } satisfies WideShapeOf<ChangePage>);
 
