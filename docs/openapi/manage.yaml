@@ -61,7 +61,7 @@ components:
           description: What to do, in words
         remedy:
           type: string
-          description: "What would help: takeOver, overwrite, expose, readHistory, useRange, sessionOff, fillTarget, listWarnings, waitForBackup. Later releases may add names"
+          description: "What would help: takeOver, overwrite, expose, readHistory, listAnew, useRange, sessionOff, fillTarget, listWarnings, waitForBackup. Later releases may add names"
       required:
         - cause
       description: The parts of a message. Its words may change in any release
@@ -2332,6 +2332,7 @@ components:
                   - file
               path:
                 type: string
+              after: {}
             required:
               - kind
               - path
@@ -2484,6 +2485,13 @@ components:
           type: array
           items:
             type: string
+        managedBridges:
+          type: array
+          items:
+            type: string
+            pattern: ^[\w*][\w.+*-]{0,14}$
+          maxItems: 16
+          description: Patterns of the bridges on which it may be assigned networks
         fingerprint:
           type: string
           description: The SHA-256 of the public key (SPKI), in hex
@@ -13191,6 +13199,13 @@ paths:
           required: false
           name: path
           in: query
+        - schema:
+            type: string
+            description: The cursor of the page before
+          required: false
+          description: The cursor of the page before
+          name: cursor
+          in: query
       responses:
         "200":
           description: Paths that differ
@@ -13226,6 +13241,11 @@ paths:
                       $ref: "#/components/schemas/RecordChange"
                   truncated:
                     type: boolean
+                  cursor:
+                    type:
+                      - string
+                      - "null"
+                    description: Leads to the next page; null on the last one
                 required:
                   - from
                   - to
@@ -13249,6 +13269,11 @@ paths:
                       $ref: "#/components/schemas/RecordChange"
                   truncated:
                     type: boolean
+                  cursor:
+                    type:
+                      - string
+                      - "null"
+                    description: Leads to the next page; null on the last one
                 required:
                   - from
                   - to
@@ -13521,6 +13546,310 @@ paths:
             application/yaml:
               schema:
                 $ref: "#/components/schemas/WritePreview"
+        default:
+          description: A problem
+          headers:
+            X-Metad-RequestID:
+              description: Names the request in the audit, error and debug log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the response shows or has made, if any
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: With status 401
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
+  /v1/changes:
+    get:
+      operationId: getChanges
+      tags:
+        - history
+      summary: List or wait for the changes after a version, oldest first
+      security:
+        - {}
+        - token:
+            - read
+        - token:
+            - rules
+      x-limited-to-paths: true
+      parameters:
+        - name: wait
+          in: query
+          description: Wait for a change
+          schema:
+            type: boolean
+        - name: timeout
+          in: query
+          description: "Seconds to wait. Default: 25"
+          schema:
+            type: number
+        - name: Accept
+          in: header
+          description: The format of the response. Without this header it is text
+          schema:
+            type: string
+            default: application/json
+        - name: X-Metad-Version
+          in: header
+          description: Same as min_version
+          schema:
+            type: string
+        - schema:
+            type: integer
+            minimum: 1
+            maximum: 999999999
+          required: false
+          name: limit
+          in: query
+        - schema:
+            type: string
+            enum:
+              - data
+              - mapping
+              - rule
+              - host
+              - range
+              - network
+              - profile
+          required: false
+          name: tree
+          in: query
+        - schema:
+            type: string
+            description: Format JSON with line breaks; "false" turns it off
+          required: false
+          description: Format JSON with line breaks; "false" turns it off
+          name: pretty
+          in: query
+        - schema:
+            type: string
+            enum:
+              - local
+              - linearizable
+          required: false
+          name: consistency
+          in: query
+        - schema:
+            type: integer
+            minimum: 0
+            maximum: 9007199254740991
+          required: false
+          name: min_version
+          in: query
+        - schema:
+            type: string
+            pattern: ^(?:\d+(?:\.\d+)?)?$
+          required: false
+          name: max_lag
+          in: query
+        - schema:
+            type: integer
+            minimum: 0
+            maximum: 9007199254740991
+            description: "List the versions after this one. Default: the present version"
+          required: false
+          description: "List the versions after this one. Default: the present version"
+          name: from
+          in: query
+        - schema:
+            type: string
+            default: /
+          required: false
+          name: path
+          in: query
+        - schema:
+            type: string
+            enum:
+              - "true"
+              - "false"
+            description: List the changes that the credential may read, even if it may not read the whole path
+          required: false
+          description: List the changes that the credential may read, even if it may not read the whole path
+          name: partial
+          in: query
+      responses:
+        "200":
+          description: A page of changes. After status 410, list anew
+          headers:
+            X-Metad-RequestID:
+              description: Names the request in the audit, error and debug log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the response shows or has made, if any
+              schema:
+                type: string
+            ETag:
+              description: For If-Match and If-None-Match, if the response has one
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  changes:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        version:
+                          type: integer
+                        time:
+                          type: string
+                          format: date-time
+                        author:
+                          type: string
+                        undo:
+                          type: boolean
+                        changed:
+                          type: array
+                          items:
+                            $ref: "#/components/schemas/Change"
+                        records:
+                          type: array
+                          items:
+                            $ref: "#/components/schemas/RecordChange"
+                        erased:
+                          type: array
+                          items:
+                            type: object
+                            properties:
+                              kind:
+                                type: string
+                                enum:
+                                  - data
+                                  - file
+                              path:
+                                type: string
+                              after: {}
+                            required:
+                              - kind
+                              - path
+                          description: Further changes, whose old values were erased
+                        within:
+                          type: array
+                          items:
+                            type: object
+                            properties:
+                              kind:
+                                type: string
+                                enum:
+                                  - data
+                                  - mapping
+                              path:
+                                type: string
+                            required:
+                              - kind
+                              - path
+                        owners:
+                          type: object
+                          additionalProperties:
+                            type: string
+                          description: For each address in `changed`, the host that has had it from this version until now
+                      required:
+                        - version
+                        - time
+                        - author
+                        - undo
+                        - changed
+                  next:
+                    type: integer
+                    description: The next "from". It also advances over the changes of others
+                required:
+                  - changes
+                  - next
+            application/yaml:
+              schema:
+                type: object
+                properties:
+                  changes:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        version:
+                          type: integer
+                        time:
+                          type: string
+                          format: date-time
+                        author:
+                          type: string
+                        undo:
+                          type: boolean
+                        changed:
+                          type: array
+                          items:
+                            $ref: "#/components/schemas/Change"
+                        records:
+                          type: array
+                          items:
+                            $ref: "#/components/schemas/RecordChange"
+                        erased:
+                          type: array
+                          items:
+                            type: object
+                            properties:
+                              kind:
+                                type: string
+                                enum:
+                                  - data
+                                  - file
+                              path:
+                                type: string
+                              after: {}
+                            required:
+                              - kind
+                              - path
+                          description: Further changes, whose old values were erased
+                        within:
+                          type: array
+                          items:
+                            type: object
+                            properties:
+                              kind:
+                                type: string
+                                enum:
+                                  - data
+                                  - mapping
+                              path:
+                                type: string
+                            required:
+                              - kind
+                              - path
+                        owners:
+                          type: object
+                          additionalProperties:
+                            type: string
+                          description: For each address in `changed`, the host that has had it from this version until now
+                      required:
+                        - version
+                        - time
+                        - author
+                        - undo
+                        - changed
+                  next:
+                    type: integer
+                    description: The next "from". It also advances over the changes of others
+                required:
+                  - changes
+                  - next
         default:
           description: A problem
           headers:
@@ -15209,6 +15538,220 @@ paths:
             text/plain; charset=utf-8:
               schema:
                 type: string
+    patch:
+      operationId: assignGateways
+      tags:
+        - gateways
+      summary: Change the networks and the preferred nodes of gateways, in one write
+      description: Answers 409 if a bridge or VLAN has another network, or a gateway has not confirmed its withdrawal.
+      security:
+        - {}
+        - token:
+            - admin
+      x-max-body-values: 57344
+      parameters:
+        - name: Accept
+          in: header
+          description: The format of the response. Without this header it is text
+          schema:
+            type: string
+            default: application/json
+        - schema:
+            type: string
+            description: Format JSON with line breaks; "false" turns it off
+          required: false
+          description: Format JSON with line breaks; "false" turns it off
+          name: pretty
+          in: query
+        - schema:
+            type: string
+          required: false
+          name: x-metad-author
+          in: header
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                gateways:
+                  anyOf:
+                    - type: string
+                      enum:
+                        - all
+                    - type: array
+                      items:
+                        type: string
+                        pattern: ^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$
+                      maxItems: 4000
+                add:
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      network:
+                        type: string
+                        pattern: ^[a-z0-9][a-z0-9._-]{0,62}$
+                      bridge:
+                        type: string
+                        pattern: ^\w[\w.+-]{0,14}$
+                      vlan:
+                        type: integer
+                        minimum: 1
+                        maximum: 4094
+                    required:
+                      - network
+                      - bridge
+                    additionalProperties: false
+                  maxItems: 8192
+                like:
+                  type: string
+                  pattern: ^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$
+                  description: Adds all networks that are assigned to this gateway
+                remove:
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      network:
+                        type: string
+                        pattern: ^[a-z0-9][a-z0-9._-]{0,62}$
+                      bridge:
+                        type: string
+                        pattern: ^\w[\w.+-]{0,14}$
+                      vlan:
+                        type: integer
+                        minimum: 1
+                        maximum: 4094
+                    required:
+                      - network
+                    additionalProperties: false
+                  maxItems: 8192
+                  description: "Comes before add. Without a bridge: on all bridges"
+                prefer:
+                  type: array
+                  items:
+                    type: string
+                    maxLength: 128
+                    pattern: ^https:\/\/([\w.-]+|\[[\da-fA-F:.]+\])(:[1-9]\d*)?$
+                  maxItems: 16
+                  description: Replaces the manage ports that they use first
+                force:
+                  type: boolean
+                  description: Takes the added bridges and VLANs from their old networks, on all gateways
+                accept:
+                  type: boolean
+                  description: "After a restore: they replace their assignments with those of this cluster"
+              required:
+                - gateways
+              additionalProperties: false
+      responses:
+        "200":
+          description: Stored. The gateways follow within seconds
+          headers:
+            X-Metad-RequestID:
+              description: Names the request in the audit, error and debug log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the response shows or has made, if any
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  gateways:
+                    type: array
+                    items:
+                      type: string
+                    description: Those that have the change, or had it already
+                  skipped:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        name:
+                          type: string
+                        reason:
+                          type: string
+                      required:
+                        - name
+                        - reason
+                    description: Those that got no part of it
+                  revision:
+                    type: integer
+                  warnings:
+                    type: array
+                    items:
+                      type: string
+                required:
+                  - gateways
+                  - skipped
+                  - revision
+            application/yaml:
+              schema:
+                type: object
+                properties:
+                  gateways:
+                    type: array
+                    items:
+                      type: string
+                    description: Those that have the change, or had it already
+                  skipped:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        name:
+                          type: string
+                        reason:
+                          type: string
+                      required:
+                        - name
+                        - reason
+                    description: Those that got no part of it
+                  revision:
+                    type: integer
+                  warnings:
+                    type: array
+                    items:
+                      type: string
+                required:
+                  - gateways
+                  - skipped
+                  - revision
+        default:
+          description: A problem
+          headers:
+            X-Metad-RequestID:
+              description: Names the request in the audit, error and debug log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the response shows or has made, if any
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: With status 401
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
   /v1/gateways/{name}:
     put:
       operationId: addGateway
@@ -15257,9 +15800,15 @@ paths:
                   items:
                     type: string
                     pattern: ^[a-z0-9][a-z0-9._-]{0,62}$
-                  minItems: 1
                   maxItems: 256
-                  description: The networks whose NICs it may name
+                  description: The networks whose NICs it may name. May be empty with managedBridges
+                managedBridges:
+                  type: array
+                  items:
+                    type: string
+                    pattern: ^[\w*][\w.+*-]{0,14}$
+                  maxItems: 16
+                  description: Patterns of the bridges on which it may be assigned networks
                 publicKey:
                   type: string
                   maxLength: 1024
@@ -15511,6 +16060,8 @@ paths:
                                   - duplicate
                                   - shared
                                   - warnings
+                                  - restore
+                                  - assignment
                               message:
                                 type: string
                             required:
@@ -15569,6 +16120,30 @@ paths:
                             - served
                             - unserved
                             - ignored
+                        assignment:
+                          type: object
+                          properties:
+                            state:
+                              type: string
+                              enum:
+                                - applied
+                                - pending
+                                - waiting
+                            revision:
+                              type: integer
+                              description: The last one that has changed its assignment
+                            applied:
+                              type: integer
+                              description: The revision that it has confirmed, or 0
+                            prefer:
+                              type: array
+                              items:
+                                type: string
+                          required:
+                            - state
+                            - revision
+                            - applied
+                            - prefer
                       required:
                         - name
                         - state
@@ -15638,6 +16213,9 @@ paths:
                         - refused
                         - examples
                     description: The networks that enroll VMs, if there are any
+                  revision:
+                    type: integer
+                    description: The newest revision of assignments that this node knows
                 required:
                   - gateways
                   - unresponsive
@@ -15677,6 +16255,8 @@ paths:
                                   - duplicate
                                   - shared
                                   - warnings
+                                  - restore
+                                  - assignment
                               message:
                                 type: string
                             required:
@@ -15735,6 +16315,30 @@ paths:
                             - served
                             - unserved
                             - ignored
+                        assignment:
+                          type: object
+                          properties:
+                            state:
+                              type: string
+                              enum:
+                                - applied
+                                - pending
+                                - waiting
+                            revision:
+                              type: integer
+                              description: The last one that has changed its assignment
+                            applied:
+                              type: integer
+                              description: The revision that it has confirmed, or 0
+                            prefer:
+                              type: array
+                              items:
+                                type: string
+                          required:
+                            - state
+                            - revision
+                            - applied
+                            - prefer
                       required:
                         - name
                         - state
@@ -15804,6 +16408,9 @@ paths:
                         - refused
                         - examples
                     description: The networks that enroll VMs, if there are any
+                  revision:
+                    type: integer
+                    description: The newest revision of assignments that this node knows
                 required:
                   - gateways
                   - unresponsive
@@ -15912,6 +16519,8 @@ paths:
                             - duplicate
                             - shared
                             - warnings
+                            - restore
+                            - assignment
                         message:
                           type: string
                       required:
@@ -15970,6 +16579,30 @@ paths:
                       - served
                       - unserved
                       - ignored
+                  assignment:
+                    type: object
+                    properties:
+                      state:
+                        type: string
+                        enum:
+                          - applied
+                          - pending
+                          - waiting
+                      revision:
+                        type: integer
+                        description: The last one that has changed its assignment
+                      applied:
+                        type: integer
+                        description: The revision that it has confirmed, or 0
+                      prefer:
+                        type: array
+                        items:
+                          type: string
+                    required:
+                      - state
+                      - revision
+                      - applied
+                      - prefer
                   nics:
                     type: array
                     items:
@@ -16018,6 +16651,25 @@ paths:
                     type: array
                     items:
                       type: string
+                  assigned:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        network:
+                          type: string
+                          pattern: ^[a-z0-9][a-z0-9._-]{0,62}$
+                        bridge:
+                          type: string
+                          pattern: ^\w[\w.+-]{0,14}$
+                        vlan:
+                          type: integer
+                          minimum: 1
+                          maximum: 4094
+                      required:
+                        - network
+                        - bridge
+                      additionalProperties: false
                 required:
                   - name
                   - state
@@ -16064,6 +16716,8 @@ paths:
                             - duplicate
                             - shared
                             - warnings
+                            - restore
+                            - assignment
                         message:
                           type: string
                       required:
@@ -16122,6 +16776,30 @@ paths:
                       - served
                       - unserved
                       - ignored
+                  assignment:
+                    type: object
+                    properties:
+                      state:
+                        type: string
+                        enum:
+                          - applied
+                          - pending
+                          - waiting
+                      revision:
+                        type: integer
+                        description: The last one that has changed its assignment
+                      applied:
+                        type: integer
+                        description: The revision that it has confirmed, or 0
+                      prefer:
+                        type: array
+                        items:
+                          type: string
+                    required:
+                      - state
+                      - revision
+                      - applied
+                      - prefer
                   nics:
                     type: array
                     items:
@@ -16170,6 +16848,25 @@ paths:
                     type: array
                     items:
                       type: string
+                  assigned:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        network:
+                          type: string
+                          pattern: ^[a-z0-9][a-z0-9._-]{0,62}$
+                        bridge:
+                          type: string
+                          pattern: ^\w[\w.+-]{0,14}$
+                        vlan:
+                          type: integer
+                          minimum: 1
+                          maximum: 4094
+                      required:
+                        - network
+                        - bridge
+                      additionalProperties: false
                 required:
                   - name
                   - state
