@@ -61,7 +61,7 @@ components:
           description: What to do, in words
         remedy:
           type: string
-          description: "What would help: takeOver, overwrite, expose, readHistory, useRange, sessionOff, fillTarget, listWarnings, waitForBackup. Later releases may add names"
+          description: "What would help: takeOver, overwrite, expose, readHistory, listAnew, useRange, sessionOff, fillTarget, listWarnings, waitForBackup. Later releases may add names"
       required:
         - cause
       description: The parts of a message. Its words may change in any release
@@ -2332,6 +2332,7 @@ components:
                   - file
               path:
                 type: string
+              after: {}
             required:
               - kind
               - path
@@ -13198,6 +13199,13 @@ paths:
           required: false
           name: path
           in: query
+        - schema:
+            type: string
+            description: The cursor of the page before
+          required: false
+          description: The cursor of the page before
+          name: cursor
+          in: query
       responses:
         "200":
           description: Paths that differ
@@ -13233,6 +13241,11 @@ paths:
                       $ref: "#/components/schemas/RecordChange"
                   truncated:
                     type: boolean
+                  cursor:
+                    type:
+                      - string
+                      - "null"
+                    description: Leads to the next page; null on the last one
                 required:
                   - from
                   - to
@@ -13256,6 +13269,11 @@ paths:
                       $ref: "#/components/schemas/RecordChange"
                   truncated:
                     type: boolean
+                  cursor:
+                    type:
+                      - string
+                      - "null"
+                    description: Leads to the next page; null on the last one
                 required:
                   - from
                   - to
@@ -13528,6 +13546,310 @@ paths:
             application/yaml:
               schema:
                 $ref: "#/components/schemas/WritePreview"
+        default:
+          description: A problem
+          headers:
+            X-Metad-RequestID:
+              description: Names the request in the audit, error and debug log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the response shows or has made, if any
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: With status 401
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
+  /v1/changes:
+    get:
+      operationId: getChanges
+      tags:
+        - history
+      summary: List or wait for the changes after a version, oldest first
+      security:
+        - {}
+        - token:
+            - read
+        - token:
+            - rules
+      x-limited-to-paths: true
+      parameters:
+        - name: wait
+          in: query
+          description: Wait for a change
+          schema:
+            type: boolean
+        - name: timeout
+          in: query
+          description: "Seconds to wait. Default: 25"
+          schema:
+            type: number
+        - name: Accept
+          in: header
+          description: The format of the response. Without this header it is text
+          schema:
+            type: string
+            default: application/json
+        - name: X-Metad-Version
+          in: header
+          description: Same as min_version
+          schema:
+            type: string
+        - schema:
+            type: integer
+            minimum: 1
+            maximum: 999999999
+          required: false
+          name: limit
+          in: query
+        - schema:
+            type: string
+            enum:
+              - data
+              - mapping
+              - rule
+              - host
+              - range
+              - network
+              - profile
+          required: false
+          name: tree
+          in: query
+        - schema:
+            type: string
+            description: Format JSON with line breaks; "false" turns it off
+          required: false
+          description: Format JSON with line breaks; "false" turns it off
+          name: pretty
+          in: query
+        - schema:
+            type: string
+            enum:
+              - local
+              - linearizable
+          required: false
+          name: consistency
+          in: query
+        - schema:
+            type: integer
+            minimum: 0
+            maximum: 9007199254740991
+          required: false
+          name: min_version
+          in: query
+        - schema:
+            type: string
+            pattern: ^(?:\d+(?:\.\d+)?)?$
+          required: false
+          name: max_lag
+          in: query
+        - schema:
+            type: integer
+            minimum: 0
+            maximum: 9007199254740991
+            description: "List the versions after this one. Default: the present version"
+          required: false
+          description: "List the versions after this one. Default: the present version"
+          name: from
+          in: query
+        - schema:
+            type: string
+            default: /
+          required: false
+          name: path
+          in: query
+        - schema:
+            type: string
+            enum:
+              - "true"
+              - "false"
+            description: List the changes that the credential may read, even if it may not read the whole path
+          required: false
+          description: List the changes that the credential may read, even if it may not read the whole path
+          name: partial
+          in: query
+      responses:
+        "200":
+          description: A page of changes. After status 410, list anew
+          headers:
+            X-Metad-RequestID:
+              description: Names the request in the audit, error and debug log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the response shows or has made, if any
+              schema:
+                type: string
+            ETag:
+              description: For If-Match and If-None-Match, if the response has one
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  changes:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        version:
+                          type: integer
+                        time:
+                          type: string
+                          format: date-time
+                        author:
+                          type: string
+                        undo:
+                          type: boolean
+                        changed:
+                          type: array
+                          items:
+                            $ref: "#/components/schemas/Change"
+                        records:
+                          type: array
+                          items:
+                            $ref: "#/components/schemas/RecordChange"
+                        erased:
+                          type: array
+                          items:
+                            type: object
+                            properties:
+                              kind:
+                                type: string
+                                enum:
+                                  - data
+                                  - file
+                              path:
+                                type: string
+                              after: {}
+                            required:
+                              - kind
+                              - path
+                          description: Further changes, whose old values were erased
+                        within:
+                          type: array
+                          items:
+                            type: object
+                            properties:
+                              kind:
+                                type: string
+                                enum:
+                                  - data
+                                  - mapping
+                              path:
+                                type: string
+                            required:
+                              - kind
+                              - path
+                        owners:
+                          type: object
+                          additionalProperties:
+                            type: string
+                          description: For each address in `changed`, the host that has had it from this version until now
+                      required:
+                        - version
+                        - time
+                        - author
+                        - undo
+                        - changed
+                  next:
+                    type: integer
+                    description: The next "from". It also advances over the changes of others
+                required:
+                  - changes
+                  - next
+            application/yaml:
+              schema:
+                type: object
+                properties:
+                  changes:
+                    type: array
+                    items:
+                      type: object
+                      properties:
+                        version:
+                          type: integer
+                        time:
+                          type: string
+                          format: date-time
+                        author:
+                          type: string
+                        undo:
+                          type: boolean
+                        changed:
+                          type: array
+                          items:
+                            $ref: "#/components/schemas/Change"
+                        records:
+                          type: array
+                          items:
+                            $ref: "#/components/schemas/RecordChange"
+                        erased:
+                          type: array
+                          items:
+                            type: object
+                            properties:
+                              kind:
+                                type: string
+                                enum:
+                                  - data
+                                  - file
+                              path:
+                                type: string
+                              after: {}
+                            required:
+                              - kind
+                              - path
+                          description: Further changes, whose old values were erased
+                        within:
+                          type: array
+                          items:
+                            type: object
+                            properties:
+                              kind:
+                                type: string
+                                enum:
+                                  - data
+                                  - mapping
+                              path:
+                                type: string
+                            required:
+                              - kind
+                              - path
+                        owners:
+                          type: object
+                          additionalProperties:
+                            type: string
+                          description: For each address in `changed`, the host that has had it from this version until now
+                      required:
+                        - version
+                        - time
+                        - author
+                        - undo
+                        - changed
+                  next:
+                    type: integer
+                    description: The next "from". It also advances over the changes of others
+                required:
+                  - changes
+                  - next
         default:
           description: A problem
           headers:
