@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
+	"regexp"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -23,6 +24,10 @@ const (
 	// How long expectOneCluster waits for the nodes. An unresponsive node delays the first write by this time.
 	compareTimeout = 1500 * time.Millisecond
 )
+
+// queryInPath matches a path that seems to have a query. Its "?" would be sent as a part of a name, so a read would find nothing,
+// and a DELETE would succeed without deleting anything.
+var queryInPath = regexp.MustCompile(`\?[\w&-]+=`)
 
 // ManageOptions configures a Manage. Only Nodes is required.
 type ManageOptions struct {
@@ -51,7 +56,10 @@ type Manage struct {
 
 // Write is a request that changes the state.
 type Write struct {
+	// Path is not escaped.
 	Method, Path string
+	// Query has the parameters. If it is nil, a Path that seems to have a query is refused. For such a name, pass an empty Query.
+	Query url.Values
 	// Body is sent as JSON, unless it is nil.
 	Body any
 	// IfAbsent requires that the path is missing.
@@ -104,7 +112,7 @@ func (m *Manage) Read(ctx context.Context, path string) (Answer, error) {
 	return m.Query(ctx, path, nil)
 }
 
-// Query is a Read with parameters.
+// Query is a Read with parameters. They work like Write.Query.
 func (m *Manage) Query(ctx context.Context, path string, query url.Values) (Answer, error) {
 	return m.call(ctx, request{method: http.MethodGet, path: path, query: query, header: m.header}, false)
 }
@@ -112,7 +120,7 @@ func (m *Manage) Query(ctx context.Context, path string, query url.Values) (Answ
 // Write sends all its attempts with one idempotency key, so the cluster applies at most one of them. If it fails, nothing was
 // changed, unless the error is ErrUnknownOutcome.
 func (m *Manage) Write(ctx context.Context, write Write) (Answer, error) {
-	r := request{method: write.Method, path: write.Path, header: m.header.Clone()}
+	r := request{method: write.Method, path: write.Path, query: write.Query, header: m.header.Clone()}
 	r.header.Set("Idempotency-Key", rand.Text())
 	if write.IfAbsent {
 		r.header.Set("If-None-Match", "*")
@@ -135,6 +143,9 @@ func (m *Manage) Write(ctx context.Context, write Write) (Answer, error) {
 }
 
 func (m *Manage) call(ctx context.Context, r request, isVersioned bool) (Answer, error) {
+	if r.query == nil && queryInPath.MatchString(r.path) {
+		return Answer{}, fmt.Errorf("the path %q has a query; pass it in Write.Query or to Manage.Query, or pass an empty one if this is a name", r.path)
+	}
 	ctx, cancel := context.WithTimeout(ctx, m.timeout)
 	defer cancel()
 	nodes := m.client.nodes

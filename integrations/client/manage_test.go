@@ -6,6 +6,7 @@ import (
 	"io"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"slices"
 	"strings"
 	"sync"
@@ -23,6 +24,7 @@ type scriptedNodes struct {
 	isStale  bool
 	// Each request's idempotency key, condition and body.
 	requests []string
+	targets  []string
 }
 
 func (s *scriptedNodes) start(t *testing.T, cluster string) *httptest.Server {
@@ -41,6 +43,7 @@ func (s *scriptedNodes) start(t *testing.T, cluster string) *httptest.Server {
 		s.mutex.Lock()
 		status := s.statuses[min(len(s.requests), len(s.statuses)-1)]
 		s.requests = append(s.requests, fmt.Sprint(r.Header["Idempotency-Key"], r.Header["If-Match"], string(body)))
+		s.targets = append(s.targets, r.RequestURI)
 		s.mutex.Unlock()
 		if status == hangUp {
 			panic(http.ErrAbortHandler)
@@ -82,6 +85,28 @@ func TestAllAttemptsOfAWriteAreEqual(t *testing.T) {
 	}
 	if len(nodes.requests) != 7 || len(slices.Compact(nodes.requests)) != 2 || !strings.HasSuffix(nodes.requests[0], `["6.json"]"b"`) {
 		t.Errorf("expected six equal attempts, and another key for the next write: %q", nodes.requests)
+	}
+}
+
+func TestAQueryIsSentOrRefused(t *testing.T) {
+	nodes := scriptedNodes{statuses: []int{200}}
+	manage := manageOf(t, time.Minute, nodes.start(t, "c"))
+	_, readErr := manage.Read(t.Context(), "/v1/hosts?tenant=red")
+	_, writeErr := manage.Write(t.Context(), Write{Method: http.MethodDelete, Path: "/v1/hosts/a?data=true"})
+	if readErr == nil || writeErr == nil || errors.Is(writeErr, ErrUnknownOutcome) {
+		t.Error("expected two definite failures:", readErr, writeErr)
+	}
+	for _, write := range []Write{
+		{Method: http.MethodDelete, Path: "/v1/hosts/a", Query: url.Values{"data": {"true"}}},
+		{Method: http.MethodDelete, Path: "/v1/data/a?b=c", Query: url.Values{}},
+		{Method: http.MethodDelete, Path: "/v1/data/why?"},
+	} {
+		if _, err := manage.Write(t.Context(), write); err != nil {
+			t.Error(err)
+		}
+	}
+	if !slices.Equal(nodes.targets, []string{"/v1/hosts/a?data=true", "/v1/data/a%3Fb=c", "/v1/data/why%3F"}) {
+		t.Error(nodes.targets)
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"net/url"
 	"path"
 	"reflect"
 	"slices"
@@ -77,7 +78,7 @@ func normalizeData(value any, _ object) (any, error) {
 // readTree returns the stored tree as the attribute `value`. If the path is missing, the result has no attributes, and the
 // version 0.
 func readTree(ctx context.Context, api *client.Manage, path string) (*remote, error) {
-	answer, err := api.Read(ctx, "/v1/data"+path)
+	answer, err := api.Query(ctx, "/v1/data"+path, url.Values{})
 	if err != nil || !answer.Found {
 		return &remote{}, err
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"net/url"
 	"reflect"
 	"slices"
 
@@ -160,7 +161,7 @@ func keyAttribute(description string) schema.Attribute {
 
 // checkAbsent returns a refusal if the API already has something at this route.
 func checkAbsent(ctx context.Context, api *client.Manage, route string) error {
-	answer, err := api.Read(ctx, route)
+	answer, err := api.Query(ctx, route, url.Values{})
 	if err == nil && answer.Found {
 		return refusal{error: errExists}
 	}
@@ -169,7 +170,7 @@ func checkAbsent(ctx context.Context, api *client.Manage, route string) error {
 
 // readDocument returns nil if the path is missing.
 func readDocument(ctx context.Context, api *client.Manage, path string) (*remote, error) {
-	answer, err := api.Read(ctx, path)
+	answer, err := api.Query(ctx, path, url.Values{})
 	if err != nil {
 		return nil, err
 	}
@@ -212,6 +213,7 @@ func writeDocument(ctx context.Context, api *client.Manage, c change, write clie
 	if c.before != nil {
 		write.IfVersion = c.before.version
 	}
+	write.Query = url.Values{} // A "?" in the path is a part of a name.
 	write.IfAbsent = write.IfVersion == 0
 	if c.wanted == nil {
 		write.Method, write.Body = http.MethodDelete, nil

@@ -1,0 +1,37 @@
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test } from 'vitest';
+import { BUILD_FLAGS } from '../../../release/go.ts';
+import { missingGo } from '../../harness/agent.ts';
+import { useCluster } from '../../harness/cluster.ts';
+import { GO_LIMIT_MS, runGo } from '../../harness/go.ts';
+import { waitUntil } from '../../harness/wait-until.ts';
+import { read, stepsIn } from '../../manual/markdown.ts';
+import { ROOT } from '../../parts.ts';
+import { skipFor } from '../../skips.ts';
+
+const PAGE = 'docs/go-client.md';
+const cluster = useCluster();
+
+test('another module uses the Go client as its page says', {
+  ...skipFor(missingGo),
+  timeout: GO_LIMIT_MS,
+}, async () => {
+  await cluster.add(1);
+  await cluster.form(1);
+  const manage = cluster.client([1]);
+  await waitUntil(async () => (await manage.cluster.status()).feature_level >= 3, 'feature level 3');
+  await manage.hosts.put('web-2', { addresses: ['10.0.0.12'], data: { zone: 'b' } });
+  const folder = join(cluster.scratch('modules'), 'mine');
+  mkdirSync(folder, { recursive: true });
+  symlinkSync(ROOT, join(folder, '../metad'));
+  const [, program = ''] = /```go\n(.*?)```/s.exec(read(PAGE)) ?? [];
+  writeFileSync(join(folder, 'main.go'), program.replace('9611', String(cluster.node(1).ports.manage)));
+  const recipe = stepsIn(PAGE, '## Add it to your module').flatMap(({ command }) =>
+    command.trim().split('\n'),
+  );
+  for (const line of ['go mod init example.com/mine', ...recipe, `go run ${BUILD_FLAGS.join(' ')} .`])
+    await runGo('go', '-C', folder, ...line.split(' ').slice(1));
+  expect(await manage.hosts.get('web-2')).toMatchObject({ found: false });
+  expect(await manage.data.get('/nodes/web-2')).toMatchObject({ found: false });
+});
