@@ -6,6 +6,7 @@ import type { PortApp, PortContext, PortEnv } from './context.ts';
 import { invalidDocument, invalidParameter } from './invalid.ts';
 import { respond } from './respond.ts';
 import { namesIn } from './schemas.ts';
+import { parseTyped } from './typed-numbers.ts';
 
 /** Checks one part of a request, and gives it to `c.req.valid`. */
 type Check = (c: PortContext) => Problem | null;
@@ -74,7 +75,7 @@ function checkOf(
   if (!(schema instanceof z.ZodType)) return null;
   let resultForNothing: z.ZodSafeParseResult<unknown> | undefined;
   const parse = (given: unknown) => {
-    if (given !== NOTHING) return schema.safeParse(given);
+    if (given !== NOTHING) return parseTyped(schema, given);
     resultForNothing ??= schema.readonly().safeParse(given);
     return resultForNothing;
   };

@@ -11,6 +11,7 @@ import {
   refuse,
 } from '../http/problem.ts';
 import type { JsonValue } from './json-body.ts';
+import { parseTyped } from './typed-numbers.ts';
 
 // Turns the errors of zod into problems for the client. Only the first error is described.
 
@@ -39,7 +40,7 @@ export function checkDocument<Body extends z.ZodType>(
   schema: Body,
   at: readonly PropertyKey[] = [],
 ): Checked<z.output<Body>> {
-  const parsed = schema.safeParse(document);
+  const parsed = parseTyped(schema, document);
   return parsed.success ? ok(parsed.data) : refuse(invalidDocument(parsed.error, at));
 }
 
@@ -49,7 +50,7 @@ export function checkItem<Item extends z.ZodType>(
   schema: Item,
   { list, index }: NonNullable<ProblemDetails['position']>,
 ): Checked<z.output<Item>> {
-  const parsed = schema.safeParse(document);
+  const parsed = parseTyped(schema, document);
   if (parsed.success) return ok(parsed.data);
   const [{ path = [], message = ANOTHER_VALUE } = {}] = parsed.error.issues;
   const field = path.length === 0 ? '' : `${stepsOf(path).trimStart()}: `;

@@ -96,9 +96,10 @@ type WithUndefined<Value> = Value extends readonly (infer Item)[]
       [Name in keyof Value]: WithUndefined<Value[Name]> | (undefined extends Value[Name] ? undefined : never);
     };
 
-/** A whole number in a query. */
+/** A whole number in a query, such as `5` or `5.0`. */
 export function wholeNumber({ min, max }: { readonly min: number; readonly max: number }, expected: string) {
-  const read = (text: unknown) => (typeof text === 'string' && /^\d{1,16}$/.test(text) ? Number(text) : text);
+  const read = (text: unknown) =>
+    typeof text === 'string' && /^\d{1,16}(?:\.0+)?$/.test(text) ? Number(text) : text;
   return z.preprocess(read, z.int(expected).min(min, expected).max(max, expected));
 }
 

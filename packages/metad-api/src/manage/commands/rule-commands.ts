@@ -5,6 +5,7 @@ import { badRequest, type Checked, invalidJson, ok, refuse } from '../../http/pr
 import { type PathLimits, readPath } from '../../http/target.ts';
 import type { WideShapeOf } from '../../routing/client-types.ts';
 import { isJsonArray, isJsonObject, type JsonValue } from '../../routing/json-body.ts';
+import { parseTyped } from '../../routing/typed-numbers.ts';
 import type { StepMeter, Steps } from '../../steps.ts';
 import { clientIn, type NamedNetwork, notAClient } from './named-network.ts';
 
@@ -76,7 +77,7 @@ export function* readRules(
   if (!isJsonArray(list)) return refuse(invalidJson(`${name}: expected a list of rules`));
   const rules = new Map<string, AccessRule>();
   for (const [i, item] of list.entries()) {
-    const rule = RULE.safeParse(item);
+    const rule = parseTyped(RULE, item);
     if (!rule.success) return refuse(invalidJson(`${name}[${i}]${describe(rule.error)}`));
     const read = readPath(rule.data.path, limits);
     if (read.type === 'problem') return read;
