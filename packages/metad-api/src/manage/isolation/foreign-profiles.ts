@@ -12,6 +12,7 @@ import { QUERY_COST, StepMeter, type Steps } from '../../steps.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
 import { grantChangesIn } from './gained-access.ts';
 import { ANY, accessOf, allowedPaths } from './host-visibility.ts';
+import { JoinedWarnings } from './warning-texts.ts';
 
 const NAMES_PER_STEP = 128;
 const FEW_CHANGES = 16;
@@ -40,7 +41,7 @@ export class ForeignProfiles {
   readonly #meter = new StepMeter();
   /** The tenants of the profiles that were looked up so far. */
   readonly #owners: Map<string, string>;
-  readonly #warnings = new Set<string>();
+  readonly #warnings = new JoinedWarnings();
   #profilesWithTenants: string[] | undefined;
 
   constructor(feed: ChangeFeed, newTenants: NewTenants) {
@@ -144,7 +145,8 @@ export class ForeignProfiles {
 
   #warn(profile: string, reader: string, tenant: string): void {
     const its = tenant === '' ? 'has no tenant' : `has the tenant ${quote(tenant)}`;
-    this.#warnings.add(`${quote(reader)} ${its}, but reads ${this.#describeProfile(profile)}`);
+    const facts = `${its}, but reads ${this.#describeProfile(profile)}`;
+    this.#warnings.add({ text: `${quote(reader)} ${facts}`, name: reader, facts });
   }
 
   #describeProfile(profile: string): string {

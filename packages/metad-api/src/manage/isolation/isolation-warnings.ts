@@ -10,7 +10,7 @@ import { ANY, accessOf, isForeign, showsHost } from './host-visibility.ts';
 import { lostProtection } from './lost-protection.ts';
 import { newMachines } from './new-machines.ts';
 import { implicitHostOf, StateAfterWrite } from './state-after-write.ts';
-import { describeOwner, describeRead, describeReader } from './warning-texts.ts';
+import { describeOwner, describeRead, describeReader, JoinedWarnings } from './warning-texts.ts';
 import { WideReaders } from './wide-readers.ts';
 
 const MAX_WARNINGS = 10;
@@ -79,7 +79,7 @@ export class IsolationWarnings {
       if (meter.shouldYieldAfter(GRANT_COST * all.length)) yield;
     }
     const gained = new Map([...gains.values()].flat().map((gain) => [gain.reader.name, gain]));
-    const warnings = new Set<string>();
+    const warnings = new JoinedWarnings();
     for (const [change, gainsOfChange] of gains) {
       const ownerChange = ownerChangeIn(change, operations);
       if (ownerChange?.hasLeftovers || gainsOfChange.length > 0) yield* this.#ended.update();

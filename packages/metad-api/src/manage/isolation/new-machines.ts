@@ -2,14 +2,14 @@ import type { AccessChange } from '@metad/kv-store/internal';
 import { dataPathOf, isSameGrant, NO_GRANT } from '@metad/kv-store/internal/host-model';
 import { quote } from '../../render/quote.ts';
 import type { StateAfterWrite } from './state-after-write.ts';
-import { describeNetworks, describeOwner } from './warning-texts.ts';
+import { describeNetworks, describeOwner, type NamedWarning } from './warning-texts.ts';
 
 /**
  * Warns if machines of another network or tenant can newly read a host's data (`/nodes/NAME`) and boot files, because
  * their requests count as the host's. That happens if the host takes an address from another tenant, gets another
  * network or tenant, or gets older values back through an undo.
  */
-export function* newMachines(change: AccessChange, state: StateAfterWrite): Iterable<string> {
+export function* newMachines(change: AccessChange, state: StateAfterWrite): Iterable<string | NamedWarning> {
   if (change.type === 'restored') {
     const { name, after } = change;
     yield `this lets the host ${quote(name)} (${describeOwner(after)}) read values at ${quote(dataPathOf(name))} that are older than its last change`;
@@ -24,14 +24,16 @@ export function* newMachines(change: AccessChange, state: StateAfterWrite): Iter
   }
   if (before?.id !== after.id) return;
   const addedNetworks = after.networks.filter((network) => !before.networks.includes(network));
-  const exists = `the host ${quote(name)} exists (${describeOwner(before)})`;
-  if (addedNetworks.length > 0)
-    yield `${exists}; this lets the ${describeNetworks(addedNetworks)} read its data and boot files`;
+  const opensTo = (reader: string): NamedWarning => {
+    const facts = `exists (${describeOwner(before)}); this lets ${reader} read its data and boot files`;
+    return { text: `the host ${quote(name)} ${facts}`, name, facts };
+  };
+  if (addedNetworks.length > 0) yield opensTo(`the ${describeNetworks(addedNetworks)}`);
   // Giving a host its first tenant is harmless, unless the write also adds an address.
   const hasNewMachine = after.addresses.some(([address]) => state.formerOwner(address) !== before);
   if (before.tenant === after.tenant || (before.tenant === '' && !hasNewMachine)) return;
   const tenant = after.tenant === '' ? 'any tenant' : `the tenant ${quote(after.tenant)}`;
-  yield `${exists}; this lets ${tenant} read its data and boot files`;
+  yield opensTo(tenant);
 }
 
 /** Whether one write takes an address from a registered host, and gives it to another host or gives it its own grant. */
