@@ -1,7 +1,7 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { expect, onTestFinished, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
-import { metadctlOk } from '../../harness/metadctl.ts';
+import { metadctl, metadctlOk } from '../../harness/metadctl.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { TestGateway, writeManageCertificate } from '../security/test-gateway.ts';
 
@@ -53,7 +53,7 @@ test('each voter knows the gateways, also after a restart of all nodes', async (
   const invitation = await metadctlOk('member', 'invite', '-o', 'value', ...cluster.endpoints(1));
   await cluster.addInvited(LEARNER, invitation.trim(), ...tls.flags);
   await cluster.start(LEARNER);
-  await manage().hosts.put('web', { addresses: [], macs: [NIC] });
+  const registered = await manage().hosts.put('web', { addresses: [], macs: [NIC] });
   const vms = [{ nic: NIC, name: 'web-vm', uuid: '' }];
   const stop = run(await addGateway('dying'), 2);
   run(await addGateway('remote'), LEARNER, { vms, guard: false });
@@ -70,6 +70,13 @@ test('each voter knows the gateways, also after a restart of all nodes', async (
   expect((await manage(3).gateways.show('remote')).nics).toMatchObject([{ vm: 'web-vm', host: 'web' }]);
   stop();
   await untilAllShow({ ...lasting, dying: 'silent silent' });
+  const rollout = ['rollout', String(registered.version), '--wait', '--active', '5s'];
+  expect(await metadctl(...rollout, ...cluster.endpoints(1))).toMatchObject({
+    code: 0,
+    output: expect.stringContaining(
+      'may pass as idle without this version: dying (silent), removed (refused);',
+    ),
+  });
 
   await cluster.kill9(...VOTERS, LEARNER);
   for (const node of [...VOTERS, LEARNER]) cluster.launch(node);

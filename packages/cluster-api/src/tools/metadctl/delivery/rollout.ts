@@ -14,6 +14,7 @@ import {
 } from '../framework/manage-command.ts';
 import { formatTable } from '../framework/output.ts';
 import { hideProgress, showProgress } from '../framework/progress.ts';
+import { readStatuses } from '../gateways/show-gateway.ts';
 import { limitUpTo, warnOfUnreachable } from './requests.ts';
 import { adviceOn, warningsOn } from './rollout-advice.ts';
 import { checkGate, type GateFlags, type GateResult, parseMinimum } from './rollout-gate.ts';
@@ -27,6 +28,7 @@ interface RolloutFlags extends GateFlags {
 const CLAIMED_STATES: readonly AppliedState[] = ['applied', 'failed'];
 const STATES: readonly AppliedState[] = [...CLAIMED_STATES, 'delivered', 'behind', 'idle', 'unknown'];
 const MAX_NAMED_FAILURES = 3;
+const MAX_NAMED_GATEWAYS = 10;
 const LIMITS = { standard: 100, max: 1000 };
 const WAIT_MS = { standard: 300_000, min: 1000, max: 86_400_000 };
 const ACTIVE_MS = { min: 1000, max: 365 * 86_400_000 };
@@ -103,6 +105,7 @@ export function rolloutCommand(options: ProgramOptions): Command {
       return withClient(command, options, async (session) => {
         const rollout = await follow(version, flags, session).finally(hideProgress);
         warnOfUnreachable(rollout.silent, session);
+        if (flags.active !== undefined && rollout.counts.idle > 0) await warnOfGateways(session);
         for (const line of warningsOn(rollout, flags)) session.warn(line);
         session.show(rollout, {
           table: () => formatRollout(rollout, flags),
@@ -113,6 +116,19 @@ export function rolloutCommand(options: ProgramOptions): Command {
         throw new CommandError(failureOf(rollout, flags));
       });
     });
+}
+
+/** The guests behind a gateway that no node serves have stopped asking, so `--active` lets them pass as idle. */
+async function warnOfGateways(session: ManageSession): Promise<void> {
+  const lost = [...(await readStatuses(session)).values()]
+    .filter(({ state }) => state === 'silent' || state === 'refused' || state === 'unknown')
+    .map(({ name, state }) => `${printable(name)} (${state})`);
+  if (lost.length === 0) return;
+  const names =
+    lost.slice(0, MAX_NAMED_GATEWAYS).join(', ') + (lost.length > MAX_NAMED_GATEWAYS ? ', …' : '');
+  session.warn(
+    `hosts behind ${plural(lost.length, 'gateway')} may pass as idle without this version: ${names}; see metadctl gateway list`,
+  );
 }
 
 /** Returns the message for any outcome but `passed`. */
