@@ -276,7 +276,7 @@ components:
         session:
           type: string
           enum:
-            - off
+            - "off"
             - reported
             - required
         merge:
@@ -528,7 +528,7 @@ components:
         session:
           type: string
           enum:
-            - off
+            - "off"
             - reported
             - required
         merge:
@@ -683,7 +683,7 @@ components:
             - string
             - "null"
           enum:
-            - off
+            - "off"
             - reported
             - required
             - null
@@ -788,7 +788,7 @@ components:
             - string
             - "null"
           enum:
-            - off
+            - "off"
             - reported
             - required
             - null
@@ -1093,7 +1093,7 @@ components:
               session:
                 type: string
                 enum:
-                  - off
+                  - "off"
                   - reported
                   - required
               merge:
@@ -2428,7 +2428,7 @@ components:
             - string
             - "null"
           enum:
-            - off
+            - "off"
             - reported
             - required
             - null
@@ -2507,7 +2507,7 @@ components:
         default:
           type: string
           enum:
-            - off
+            - "off"
             - reported
             - required
         clients:
@@ -2515,7 +2515,7 @@ components:
           additionalProperties:
             type: string
             enum:
-              - off
+              - "off"
               - reported
               - required
         withoutToken:
@@ -9145,6 +9145,12 @@ paths:
           in: query
         - schema:
             type: string
+            maxLength: 1024
+          required: false
+          name: tenant
+          in: query
+        - schema:
+            type: string
           required: false
           name: id
           in: query
@@ -14071,7 +14077,7 @@ paths:
                     - string
                     - "null"
                   enum:
-                    - off
+                    - "off"
                     - reported
                     - required
                     - null
@@ -14272,7 +14278,7 @@ paths:
                     - string
                     - "null"
                   enum:
-                    - off
+                    - "off"
                     - reported
                     - required
                     - null
@@ -14617,7 +14623,7 @@ paths:
                     - string
                     - "null"
                   enum:
-                    - off
+                    - "off"
                     - reported
                     - required
                     - null
@@ -14835,7 +14841,7 @@ paths:
                     - string
                     - "null"
                   enum:
-                    - off
+                    - "off"
                     - reported
                     - required
                     - null
@@ -15492,7 +15498,7 @@ paths:
                             - up
                             - refused
                             - silent
-                            - off
+                            - "off"
                             - new
                             - unknown
                         problems:
@@ -15658,7 +15664,7 @@ paths:
                             - up
                             - refused
                             - silent
-                            - off
+                            - "off"
                             - new
                             - unknown
                         problems:
@@ -15893,7 +15899,7 @@ paths:
                       - up
                       - refused
                       - silent
-                      - off
+                      - "off"
                       - new
                       - unknown
                   problems:
@@ -16045,7 +16051,7 @@ paths:
                       - up
                       - refused
                       - silent
-                      - off
+                      - "off"
                       - new
                       - unknown
                   problems:
@@ -16256,10 +16262,10 @@ paths:
             schema:
               type: object
               properties:
-                off:
+                "off":
                   type: boolean
               required:
-                - off
+                - "off"
               additionalProperties: false
       responses:
         "200":
@@ -16453,7 +16459,7 @@ paths:
                 default:
                   type: string
                   enum:
-                    - off
+                    - "off"
                     - reported
                     - required
                   description: The mode of clients that have none in "clients", from their host or from their network
@@ -16464,7 +16470,7 @@ paths:
                       - string
                       - "null"
                     enum:
-                      - off
+                      - "off"
                       - reported
                       - required
                       - null
@@ -16586,7 +16592,7 @@ paths:
                 default:
                   type: string
                   enum:
-                    - off
+                    - "off"
                     - reported
                     - required
                   description: The mode of clients that have none in "clients", from their host or from their network
@@ -16597,7 +16603,7 @@ paths:
                       - string
                       - "null"
                     enum:
-                      - off
+                      - "off"
                       - reported
                       - required
                       - null

@@ -112,7 +112,13 @@ test.for(['manage', 'cluster'] as const)(
   'docs/openapi/%s.yaml is the description of that port',
   async (port) => {
     const note = '# Generated from GET /openapi.json by test/manual/routes.test.ts. `vitest -u` updates it.';
-    const text = stringify(await descriptionOf(port), { lineWidth: 0 });
+    const text = stringify(await descriptionOf(port), { lineWidth: 0, compat: 'yaml-1.1' });
     await expect(`${note}\n${text}`).toMatchFileSnapshot(join(ROOT, `docs/openapi/${port}.yaml`));
   },
 );
+
+test.for(['metadata', 'manage', 'cluster'])('docs/openapi/%s.yaml means the same in YAML 1.1', (port) => {
+  const text = read(`docs/openapi/${port}.yaml`);
+  const options = { merge: true, maxAliasCount: -1 };
+  expect(parse(text, { ...options, version: '1.1' })).toEqual(parse(text, options));
+});

@@ -95,7 +95,8 @@ export class YamlWriter implements DocumentWriter {
 }
 
 function textOf(value: Scalar): string {
-  if (typeof value !== 'string') return String(value);
+  // YAML 1.1 reads `1e-7` as a string, because it has no point.
+  if (typeof value !== 'string') return String(value).replace(/^(-?\d)e/, '$1.0e');
   if (PLAIN.test(value) && !RESERVED.test(value)) return value;
   // YAML understands all JSON escapes. But JSON does not escape some characters that YAML forbids or reads as line breaks.
   return JSON.stringify(value).replace(

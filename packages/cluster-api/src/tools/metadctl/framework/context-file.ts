@@ -84,8 +84,10 @@ export class ContextFile {
   async #change(edit: (document: Document) => void): Promise<void> {
     // This library keeps comments. Only the commands that change the file wait for it to load.
     const yaml = await import('yaml');
-    const parsed = yaml.parseDocument(this.#text);
-    const document = parsed.contents === null ? new yaml.Document({}) : parsed;
+    // Without quotes, a reader of YAML 1.1 would take a name such as `off` for a boolean.
+    const options = { compat: 'yaml-1.1' };
+    const parsed = yaml.parseDocument(this.#text, options);
+    const document = parsed.contents === null ? new yaml.Document({}, options) : parsed;
     edit(document);
     try {
       mkdirSync(dirname(this.path), { recursive: true });
