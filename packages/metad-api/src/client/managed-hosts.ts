@@ -149,6 +149,8 @@ export interface HostListOptions extends PageOptions {
   readonly network?: string | undefined;
   /** Only hosts that have this profile. */
   readonly profile?: string | undefined;
+  /** Only hosts of this tenant. A node of release 0.7.0 refuses it. */
+  readonly tenant?: string | undefined;
   readonly address?: string | undefined;
   readonly id?: string | undefined;
   readonly instanceId?: string | undefined;
@@ -217,9 +219,10 @@ export class ManagedHosts extends ManagedFileOwners<ManagedHost, HostSettings, H
     super(calls, {
       name: 'hosts',
       isItem: isHost,
-      filtersOf: ({ prefix, search, network, profile, address, id, instanceId, conditions }) => ({
+      filtersOf: ({ prefix, search, network, profile, tenant, address, id, instanceId, conditions }) => ({
         conditions: conditions ? 'true' : undefined,
         profile,
+        tenant,
         prefix,
         search,
         network,

@@ -2,6 +2,7 @@ import { ROOT } from '@metad/kv-store';
 import { allows } from '../credentials/credential.ts';
 import { badParameter, badRequest, type Problem } from '../http/problem.ts';
 import { findPathProblem, splitTarget } from '../http/target.ts';
+import { quote } from '../render/quote.ts';
 import type { Endpoint, PortContext } from '../routing/context.ts';
 import type { Endpoints } from '../routing/endpoints.ts';
 import { namesIn } from '../routing/schemas.ts';
@@ -14,9 +15,10 @@ const PRETTY = 'pretty';
  */
 const HOST_PARAMETERS = ['prefix', 'address', 'id', 'instance_id', 'data', 'take_over', 'text'];
 /**
- * No route refuses these parameters, because release 0.3.0 ignored them everywhere. They only select what a read shows.
+ * No route refuses these parameters, because an earlier release ignored them everywhere. They only select what a read
+ * shows.
  */
-const LATER_PARAMETERS = ['host', 'unknown', 'state', 'active', 'reach', 'profile'];
+const LATER_PARAMETERS = ['host', 'unknown', 'state', 'active', 'reach', 'profile', 'conditions'];
 /**
  * These parameters must not be empty, or an unset shell variable would select the wrong hosts. Other empty parameters
  * count as absent.
@@ -38,7 +40,7 @@ export function checkTarget(c: PortContext, endpoints: Endpoints): Problem | nul
   return (
     findPathProblem(below, c.get('port').limits) ??
     findEscape(sent, endpoint, endpoints) ??
-    findUnsupported(query, endpoint, endpoints)
+    checkParameters(c, query, endpoints)
   );
 }
 
@@ -57,31 +59,30 @@ function findEscape(target: string, { basePath }: Endpoint, endpoints: Endpoints
 }
 
 /**
- * Finds a parameter that this route does not have, but another one does. A client that sends such a parameter relies
- * on it: a DELETE that ignored `subs` (the children to delete) would delete too much. Parameters that no route has are
- * ignored.
+ * Refuses a parameter that this route does not have, but another one does. A client that sends such a parameter relies
+ * on it: a DELETE that ignored `subs` (the children to delete) would delete too much. Any other parameter that the route
+ * ignores gets a warning, because a refusal would break requests that used to work.
  */
-function findUnsupported(
+function checkParameters(
+  c: PortContext,
   query: URLSearchParams | null,
-  { declared, need, basePath }: Endpoint,
   endpoints: Endpoints,
 ): Problem | null {
+  const { declared, need, basePath } = c.get('endpoint');
   if (query === null || need === null || declared === undefined) return null;
-  const acceptedNames = [
-    ...LATER_PARAMETERS,
-    ...(declared.tags?.includes('hosts') ? [] : HOST_PARAMETERS),
-    ...namesIn(declared.request?.query),
-    ...(declared.parameters ?? []).map((one) => Object(one).name),
-  ];
-  const name = [...query.keys()].find(
-    (one) => one !== PRETTY && endpoints.hasParameter(one) && !acceptedNames.includes(one),
-  );
-  if (name !== undefined)
-    return badRequest(`${declared.method.toUpperCase()} ${basePath} has no parameter "${name}"`);
-  const empty = SELECTORS.find(
-    (one) => query.get(one) === '' && namesIn(declared.request?.query).includes(one),
-  );
-  return empty === undefined
-    ? null
-    : badParameter(empty, 'the value is empty; give one, or leave the parameter out');
+  const route = `${declared.method.toUpperCase()} ${basePath}`;
+  const own = namesIn(declared.request?.query);
+  const known = [PRETTY, ...own, ...(declared.parameters ?? []).map((one) => Object(one).name)];
+  const unknown = [...new Set(query.keys())].filter((one) => !known.includes(one));
+  const tolerated = [...LATER_PARAMETERS, ...(declared.tags?.includes('hosts') ? [] : HOST_PARAMETERS)];
+  const refused = unknown.find((one) => endpoints.hasParameter(one) && !tolerated.includes(one));
+  if (refused !== undefined) return badRequest(`${route} has no parameter "${refused}"`);
+  // Up to release 0.7.0, only `/v1/roster` had `tenant`, and took an empty one.
+  const selectors = basePath === '/v1/roster' ? SELECTORS : [...SELECTORS, 'tenant'];
+  const empty = selectors.find((one) => query.get(one) === '' && own.includes(one));
+  if (empty !== undefined)
+    return badParameter(empty, 'the value is empty; give one, or leave the parameter out');
+  if (unknown.length > 0)
+    c.set('queryWarning', `${route} ignores ${unknown.map(quote).join(', ')} in the query`);
+  return null;
 }

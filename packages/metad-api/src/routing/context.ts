@@ -83,6 +83,8 @@ export interface PortEnv {
      * through Hono, so the response needs no slow `Headers` object.
      */
     isPlain: boolean;
+    /** Names the parameters that the route ignores. `respond` adds it to the warnings. */
+    queryWarning?: string | undefined;
     /** Resolves when a streamed response has ended, to the status for the metrics. */
     streamed?: Promise<number> | undefined;
   };

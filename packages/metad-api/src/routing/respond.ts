@@ -4,6 +4,7 @@ import { REQUEST_ID_HEADER } from '../http/headers.ts';
 import { MAX_PAUSE_MS } from '../http/node-http.ts';
 import { type Problem, STATUS_OF } from '../http/problem.ts';
 import { FREE_BYTES } from '../http/transfers.ts';
+import { addWarning } from '../http/warning-list.ts';
 import { nextTurn } from '../steps.ts';
 import type { PortContext, Result } from './context.ts';
 
@@ -40,6 +41,8 @@ function responseOf(
   status: number,
   headers: Record<string, string>,
 ): Response {
+  const warning = c.get('queryWarning');
+  if (warning !== undefined) addWarning(headers, warning);
   if (!c.get('isPlain')) return c.newResponse(body, status as StatusCode, headers);
   headers[REQUEST_ID_HEADER] = c.get('exchange').requestId;
   return new Response(body, { status, headers });

@@ -16,6 +16,7 @@ import type { PageBody } from '../../client/managed-records.ts';
 import { findLack } from '../../credentials/permission.ts';
 import { hasVmNamed } from '../../delivery/gateways/conditions.ts';
 import type { VmLookup } from '../../delivery/gateways/vm-index.ts';
+import { readStep } from '../../delivery/states/host-scan.ts';
 import { isVmFoundBy } from '../../hosts/enrollment.ts';
 import { PROFILE } from '../../hosts/networks.ts';
 import type { Answer } from '../../http/answer.ts';
@@ -71,15 +72,12 @@ export const PAGE_QUERY = z.object({
     .optional(),
   ...READ_QUERY,
 });
+const TEXT = z.string().max(MAX_SEARCH_CHARACTERS, `expected at most ${MAX_SEARCH_CHARACTERS} characters`);
 const HOST_QUERY = PAGE_QUERY.extend({
   prefix: z.string().optional().describe('The start of the name'),
-  search: z
-    .string()
-    .max(MAX_SEARCH_CHARACTERS, `expected at most ${MAX_SEARCH_CHARACTERS} characters`)
-    .optional()
-    .describe(
-      "Any part of the name, an address, or an enrolled VM's name, UUID or default host name, in any case",
-    ),
+  search: TEXT.optional().describe(
+    "Any part of the name, an address, or an enrolled VM's name, UUID or default host name, in any case",
+  ),
   network: z.string().regex(NETWORK_NAME, EXPECTED_NETWORK).optional(),
   address: z
     .string()
@@ -89,6 +87,7 @@ const HOST_QUERY = PAGE_QUERY.extend({
     )
     .optional(),
   profile: PROFILE.optional(),
+  tenant: TEXT.optional(),
   id: z.string().optional(),
   instance_id: z.string().optional(),
   conditions: SWITCH.describe(
@@ -342,13 +341,16 @@ function* findClients(view: StateView, { macs }: Filter, page: RecordPage): Step
 
 /** Returns the names for a page of hosts. `search` has no index, so it goes through the hosts until the page is full. */
 function* findHosts(view: StateView, query: Filter, page: RecordPage, vms: VmLookup): Steps<string[]> {
-  const { search } = query;
-  if (search === undefined) return candidates(view, query, page);
+  const { search, tenant } = query;
+  const hasIndexedFilter =
+    (query.address ?? query.id ?? query.instance_id ?? query.network ?? query.profile) !== undefined;
+  if (search === undefined)
+    return tenant === undefined || hasIndexedFilter
+      ? candidates(view, query, page)
+      : yield* hostsOfTenant(view, tenant, page);
   const text = canonicalClient(search) ?? lowerAscii(search);
   // A MAC address without colons may also be a part of a name.
   const texts = [...new Set([text, clientInAnySpelling(search) ?? text])];
-  const hasIndexedFilter =
-    (query.address ?? query.id ?? query.instance_id ?? query.network ?? query.profile) !== undefined;
   const registry = view.registry();
   const found: string[] = [];
   for (let { after } = page; found.length < page.limit; yield) {
@@ -363,6 +365,19 @@ function* findHosts(view: StateView, query: Filter, page: RecordPage, vms: VmLoo
     const allowed = hasIndexedFilter && names.length > 0 ? new Set(candidates(view, query, step)) : null;
     found.push(...names.filter((name) => allowed?.has(name) ?? true));
     after = last;
+  }
+  return found.slice(0, page.limit);
+}
+
+/** Tenants have no index either. Without this search, a small tenant's list would be many empty pages. */
+function* hostsOfTenant(view: StateView, tenant: string, page: RecordPage): Steps<string[]> {
+  const found: string[] = [];
+  for (let { after = '' } = page; found.length < page.limit; yield) {
+    const step = readStep(view, after, { tenant });
+    if (step === null) break;
+    for (const [name, host] of step.hosts)
+      if (host.tenant === tenant && name.startsWith(page.prefix ?? '')) found.push(name);
+    after = step.last;
   }
   return found.slice(0, page.limit);
 }
@@ -386,13 +401,18 @@ function candidates(
   return network === undefined ? registry.names('host', page) : registry.hostsBy('member', network, page);
 }
 
-function matches(view: StateView, name: string, { id, instance_id, network, profile }: Filter): boolean {
-  if ((id ?? instance_id ?? network ?? profile) === undefined) return true;
+function matches(
+  view: StateView,
+  name: string,
+  { id, instance_id, network, profile, tenant }: Filter,
+): boolean {
+  if ((id ?? instance_id ?? network ?? profile ?? tenant) === undefined) return true;
   const registry = view.registry();
   const host = registry.host(name);
   return (
     host !== undefined &&
     (id ?? host.id) === host.id &&
+    (tenant ?? host.tenant) === host.tenant &&
     (instance_id === undefined || instance_id === registry.instanceIdOf(host)) &&
     (profile === undefined || host.profiles?.includes(profile) === true) &&
     (network === undefined || host.networks.includes(network))

@@ -4,8 +4,8 @@ import { ALLOW } from '@metad/kv-store/internal/host-model';
 import { canonicalRange } from '../../hosts/range.ts';
 import { addressOf } from '../../http/client-name.ts';
 import { advised } from '../../http/problem.ts';
+import { textOf, type Warning } from '../../http/warning-list.ts';
 import { quote } from '../../render/quote.ts';
-import { textOf, type Warning } from '../base/warning-list.ts';
 import { findLosingRules, type LosingRule } from './losing-rules.ts';
 
 const MAX_WARNINGS = 5;

@@ -1,10 +1,10 @@
 import type { Operations, StateView, Version } from '@metad/kv-store';
 import { type AccessChange, NEXT_GRANTS_LEVEL } from '@metad/kv-store/internal';
 import type { Identity } from '../../credentials/credential.ts';
+import type { Warning } from '../../http/warning-list.ts';
 import { finishWithin, inTurns, MAX_STEPS_AT_ONCE, StepMeter, type Steps } from '../../steps.ts';
 import type { ManageParts } from '../base/common.ts';
 import { isAdministrative } from '../base/permissions.ts';
-import type { Warning } from '../base/warning-list.ts';
 import { type BootChange, warningsOfBootedGuests } from '../hosts/booted-guests.ts';
 import { warningsOfFiles, warningsOfNewMacs } from '../hosts/file-warnings.ts';
 import { warningsOfSharedHosts } from '../hosts/shared-hosts.ts';

@@ -179,6 +179,23 @@ test('the pages of each filter and order have the hosts that match, each once', 
     expect((await node.manage('GET', `/v1/roster?${query}`)).status, query).toBe(400);
 });
 
+test.for(['/v1/hosts', '/v1/roster'])('%s filters by tenant and profile', async (route) => {
+  const node = await nodeWithRole();
+  await node.write('PUT', '/v1/profiles/web', {});
+  const hosts = Array.from({ length: 600 }, (_, at) => ({
+    put: `/v1/hosts/h${100 + at}`,
+    value: { addresses: [], tenant: at % 299 === 0 ? 'red' : 'blue', profiles: at % 2 === 0 ? ['web'] : [] },
+  }));
+  await node.write('POST', '/v1/batch', { do: hosts });
+  const page = (query: string) => node.get<RosterPage>(`${route}?tenant=red&${query}`);
+  const names = async (query: string) => (await page(query)).hosts.map(({ name }) => name);
+  expect(await names('limit=2')).toEqual(['h100', 'h399']);
+  expect(await names(`cursor=${(await page('limit=2')).cursor}`)).toEqual(['h698']);
+  expect(await names('profile=web&limit=600')).toEqual(['h100', 'h698']);
+  expect(await names('search=h39')).toEqual(['h399']);
+  expect((await node.manage('GET', '/v1/hosts?tenant=')).status).toBe(400);
+});
+
 test('a slow result is shared, rests in proportion, and is stood in for by the last one', async () => {
   const clock = Object.assign(new ManualClock(), { every: () => () => undefined });
   const makings: PromiseWithResolvers<string>[] = [];

@@ -1,6 +1,6 @@
-import type { ProblemDetails } from '../../client/problem-details.ts';
-import { WARNING_DETAILS_HEADER, WARNING_HEADER } from '../../http/headers.ts';
-import { advised, type MessageWithDetails } from '../../http/problem.ts';
+import type { ProblemDetails } from '../client/problem-details.ts';
+import { WARNING_DETAILS_HEADER, WARNING_HEADER } from './headers.ts';
+import { advised, type MessageWithDetails } from './problem.ts';
 
 // A response carries warnings in two lists of equal length: their texts, and their details.
 
@@ -39,6 +39,15 @@ export function warningHeaders(
   if (texts.length > MAX_BYTES.texts || details.length > MAX_BYTES.details)
     return warningHeaders(warnings, shownCount - 1);
   return { [WARNING_HEADER]: texts, ...(found !== null && { [WARNING_DETAILS_HEADER]: details }) };
+}
+
+/** Adds a last warning to the headers of a response, within the same limits. */
+export function addWarning(headers: Record<string, string>, warning: string): void {
+  const texts: string[] = JSON.parse(headers[WARNING_HEADER] ?? '[]');
+  const details = JSON.parse(headers[WARNING_DETAILS_HEADER] ?? '[]');
+  if (details.at(-1)?.remedy === 'listWarnings') return;
+  const earlier = texts.map((message, at) => ({ message, details: details[at] }));
+  Object.assign(headers, warningHeaders([...earlier, warning]));
 }
 
 function asciiJson(value: unknown): string {
