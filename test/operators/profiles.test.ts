@@ -235,6 +235,33 @@ test('a table sets profiles and values, and an empty cell sets nothing', async (
   expect(twice.output).toContain('two machines');
 });
 
+test('a heading that is no key of meta-data is named, and a plan shows the keys that change', async () => {
+  const site = await siteWithProfiles();
+  const apply = `apply ${fileOf(site, 'hosts.csv', 'name,Memory (MB),role,Rack Id,rack_id\nweb-1,512,front,r7,r8\n')} --dry-run --data-column none`;
+  expect(await site.run(`${apply} --meta-column MemoryMB --skip-invalid`)).toMatchObject({
+    code: 1,
+    output: expect.stringContaining(`hosts.csv:1: the heading "Memory (MB)" can't be a key of meta-data`),
+  });
+  expect((await site.run(`${apply} --meta-column RackId --meta-column rack_id`)).output).toContain(
+    '"Rack Id", "rack_id" would set the same key',
+  );
+  const valid = `${apply} --meta-column role --meta-column RackId`;
+  expect(await site.must(valid)).toMatch(/^~ file web-1\/meta-data .*; keys: rack_id$/m);
+  expect(JSON.parse(await site.must(`${valid} -o json`)).changes).toMatchObject([{ keys: ['rack_id'] }]);
+});
+
+test('an edit of many hosts gives each warning on tenants once', async () => {
+  const site = await Site.open();
+  await site.must('profile set web --tenant red');
+  for (let at = 10; at < 22; at++)
+    await site.node.write('PUT', `/v1/hosts/h${at}`, { addresses: [`10.0.0.${at}`], tenant: 'red' });
+  const others = 'likewise for 11 more: "h11", "h12", "h13", ...';
+  expect(warningsIn(await site.must('host edit --of-tenant red --tenant blue --profile web --yes'))).toEqual([
+    `the host "h10" exists (network default, tenant "red"); this lets the tenant "blue" read its data and boot files; ${others}`,
+    `"h10" has the tenant "blue", but reads the profile "web" of the tenant "red"; ${others}`,
+  ]);
+});
+
 test('--skip-invalid leaves out a row whose profile is neither in the cluster nor in the files', async () => {
   const site = await siteWithProfiles();
   const rows = 'name,ip,profiles,zone\na,10.0.1.1,web,x\nb,10.0.1.2,"base,wbe",y\nc,10.0.1.3,new,z\n';

@@ -32,6 +32,8 @@ export interface Difference {
   readonly member?: { readonly name: string; readonly record: string };
   /** For the kind `file`. */
   readonly file?: { readonly host: string; readonly name: string };
+  /** For a planned `meta-data`: the keys that change. Their values may be secret. */
+  readonly keys?: readonly string[];
 }
 
 /** This lists the harmless kinds, so that a new kind is secret until somebody decides otherwise. */

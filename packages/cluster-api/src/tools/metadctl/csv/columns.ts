@@ -1,6 +1,8 @@
 import { canonicalPath } from '@metad/kv-store';
 import { FileError } from '../../../common/files/file-error.ts';
+import { reasonOf } from '../../../common/process/reason.ts';
 import { isHostName } from '../framework/argument-parsers.ts';
+import { parseMetaKey } from '../framework/meta-values.ts';
 import { addressTexts, cellText, hasAddress, keyOf, LABEL_COLUMN, withoutPrefixLength } from './cells.ts';
 
 // `metadctl apply` reads CSV tables of hosts from many tools, each with its own headings. This file decides which
@@ -204,12 +206,28 @@ class ColumnChooser {
       this.#fail(
         `the column ${JSON.stringify(invalidKey)} can't be a path; use names such as zone or disk/size`,
       );
+    this.#checkMetaKeys(meta);
     const others = (address_column ?? data_column) ? [] : candidatesIn(this.#headings, {}).addresses;
     const addressLike = others.filter((at) => data.includes(at) && this.#hasOtherAddresses(at, addresses));
     const settingLike = data_column === undefined ? this.#findSettingLike(data) : [];
     const secretLike = data_column === undefined ? data.filter((at) => this.#isSecretLike(at)) : [];
     const roles = { name, prefixes, addresses, macs, tenant, network, cloudInit, profiles, meta, data };
     return { ...roles, addressLike, settingLike, secretLike };
+  }
+
+  #checkMetaKeys(meta: readonly number[]): void {
+    const filled = meta.filter((at) => this.#rows.some((row) => textAt(row, at) !== ''));
+    for (const [key, columns] of Map.groupBy(new Set(filled), (at) => metaKeyOf(this.#headings[at] ?? ''))) {
+      if (columns.length > 1)
+        this.#fail(`${this.#list(columns)} would set the same key of meta-data; rename one`);
+      try {
+        parseMetaKey(key);
+      } catch (error) {
+        this.#fail(
+          `the heading ${this.#list(columns)} can't be a key of meta-data; rename it. ${reasonOf(error)}`,
+        );
+      }
+    }
   }
 
   #isSecretLike(at: number): boolean {
@@ -347,6 +365,10 @@ class ColumnChooser {
   #fail(cause: string): never {
     throw new FileError(`${this.#where}: ${cause}`);
   }
+}
+
+export function metaKeyOf(heading: string): string {
+  return keyOf(heading).replaceAll(' ', '_');
 }
 
 export function textAt({ cells }: Row, at: number): string {

@@ -2,13 +2,13 @@ import { existsSync, realpathSync } from 'node:fs';
 import { dirname, join, resolve, sep } from 'node:path';
 import { InvalidArgumentError } from 'commander';
 import { reasonOf } from '../../../common/process/reason.ts';
-import { DITTO, keyOf } from '../csv/cells.ts';
-import { textAt } from '../csv/columns.ts';
+import { DITTO } from '../csv/cells.ts';
+import { metaKeyOf, textAt } from '../csv/columns.ts';
 import { fixNetwork, type NamedRow } from '../csv/row-names.ts';
 import { parseNetwork, parseProfiles } from '../framework/argument-parsers.ts';
 import { type BootFiles, readBootFiles } from '../framework/boot-files.ts';
 import { CommandError } from '../framework/command-error.ts';
-import { type MetaValues, parseMetaKey } from '../framework/meta-values.ts';
+import type { MetaValues } from '../framework/meta-values.ts';
 import { parseName } from './read-sections.ts';
 import { HOST_SETTINGS } from './setting-schemas.ts';
 
@@ -61,8 +61,7 @@ export class RowSettingsReader {
     const meta = new Map<string, string>();
     for (const at of row.columns.meta) {
       const value = parse(parseMetaValue, textAt(row, at));
-      const key = keyOf(row.header.cells[at] ?? '').replaceAll(' ', '_');
-      if (value !== undefined) meta.set(parseName(parseMetaKey, key, where), value);
+      if (value !== undefined) meta.set(metaKeyOf(row.header.cells[at] ?? ''), value);
     }
     return {
       meta,

@@ -11,7 +11,10 @@ const CONTEXT_CHARACTERS = 20;
 /** Formats differences as lines. If there are more than `max`, one line tells how many are left out, and where. */
 export function formatDifferences(all: readonly Difference[], max = Number.POSITIVE_INFINITY): string {
   const shown = all.length > max ? all.slice(0, Math.max(0, max - 1)) : all;
-  const rows = shown.map((one) => [`${signOf(one)} ${printable(one.place)}`, describe(one)]);
+  const rows = shown.map((one) => [
+    `${signOf(one)} ${printable(one.place)}`,
+    describe(one) + describeKeys(one),
+  ]);
   const lines = shown.length === 0 ? [] : formatTable(rows).split('\n');
   const coloured = lines.map((line) => styleText(COLOURS[line.charAt(0)] ?? 'reset', line.trimEnd()));
   const left = all.slice(shown.length);
@@ -24,8 +27,10 @@ export function formatDifferences(all: readonly Difference[], max = Number.POSIT
  * The differences as `-o json` and `-o yaml` print them. `place` is a path of the data, or a label such as
  * `host web-1`.
  */
-export function printedChanges(all: readonly Difference[]): Pick<Difference, 'place' | 'from' | 'to'>[] {
-  return all.map(({ place, from, to }) => ({ place, from, to }));
+export function printedChanges(
+  all: readonly Difference[],
+): Pick<Difference, 'place' | 'from' | 'to' | 'keys'>[] {
+  return all.map(({ place, from, to, keys }) => ({ place, from, to, ...(keys && { keys }) }));
 }
 
 const COLOURS: Readonly<Record<string, 'green' | 'red' | 'yellow'>> = {
@@ -37,6 +42,10 @@ const COLOURS: Readonly<Record<string, 'green' | 'red' | 'yellow'>> = {
 function describe({ from, to }: Difference): string {
   if (from === null) return to === undefined ? '' : contentText(to);
   return to === null ? contentText(from) : withoutEqualStart(from, to).map(contentText).join(' → ');
+}
+
+function describeKeys({ keys = [] }: Difference): string {
+  return keys.length === 0 ? '' : `; keys: ${contentText(keys.join(', '))}`;
 }
 
 /** Drops the common start of two long texts that differ only late. Otherwise they would look the same after the cut. */

@@ -43,6 +43,18 @@ export function withMetaValues(host: string, file: Uint8Array, values: MetaValue
   return bytes;
 }
 
+/** Returns the top-level keys in which two meta-data differ. An absent or invalid file has no keys. */
+export function changedMetaKeys(before: Uint8Array | undefined, after: Uint8Array | undefined): string[] {
+  const fieldsOf = (file: Uint8Array | undefined): ReadonlyMap<string, unknown> => {
+    const read = readMetaData(Buffer.from(file ?? []));
+    return read.type === 'ok' ? read.value.fields : new Map();
+  };
+  const [from, to] = [fieldsOf(before), fieldsOf(after)];
+  return [...new Set([...from.keys(), ...to.keys()])].filter(
+    (key) => !isDeepStrictEqual(from.get(key), to.get(key)),
+  );
+}
+
 function withValue(text: string, key: string, value: string): string {
   const { contents } = parseDocument(text, { schema: 'failsafe', uniqueKeys: false });
   const map = isMap(contents) ? contents : null;

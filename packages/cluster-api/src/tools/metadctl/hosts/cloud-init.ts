@@ -16,7 +16,7 @@ import { CommandError, EXIT } from '../framework/command-error.ts';
 import { parseContent } from '../framework/document-file.ts';
 import { needsUpgrade } from '../framework/feature-level.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
-import { type MetaValues, withMetaValues } from '../framework/meta-values.ts';
+import { changedMetaKeys, type MetaValues, withMetaValues } from '../framework/meta-values.ts';
 import { leavesOf } from '../framework/output.ts';
 
 // Plans the write of the boot files, such as user-data, for `--cloud-init` of `host add` and `host edit`.
@@ -160,9 +160,10 @@ export function planBootFiles(
     { base64: Buffer.from(bytes).toString('base64') },
   ]);
   return {
-    differences: differencesBetween(summaries(stored), summaries(files), (file) =>
-      bootFileSubject(name, file),
-    ),
+    differences: differencesBetween(summaries(stored), summaries(files), (file) => ({
+      ...bootFileSubject(name, file),
+      ...(file === 'meta-data' && { keys: changedMetaKeys(stored.get(file), files.get(file)) }),
+    })),
     warnings: [],
     cloudInit: Object.fromEntries(encoded),
     files,
