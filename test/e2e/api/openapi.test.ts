@@ -94,6 +94,7 @@ const EXAMPLES: Readonly<Record<'manage' | 'cluster', Readonly<Record<string, re
     'GET /v1/rollout/{version}': [{ at: '2?state=idle,behind&active=60' }, { at: '999', status: 410 }],
     'GET /v1/history': [{ at: '?limit=3' }],
     'GET /v1/history/{path}': [{ at: 'a' }],
+    'GET /v1/changes': [{ at: '?from=1' }, { at: '?from=999999', status: 410 }],
     'GET /v1/diff': [{ at: '?from=1' }, { at: '?from=2&to=1', status: 400 }],
     'POST /v1/batch-preview': [
       { at: '?reach=true', body: { do: [{ put: '/v1/hosts/tried', value: { addresses: [] } }] } },
@@ -177,8 +178,15 @@ const EXAMPLES: Readonly<Record<'manage' | 'cluster', Readonly<Record<string, re
     ],
     'DELETE /v1/credentials/{name}': [{ at: 'ci', status: 404 }],
     'PUT /v1/gateways/{name}': [
-      { at: 'hv1', body: { networks: ['red'], publicKey: GATEWAY_KEY, expires: '90d' } },
+      {
+        at: 'hv1',
+        body: { managedBridges: ['br*'], networks: ['red'], publicKey: GATEWAY_KEY, expires: '90d' },
+      },
       { at: 'hv1', body: { networks: [], publicKey: GATEWAY_KEY }, status: 400 },
+    ],
+    'PATCH /v1/gateways': [
+      { body: { gateways: 'all', add: [{ network: 'blue', bridge: 'br0', vlan: 20 }] } },
+      { body: { gateways: ['hv2'] }, status: 404 },
     ],
     'GET /v1/gateways': [{}],
     'PUT /v1/gateway-status/{name}': [
