@@ -276,7 +276,7 @@ components:
         session:
           type: string
           enum:
-            - off
+            - "off"
             - reported
             - required
         merge:
@@ -528,7 +528,7 @@ components:
         session:
           type: string
           enum:
-            - off
+            - "off"
             - reported
             - required
         merge:
@@ -683,7 +683,7 @@ components:
             - string
             - "null"
           enum:
-            - off
+            - "off"
             - reported
             - required
             - null
@@ -788,7 +788,7 @@ components:
             - string
             - "null"
           enum:
-            - off
+            - "off"
             - reported
             - required
             - null
@@ -1093,7 +1093,7 @@ components:
               session:
                 type: string
                 enum:
-                  - off
+                  - "off"
                   - reported
                   - required
               merge:
@@ -2429,7 +2429,7 @@ components:
             - string
             - "null"
           enum:
-            - off
+            - "off"
             - reported
             - required
             - null
@@ -2515,7 +2515,7 @@ components:
         default:
           type: string
           enum:
-            - off
+            - "off"
             - reported
             - required
         clients:
@@ -2523,7 +2523,7 @@ components:
           additionalProperties:
             type: string
             enum:
-              - off
+              - "off"
               - reported
               - required
         withoutToken:
@@ -9153,6 +9153,12 @@ paths:
           in: query
         - schema:
             type: string
+            maxLength: 1024
+          required: false
+          name: tenant
+          in: query
+        - schema:
+            type: string
           required: false
           name: id
           in: query
@@ -14400,7 +14406,7 @@ paths:
                     - string
                     - "null"
                   enum:
-                    - off
+                    - "off"
                     - reported
                     - required
                     - null
@@ -14601,7 +14607,7 @@ paths:
                     - string
                     - "null"
                   enum:
-                    - off
+                    - "off"
                     - reported
                     - required
                     - null
@@ -14946,7 +14952,7 @@ paths:
                     - string
                     - "null"
                   enum:
-                    - off
+                    - "off"
                     - reported
                     - required
                     - null
@@ -15164,7 +15170,7 @@ paths:
                     - string
                     - "null"
                   enum:
-                    - off
+                    - "off"
                     - reported
                     - required
                     - null
@@ -16041,7 +16047,7 @@ paths:
                             - up
                             - refused
                             - silent
-                            - off
+                            - "off"
                             - new
                             - unknown
                         problems:
@@ -16236,7 +16242,7 @@ paths:
                             - up
                             - refused
                             - silent
-                            - off
+                            - "off"
                             - new
                             - unknown
                         problems:
@@ -16500,7 +16506,7 @@ paths:
                       - up
                       - refused
                       - silent
-                      - off
+                      - "off"
                       - new
                       - unknown
                   problems:
@@ -16697,7 +16703,7 @@ paths:
                       - up
                       - refused
                       - silent
-                      - off
+                      - "off"
                       - new
                       - unknown
                   problems:
@@ -16953,10 +16959,10 @@ paths:
             schema:
               type: object
               properties:
-                off:
+                "off":
                   type: boolean
               required:
-                - off
+                - "off"
               additionalProperties: false
       responses:
         "200":
@@ -17150,7 +17156,7 @@ paths:
                 default:
                   type: string
                   enum:
-                    - off
+                    - "off"
                     - reported
                     - required
                   description: The mode of clients that have none in "clients", from their host or from their network
@@ -17161,7 +17167,7 @@ paths:
                       - string
                       - "null"
                     enum:
-                      - off
+                      - "off"
                       - reported
                       - required
                       - null
@@ -17283,7 +17289,7 @@ paths:
                 default:
                   type: string
                   enum:
-                    - off
+                    - "off"
                     - reported
                     - required
                   description: The mode of clients that have none in "clients", from their host or from their network
@@ -17294,7 +17300,7 @@ paths:
                       - string
                       - "null"
                     enum:
-                      - off
+                      - "off"
                       - reported
                       - required
                       - null
