@@ -37,6 +37,8 @@ export class ModelGuests {
   readonly #truths = new Map<number, Truth>();
   /** By version, client and path. Undefined if the request was refused. */
   readonly #access = new Map<string, string | undefined>();
+  /** Each version and client at which a registered host had the address. */
+  readonly #registered = new Set<string>();
   readonly #waits = new Set<Got>();
   readonly #lives = new Map<string, { readonly kind: string; readonly guest: string }>();
 
@@ -113,14 +115,23 @@ export class ModelGuests {
     const [before, after] = [version - 1, version].map((one) => this.#access.get(`${one} ${client} ${at}`));
     // Without a session token there is no envelope, so a lock-out can't be ruled out.
     if (before === undefined || after === undefined) return true;
-    // The loss of its host counts even for a guest whose rules allowed nothing here.
-    if (before === 'forbidden') return after === 'none' || after === 'range';
+    // A guest whose rules allowed nothing here can lose only its host. The loss of such rules is no lock-out.
+    if (before === 'forbidden')
+      return (
+        this.#registered.has(`${version - 1} ${client}`) &&
+        !this.#registered.has(`${version} ${client}`) &&
+        (after === 'none' || after === 'range')
+      );
     return (before === 'own' || before === 'range') && after !== before && after !== 'own';
   }
 
   /** Call it after `observe`, if `isLockedOutBy` is needed. */
   async observeAccess(): Promise<void> {
     for (const client of this.#clients) {
+      this.#node.replica.state.read((view) => {
+        const host = view.registry().host(view.registry().binding(client)?.host ?? '');
+        if (host?.isRegistered) this.#registered.add(`${view.version()} ${client}`);
+      });
       for (const path of ACCESS_ROOTS) {
         const response = await askMetadata(this.#probe, `${path}?envelope=true`, sentBy(client));
         const isRefused = response.status === 401;
