@@ -99,6 +99,12 @@ export class Hypervisor {
     await waitUntil(() => this.run(`: < /dev/tcp/127.0.0.1/${ports.at(-1)}`), 'the tunnel');
   }
 
+  /** Gives the machine an /etc of its own, with the empty folder /etc/pve/nodes/pve/qemu-server. */
+  async imitateProxmox(): Promise<void> {
+    await this.run(`cp -a /etc /run; rm -rf /run/etc/{pve,libvirt}
+      mkdir -p /run/etc/pve/nodes/pve/qemu-server; mount --bind /run/etc /etc`);
+  }
+
   /** The arguments of `nsenter` that run a program on the hypervisor. */
   enter(...command: readonly string[]): string[] {
     const folder = `/proc/${this.#init.pid}/ns`;

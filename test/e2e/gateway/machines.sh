@@ -11,11 +11,11 @@ plug() {
   printf '%s\n' 'link set eth0 up' "address add $5/24 dev eth0" 'route add default dev eth0' | ip -n $1 -batch -
 }
 
-# define NAME TAP MAC [ELEMENTS]: writes the status file of a running domain, as libvirt does.
+# define NAME TAP MAC [ELEMENTS [DEVICES]]: writes the status file of a running domain, as libvirt does.
 define() {
   mkdir -p /run/libvirt/qemu
   cat > /run/libvirt/qemu/$1.xml.new << END
-<domstatus state='running' pid='1'><domain type='kvm'><name>$1</name>${4-}<devices>
+<domstatus state='running' pid='1'><domain type='kvm'><name>$1</name>${4-}<devices>${5-}
   <interface type='bridge'><mac address='$3'/><target dev='$2'/></interface>
 </devices></domain></domstatus>
 END

@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import type { RebootState } from '@metad/metad-api/client';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { SEED } from '../../effort.ts';
@@ -11,11 +12,14 @@ import { Hypervisor, MANAGE, whyNoHypervisor } from './hypervisor.ts';
 
 // Two tenants have VMs with the same MAC addresses. The node's word on each VM is compared with what its guest really gets
 // through the gateway, by cloud-init's rule. test/system/reboots.ts checks that rule with cloud-init itself.
+// One tenant uses libvirt, and the other Proxmox. Their VMs gain and lose cloud-init drives.
 
 const VMS = ['lan', 'blue'].flatMap((network, bridge) =>
   [1, 2, 3].map((n) => ({
     name: `${network}-${n}`,
     network,
+    id: 100 + n,
+    tap: network === 'lan' ? `lan-${n}` : `tap${100 + n}i0`,
     bridge: `br${bridge}`,
     mac: `52:54:00:00:00:0${n}`,
   })),
@@ -28,8 +32,20 @@ const FIRMWARE = fc.record({
   serial: fc.constantFrom('1', '2', '3', 'ds=nocloud;s=http://169.254.169.254/nocloud/'),
 });
 const INSTANCE_ID = fc.constantFrom('i-1', ...UUIDS, ...UUIDS.map((uuid) => uuid.toUpperCase()));
+const GENERATED = 'ide2: local:vm-100-cloudinit,media=cdrom';
+/** Proxmox's settings for each drive. With libvirt, each is an ISO. */
+const DRIVES = {
+  none: 'ide2: none,media=cdrom',
+  plain: GENERATED,
+  snippet: `${GENERATED}\ncicustom: vendor=local:snippets/metad.py`,
+  unknown: `${GENERATED}\ncicustom: user=local:snippets/own.yaml`,
+};
+const DRIVE = fc.constantFrom('none', 'none', 'none', 'plain', 'snippet', 'unknown');
 const ROUND = fc.record({
-  vms: fc.array(fc.record({ firmware: FIRMWARE, instanceId: INSTANCE_ID }), { minLength: 6, maxLength: 6 }),
+  vms: fc.array(fc.record({ firmware: FIRMWARE, drive: DRIVE, instanceId: INSTANCE_ID }), {
+    minLength: 6,
+    maxLength: 6,
+  }),
   event: fc.constantFrom('none', 'undo', 'restart'),
 });
 
@@ -44,12 +60,44 @@ async function hostsThatAre(state: string): Promise<string[]> {
   return hosts.map(({ name }: { name: string }) => name);
 }
 
+type Vm = (typeof VMS)[number] &
+  Record<'uuid' | 'product' | 'serial', string> & { drive: keyof typeof DRIVES };
+
+function defineInLibvirt({ name, tap, mac, uuid, product, serial, drive }: Vm): Promise<string> {
+  const disk = `<disk device='cdrom'>${drive === 'none' ? '' : "<source file='/a.iso'/>"}</disk>`;
+  return run(`define ${name} ${tap} ${mac} "<uuid>${uuid}</uuid><os><smbios mode='sysinfo'/></os><sysinfo><system>
+    <entry name='product'>${product}</entry><entry name='serial'>${serial}</entry></system></sysinfo>" "${disk}"`);
+}
+
+/** Such settings take effect at a start, so the VM gets a new tap. */
+function restartInProxmox({ name, id, tap, bridge, mac, uuid, product, serial, drive }: Vm): Promise<string> {
+  const smbios = `base64=1,uuid=${uuid},product=${btoa(product)},serial=${btoa(serial)}`;
+  return run(`destroy ${name} ${tap}
+    printf '%s\\n' 'net0: virtio=${mac},bridge=${bridge}' 'smbios1: ${smbios}' '${DRIVES[drive]}' > /etc/pve/nodes/pve/qemu-server/${id}.conf
+    plug ${name} ${bridge} ${tap} ${mac} 10.0.0.5`);
+}
+
+function reportedDrive({ drive, network, serial }: Vm) {
+  if (drive === 'none') return undefined;
+  return network === 'lan' || serial.includes('nocloud') ? 'unknown' : drive;
+}
+
+/** `instanceId` is the one that the guest gets. */
+function verdictOn(vm: Vm, instanceId: string): RebootState {
+  if (vm.serial.includes('nocloud')) return 'at-risk';
+  if (vm.product === 'OpenStack Nova' && instanceId.toLowerCase() === vm.uuid) return 'safe';
+  if (vm.drive === 'none') return 'at-risk';
+  return reportedDrive(vm) === 'unknown' ? 'unknown' : 'safe';
+}
+
 describe('reboots behind a gateway', skipFor(whyNoHypervisor()), () => {
   beforeAll(async () => {
     folder = mkdtempSync(join(tmpdir(), 'metad-gateway-'));
     hypervisor = await Hypervisor.start(folder, ['lan=br0', 'blue=br1']);
     await run('for bridge in br0 br1; do ip link add $bridge up type bridge; done');
-    for (const { name, bridge, mac } of VMS) await run(`boot ${name} ${bridge} ${name} ${mac} 10.0.0.5`);
+    await hypervisor.imitateProxmox();
+    for (const { name, network, bridge, tap, mac } of VMS)
+      await run(`${network === 'lan' ? 'boot' : 'plug'} ${name} ${bridge} ${tap} ${mac} 10.0.0.5`);
     await hypervisor.startService('run');
   }, GO_LIMIT_MS);
 
@@ -73,10 +121,10 @@ describe('reboots behind a gateway', skipFor(whyNoHypervisor()), () => {
     await waitUntil(() => run('grep -x "#!/bin/sh" /run/user-data'), 'its user-data');
   });
 
-  test('a VM is safe exactly if its guest gets its UUID from OpenStack', async () => {
-    const counts = { safe: 0, 'at-risk': 0 };
+  test('a VM is safe exactly if its guest gets its UUID from OpenStack, or boots from a known drive', async () => {
+    const seen = new Set<RebootState>();
     for (const [round, { vms, event }] of fc.sample(ROUND, { seed: SEED, numRuns: 5 }).entries()) {
-      const firmwares = VMS.map((vm, at) => ({ ...vm, ...vms[at]?.firmware }));
+      const defined = vms.map(({ firmware, drive }, at) => ({ ...VMS[at], ...firmware, drive }) as Vm);
       const edits = VMS.map(({ name }, at) => ({
         patch: `/v1/hosts/${name}`,
         value: { instanceId: vms[at]?.instanceId },
@@ -85,36 +133,37 @@ describe('reboots behind a gateway', skipFor(whyNoHypervisor()), () => {
         'batch',
         `-o /dev/null -w '%header{x-metad-version}' -d '${JSON.stringify({ do: edits })}'`,
       );
-      for (const { name, mac, uuid, product, serial } of firmwares)
-        await run(`define ${name} ${name} ${mac} "<uuid>${uuid}</uuid><os><smbios mode='sysinfo'/></os><sysinfo><system>
-          <entry name='product'>${product}</entry><entry name='serial'>${serial}</entry></system></sysinfo>"`);
+      for (const vm of defined) await (vm.network === 'lan' ? defineInLibvirt : restartInProxmox)(vm);
       if (event === 'undo') await manage('undo', `-d '{"version": ${version}}'`);
       if (event === 'restart') {
         await hypervisor.stopService('run');
         await hypervisor.startService('run');
       }
 
-      const expected = { safe: [] as string[], 'at-risk': [] as string[] };
-      for (const { name, uuid, product, serial } of firmwares) {
-        const fetch = `on ${name} curl -sf -m 5 http://169.254.169.254/openstack/latest/meta_data.json`;
-        const got = JSON.parse(await waitUntil(() => run(fetch), 'its meta-data')).uuid;
-        const trustsDisk =
-          product === 'OpenStack Nova' && !serial?.includes('nocloud') && got.toLowerCase() === uuid;
-        expected[trustsDisk ? 'safe' : 'at-risk'].push(name);
+      const expected: Record<RebootState, string[]> = { safe: [], 'at-risk': [], unknown: [] };
+      for (const vm of defined) {
+        const fetch = `on ${vm.name} curl -sf -m 5 http://169.254.169.254/openstack/latest/meta_data.json`;
+        const verdict = verdictOn(vm, JSON.parse(await waitUntil(() => run(fetch), 'its meta-data')).uuid);
+        expected[verdict].push(vm.name);
+        seen.add(verdict);
       }
-      for (const state of ['safe', 'at-risk'] as const) {
-        counts[state] += expected[state].length;
-        await waitUntil(async () => {
-          expect(await hostsThatAre(state)).toEqual(expected[state].toSorted());
-          return true;
-        }, `the hosts that are ${state} in round ${round}`);
-      }
+      await waitUntil(async () => {
+        for (const [state, names] of Object.entries(expected))
+          expect(await hostsThatAre(state), state).toEqual(names.toSorted());
+        const nics: { host: string; drive?: string }[] = JSON.parse(await manage('gateway-status/hv1')).nics;
+        const drives = new Map(nics.map(({ host, drive }) => [host, drive]));
+        expect(drives).toEqual(new Map(defined.map((vm) => [vm.name, reportedDrive(vm)])));
+        return true;
+      }, `the verdicts and drives of round ${round}`);
     }
-    expect(Math.min(...Object.values(counts))).toBeGreaterThan(0);
+    expect(seen).toEqual(new Set(['safe', 'at-risk', 'unknown']));
   });
 
   test('a VM that stops is unknown', async () => {
-    await run('destroy blue-2 blue-2');
-    await waitUntil(async () => String(await hostsThatAre('unknown')) === 'blue-2', 'the next report');
+    const before = await hostsThatAre('unknown');
+    const { name, tap } = VMS.find((vm) => !before.includes(vm.name)) ?? {};
+    await run(`destroy ${name} ${tap}`);
+    const after = String([...before, name].sort());
+    await waitUntil(async () => String(await hostsThatAre('unknown')) === after, 'the next report');
   });
 });
