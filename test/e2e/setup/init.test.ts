@@ -61,6 +61,21 @@ test('init writes nothing if a machine is not ready', NEEDS_ROOT, async () => {
   expect(await lab.ok(OPERATOR, 'ls -A')).toBe('metad.deb\nold.deb\n');
 });
 
+test('a new node on Proxmox leaves port 80 free, unless the operator chooses it', LONG, async () => {
+  const machines = [...NODES, '10.0.0.4'];
+  const lab = await Lab.open(...machines);
+  const init = 'metadctl init 10.0.0.1 10.0.0.2 --ssh root';
+  for (const machine of machines.slice(1)) await lab.ok(machine, 'mkdir /etc/pve');
+  expect((await lab.ok(OPERATOR, init)).match(/\S+(?=: the metadata port is :8080)/g)).toEqual(['10.0.0.2']);
+  // This node has port 80 already, like one of release 0.7.0.
+  await lab.ok('10.0.0.1', 'mkdir /etc/pve');
+  expect(await lab.ok(OPERATOR, init)).not.toMatch(/8080|differs/);
+  await lab.ok(OPERATOR, 'metadctl cluster add-learner 10.0.0.3');
+  await lab.ok(OPERATOR, 'metadctl init --add 10.0.0.4 --ssh root --listen :80');
+  const ports = machines.map((one) => /^listen: "(.*)"/m.exec(lab.read(one, 'etc/metad/metad.yaml'))?.[1]);
+  expect(ports).toEqual([undefined, ':8080', ':8080', ':80']);
+});
+
 test('init completes after a crash at each of its steps, here or on a machine', LONG, async () => {
   const lab = await Lab.open();
   const steps = await lab.despiteCrashes(OPERATOR, `${INIT} --ssh root --package metad.deb`, /./);

@@ -74,7 +74,7 @@ After a failure, run it again.`;
 function listenOption(): Option {
   return new Option(
     '--listen <:port>',
-    'Metadata port of new nodes. Default: :80, but :8080 for setup on Proxmox',
+    'Metadata port of new nodes. Default: :80, but :8080 on Proxmox',
   ).argParser((raw) => {
     const address = parseAddress(raw);
     if (address !== null && (address.host === null || isLoopback(address))) return formatAddress(address);

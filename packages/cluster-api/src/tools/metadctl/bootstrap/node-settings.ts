@@ -136,3 +136,14 @@ export function addressIn(settings: Settings): string | null {
 export function hostOf(settings: Settings, name: string): string | null {
   return parseAddress(String(settings.get(name)))?.host ?? null;
 }
+
+// A new node on Proxmox leaves port 80 free. Proxmox binds it only while it renews its certificate, so the check for a busy
+// port would pass.
+
+export const PROXMOX_FOLDER = '/etc/pve';
+const PROXMOX_LISTEN = ':8080';
+export const PROXMOX_NOTE = `the metadata port is ${PROXMOX_LISTEN}, because Proxmox needs port 80 for ACME`;
+
+export function withProxmoxPort(settings: string): string {
+  return withSettings(settings, { listen: `"${PROXMOX_LISTEN}"` });
+}

@@ -1,4 +1,3 @@
-import { existsSync } from 'node:fs';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import type { ProgramOptions } from '../framework/manage-command.ts';
 import { enrollmentSteps } from '../gateways/add-gateway.ts';
@@ -19,8 +18,6 @@ import {
   installNode,
   refuseUsedMachine,
 } from './this-machine.ts';
-
-const LISTEN_ON_PROXMOX = ':8080';
 
 export interface SetupFlags {
   readonly dry_run?: true;
@@ -62,7 +59,7 @@ export async function setup(
 
 /** Does what `init` does, for a cluster of only this machine. So the node has TLS and tokens, and `init --add` can grow it. */
 async function setUpAlone(flags: SetupFlags, options: ProgramOptions): Promise<void> {
-  const { bridge, network = 'lan' } = flags;
+  const { bridge, listen, network = 'lan' } = flags;
   const { print } = options;
   const signal = options.interruption();
   await expectPackage(signal);
@@ -72,10 +69,6 @@ async function setUpAlone(flags: SetupFlags, options: ProgramOptions): Promise<v
   const record = readRecord(keys.path);
   if (record === null) refuseUsedMachine();
   const address = flags.address ?? record?.nodes[0]?.address ?? findOwnAddress(bridge);
-  // Proxmox binds port 80 only while it renews its certificate, so the check for a busy port would pass.
-  const sparesPort = record === null && flags.listen === undefined && existsSync('/etc/pve');
-  const listen = sparesPort ? LISTEN_ON_PROXMOX : flags.listen;
-  if (sparesPort) print(`the metadata port is ${listen}, because Proxmox needs port 80 for ACME`);
   const installer: Installer = {
     prepare: () => expectOwnAddress(address),
     check: (node, file) => checkMachine(file, signal, keys.fileOf(node)),

@@ -14,10 +14,13 @@ import {
   DATA_DIR,
   idIn,
   isSample,
+  PROXMOX_FOLDER,
+  PROXMOX_NOTE,
   SETTINGS_DIR,
   SETTINGS_FILE,
   type Settings,
   settingsIn,
+  withProxmoxPort,
 } from './node-settings.ts';
 import { run, runOrFail } from './run-program.ts';
 
@@ -63,7 +66,7 @@ export async function checkMachine(file: NodeFile, signal: AbortSignal, name: st
       `this machine is node ${idIn(present)} of the cluster, but the file is for node ${idIn(wanted)}`,
     );
   if (await isActive(signal)) return;
-  const settings = present ?? wanted;
+  const settings = present ?? settingsIn(ownSettings(file), name);
   for (const port of ['listen_cluster', 'listen_manage', 'listen'] as const) {
     const address = addressIn(settings, port);
     const fault = address && (await findListenFault(address));
@@ -84,14 +87,16 @@ export async function installNode(
   const owner = { uid: await idOfMetad('-u', signal), gid: await idOfMetad('-g', signal) };
   for (const [name, text] of Object.entries({ 'cluster-token': '', ...file.files }))
     writeIfMissing(join(SETTINGS_DIR, name), text, { mode: name.endsWith('.crt') ? 0o644 : 0o600, owner });
+  const own = ownSettings(file);
   if (presentSettings() === null) {
+    if (own !== file.settings) print(PROXMOX_NOTE);
     const draft = `${SETTINGS_FILE}.new`;
     rmSync(draft, { force: true });
-    writeIfMissing(draft, file.settings, { mode: 0o640, owner: { ...owner, uid: 0 } });
+    writeIfMissing(draft, own, { mode: 0o640, owner: { ...owner, uid: 0 } });
     await checkSettings(draft, signal);
     renameSync(draft, SETTINGS_FILE);
   } else await checkSettings(SETTINGS_FILE, signal);
-  const kept = differingFiles({ ...file.files, 'metad.yaml': file.settings });
+  const kept = differingFiles({ ...file.files, 'metad.yaml': own });
   for (const path of kept) print(`kept ${path}, which differs from the node's file`);
   if (kept.some((path) => /node-\d+\.crt$/.test(path)))
     print('to replace the certificate, run metadctl cluster renew');
@@ -101,6 +106,13 @@ export async function installNode(
   const manage = addressIn(settings, 'listen_manage');
   if (manage !== null) await waitForPort(manage, signal);
   print(`node ${idIn(settings)} runs`);
+}
+
+/** The file's settings, as this machine gets them. A node that already has the default port keeps it. */
+function ownSettings({ settings }: NodeFile): string {
+  const hasPort =
+    settingsIn(settings, SETTINGS_FILE).has('listen') || presentSettings()?.has('listen') === false;
+  return !hasPort && existsSync(PROXMOX_FOLDER) ? withProxmoxPort(settings) : settings;
 }
 
 /** Null if there are none but the package's sample. */

@@ -1,7 +1,14 @@
 import type { Invitation } from '@metad/metad-api/client';
 import { shellWord } from '../../shared/text.ts';
 import { type Machine, NODE_SECRET } from '../bootstrap/machine.ts';
-import { endpointOf, learnerSettingsOf, SETTINGS_DIR } from '../bootstrap/node-settings.ts';
+import {
+  endpointOf,
+  learnerSettingsOf,
+  PROXMOX_FOLDER,
+  PROXMOX_NOTE,
+  SETTINGS_DIR,
+  withProxmoxPort,
+} from '../bootstrap/node-settings.ts';
 import { MemberChanges } from '../cluster/member-changes.ts';
 import { CommandError, conflict } from '../framework/command-error.ts';
 import type { RecordedLearner } from '../setup/cluster-record.ts';
@@ -76,7 +83,12 @@ export async function setUpLearner(
   const { address, reports, tokens } = wanted;
   const before = recordOf(present, address, cluster);
   const machine = present?.machine ?? (await cluster.machineAt(address));
-  const text = learnerSettingsOf(wanted, cluster.record, present?.text);
+  let text = learnerSettingsOf(wanted, cluster.record, present?.text);
+  const hasPort = present !== null || cluster.record.listen !== undefined;
+  if (!hasPort && (await machine.test('[ -e "$FOLDER" ]', { FOLDER: PROXMOX_FOLDER }))) {
+    text = withProxmoxPort(text);
+    cluster.options.print(`${address}: ${PROXMOX_NOTE}`);
+  }
   const node = new InstalledNode(machine, text);
   await node.expectAddressOf(text);
   const values = { DATA: node.dataDir };
