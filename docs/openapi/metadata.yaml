@@ -394,6 +394,11 @@ paths:
       operationId: reportBoot
       summary: Report the SSH host keys, as cloud-init's `phone_home` does
       security: []
+      parameters:
+        - name: instance_id
+          in: query
+          description: Overrides the form's `instance_id`, for a guest with a cloud-init drive
+          schema: { type: string }
       requestBody:
         required: true
         content:

@@ -13,10 +13,12 @@ import logging
 import os
 import sys
 import time
+import urllib.parse
 
-from cloudinit import util
+from cloudinit import safeyaml, util
 
 ADDRESS = "169.254.169.254"
+REPORT_URL = "http://%s/phone-home" % ADDRESS
 FILES = ("meta-data", "vendor-data", "user-data")
 WAIT_SECONDS = 120
 # In an outage, the gateway holds a request for 30 seconds.
@@ -46,8 +48,7 @@ def list_types():
 def handle_part(cloud, content_type, _filename, _payload, occasion):
     # A part handler in the host's user-data gets the same module name.
     sys.modules.pop(__name__, None)
-    # A data source from cloud-init's own cache has the files already.
-    if content_type != "__begin__" or getattr(cloud.datasource, "has_metad_files", False):
+    if content_type != "__begin__":
         return
     folder = os.path.join(cloud.get_ipath(), "metad")
     if occasion == "once-per-instance":
@@ -57,7 +58,10 @@ def handle_part(cloud, content_type, _filename, _payload, occasion):
         files = load_once(os.path.join(folder, "files.json"))
         if files == FAILED:
             LOG.warning(FAILURE)
-        add_files(cloud.datasource, files)
+        # A data source from cloud-init's own cache has the files already.
+        if not getattr(cloud.datasource, "has_metad_files", False):
+            add_files(cloud.datasource, files)
+        name_host_in_report(cloud.datasource, json.loads(files["meta-data"]).get("instance-id"))
 
 
 def load_once(path):
@@ -98,7 +102,8 @@ def fetch(method, path, headers=None):
         if response.status == 401 and headers is None:
             token = fetch("PUT", "/latest/api/token", {"X-Metad-Token-TTL-Seconds": "60"})
             return fetch(method, path, {"X-Metad-Token": token.strip()})
-        may_pass = response.status >= 500 or response.status == 429
+        # A restore or a new key can end a token while the gateway holds its request.
+        may_pass = response.status >= 500 or response.status in (401, 429)
         raise (OSError if may_pass else Refused)("%s got the status %d" % (path, response.status))
     finally:
         connection.close()
@@ -121,6 +126,25 @@ def add_files(source, files):
     source.has_metad_files = True
     # Jinja reads its variables from the file that this writes.
     source.persist_instance_data()
+
+
+def name_host_in_report(source, instance_id):
+    """phone_home posts the drive's instance id, which no node knows. So its URL gets that of the host."""
+
+    def activate(cfg, is_new_instance):
+        # cloud-init pickles the source next, and can't pickle this function.
+        del source.activate
+        source.activate(cfg, is_new_instance)
+        report = cfg.get("phone_home")
+        if instance_id and isinstance(report, dict) and report.get("url") == REPORT_URL:
+            url = REPORT_URL + "?" + urllib.parse.urlencode({"instance_id": instance_id})
+            # This file ranks first, and cloud-init writes it anew at each boot.
+            path = source.paths.get_ipath_cur("cloud_config")
+            config = {**util.read_conf(path), "phone_home": {**report, "url": url}}
+            util.write_file(path, "#cloud-config\n" + safeyaml.dumps(config), 0o600)
+
+    # cloud-init calls it when all files are rendered and merged.
+    source.activate = activate
 
 
 def allows_vendor_data(user_data):

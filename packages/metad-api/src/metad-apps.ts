@@ -242,7 +242,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     settings,
   };
   const opener = new StreamOpener({ ...parts, streams });
-  const reports = new GuestReports({ ...parts, replica, callers, networks, heardGateways, clock });
+  const reports = new GuestReports({ ...parts, replica, callers, networks, clock });
   const enroller = new Enroller({ ...parts, ...heard, barriers, callers, networks, owners });
   const metadata = new MetadataApi({
     ...parts,

@@ -1,4 +1,4 @@
-"""Runs cloud-init's stages up to its merged configuration, for each boot in a JSON list, and prints what came of it."""
+"""Runs cloud-init's stages up to its merged configuration, for the boot in each JSON argument, and prints what came of it."""
 
 import base64
 import glob
@@ -21,7 +21,7 @@ class Metad(http.server.BaseHTTPRequestHandler):
     def do_PUT(self):
         self.send_response(200 if self.headers["X-Metad-Token-TTL-Seconds"] else 400)
         self.end_headers()
-        self.wfile.write(b"token")
+        self.wfile.write(b"token" if len(requests) > 1 else b"of an old key")
 
     def do_GET(self):
         requests.append(self.path)
@@ -48,6 +48,8 @@ def run_stages():
     if not init.cloudify().run("consume_data", init.consume_data, args=[once], freq=once)[0]:
         init.consume_data("always")
     init.activate_datasource()
+    # The later stages read the configuration anew.
+    init._reset()
     return init
 
 
@@ -55,7 +57,7 @@ logging.getLogger().addHandler(Listener(logging.WARNING))
 server = http.server.HTTPServer(("127.0.0.1", 80), Metad)
 threading.Thread(target=server.serve_forever, daemon=True).start()
 util.write_file("/etc/cloud/cloud.cfg.d/test.cfg", "datasource_list: [NoCloud]\ndatasource: {NoCloud: {fs_label: null}}")
-for boot in json.loads(sys.argv[1]):
+for boot in map(json.loads, sys.argv[1:]):
     requests.clear()
     warnings.clear()
     shutil.rmtree("/run/cloud-init", ignore_errors=True)

@@ -23,7 +23,7 @@ const FILES: Record<string, string | Buffer> = {
   'user-data': gzipSync(
     archive(
       '## template: jinja\n#!/bin/sh\necho {{ ds.meta_data.role }} {{ v1.local_hostname }} {{ v1.instance_id | length }}',
-      '#cloud-config\n{ntp: {servers: [user]}, hostname: ours, users: [bob], ssh_authorized_keys: [ours]}',
+      '#cloud-config\n{ntp: {servers: [user]}, phone_home: {url: "http://127.0.0.1/phone-home"}, hostname: ours, users: [bob], ssh_authorized_keys: [ours]}',
     ),
   ),
 };
@@ -54,7 +54,11 @@ const BOOTS = {
   lateSnippet: bootOf('g'),
   withTokens: bootOf('h', { statuses: [401] }),
   noVendorData: bootOf('j', {
-    files: { ...FILES, 'user-data': '#cloud-config\nvendor_data: {enabled: false}\nlocale: ours' },
+    files: {
+      ...FILES,
+      'user-data':
+        '#cloud-config\nvendor_data: {enabled: false}\nlocale: ours\nphone_home: {url: "http://other.example/phone-home"}',
+    },
   }),
   noVendorDataAgain: bootOf('j'),
   perBoot: bootOf('i', {
@@ -77,8 +81,10 @@ describe.each(['bookworm', 'trixie'])('the snippet in the cloud-init of %s', (su
   beforeAll(async () => {
     const isolated = `ip link set lo up; mount -t proc proc $0/proc
       for folder in run tmp var/log var/lib etc/cloud/cloud.cfg.d; do mount -t tmpfs none $0/$folder; done
-      chroot $0 python3 -B -c "$1" "$2"`;
-    const args = [await debianRoot(suite, CLOUD_IMAGE), RUNNER, JSON.stringify(Object.values(BOOTS)), suite];
+      chroot $0 python3 -B -c "$@"`;
+    // One argument can have only 128 KiB.
+    const boots = Object.values(BOOTS).map((boot) => JSON.stringify(boot));
+    const args = [await debianRoot(suite, CLOUD_IMAGE), RUNNER, ...boots];
     const lines = (await sh('unshare --net --mount --uts bash -ec "$@"', isolated, ...args)).split('\n');
     after = (boot) => JSON.parse(lines[Object.keys(BOOTS).indexOf(boot)] ?? '');
   });
@@ -95,6 +101,14 @@ describe.each(['bookworm', 'trixie'])('the snippet in the cloud-init of %s', (su
 
   test.each(['reboot', 'fromCache'] as const)('has the same files without a request: %s', (boot) => {
     expect(after(boot)).toEqual({ ...after('first'), requests: 0 });
+  });
+
+  test("gives the host's instance id to a report for metad, and to no other", () => {
+    expect(after('first').config).toHaveProperty(
+      'phone_home.url',
+      'http://127.0.0.1/phone-home?instance_id=ours',
+    );
+    expect(after('noVendorData').config).toHaveProperty('phone_home.url', 'http://other.example/phone-home');
   });
 
   test('outlasts a short outage', () => {
@@ -116,7 +130,7 @@ describe.each(['bookworm', 'trixie'])('the snippet in the cloud-init of %s', (su
     expect(after('onlyMetaData')).toMatchObject({ scripts: [], requests: 3, warnings: [] });
   });
 
-  test('gets a session token if it needs one', () => {
+  test('gets a session token if it needs one, and another if that is refused', () => {
     expect(after('withTokens')).toMatchObject({ scripts: after('first').scripts, warnings: [] });
   });
 

@@ -1,7 +1,5 @@
 import { writeOf } from '@metad/kv-store';
 import { networkNameOf, type ReportPart } from '@metad/kv-store/internal';
-import type { HeardGateways } from '../delivery/gateways/heard-gateways.ts';
-import { mayUseSnippet } from '../delivery/gateways/reboots.ts';
 import type { Caller, Callers } from '../hosts/callers.ts';
 import type { Networks } from '../hosts/networks.ts';
 import {
@@ -29,7 +27,6 @@ import { readBody } from '../http/read-body.ts';
 import type { Transfers } from '../http/transfers.ts';
 import type { Freshness } from '../read/freshness.ts';
 import type { Replica } from '../replica.ts';
-import type { Sessions } from '../sessions/sessions.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { Clock } from '../wait/deadlines.ts';
 import { RateLimiter } from './rate-limiter.ts';
@@ -79,10 +76,15 @@ interface ReportParts {
   readonly freshness: Freshness;
   readonly callers: Callers;
   readonly networks: Networks;
-  readonly heardGateways: HeardGateways;
-  readonly sessions: Sessions;
   readonly transfers: Transfers;
   readonly clock: Clock;
+}
+
+interface Post {
+  readonly caller: Caller;
+  readonly reporter: Reporter;
+  readonly part: ReportPart;
+  readonly query: URLSearchParams | null;
 }
 
 /**
@@ -119,14 +121,7 @@ export class GuestReports {
   }
 
   /** Stores the body of a request. Sending the stored report again succeeds, as the first response may have been lost. */
-  async take(
-    request: ApiRequest,
-    {
-      caller,
-      reporter,
-      part,
-    }: { readonly caller: Caller; readonly reporter: Reporter; readonly part: ReportPart },
-  ): Promise<Checked<string>> {
+  async take(request: ApiRequest, { caller, reporter, part, query }: Post): Promise<Checked<string>> {
     const { callers, transfers } = this.#parts;
     const isFromGuestItself = caller.via === 'neutron' || callers.isFromClientItself(request, caller);
     if (!isFromGuestItself || request.header('origin') !== undefined) return refuse(RELAYED);
@@ -138,7 +133,9 @@ export class GuestReports {
       return body.problem.reason === 'clientGone' ? body : refuse(badRequest(body.problem.message));
     const sent = read(body.value);
     if (sent.type === 'problem') return sent;
-    const problem = await this.#store(request, reporter, { ...sent.value, part });
+    // With a cloud-init drive, the form has the drive's instance id. The snippet puts the host's into the URL.
+    const instanceId = sent.value.instanceId && (query?.get('instance_id') ?? sent.value.instanceId);
+    const problem = await this.#store(request, reporter, { ...sent.value, instanceId, part });
     return problem === null ? ok('') : refuse(problem);
   }
 
@@ -153,8 +150,7 @@ export class GuestReports {
     let stored = this.#readStored(request, reporter, part);
     if (stored.type === 'problem') return stored.problem;
     const { address, instanceId } = reporter;
-    if (sentInstanceId !== null && sentInstanceId !== instanceId && !this.#maySendOtherId(address))
-      return OTHER_INSTANCE;
+    if (sentInstanceId !== null && sentInstanceId !== instanceId) return OTHER_INSTANCE;
     if (stored.value === null) {
       const outcome = await replica.propose(
         writeOf([{ type: 'addReport', address, tenure: reporter.leaseId, instanceId, part, value }]),
@@ -170,15 +166,6 @@ export class GuestReports {
     if (stored.type === 'problem') return stored.problem;
     if (stored.value === null) return unavailable('the report was reset; send it again');
     return stored.value === value ? null : REPORTED;
-  }
-
-  /**
-   * A guest with a cloud-init drive sends the drive's instance id, which no node knows. But where session tokens are
-   * required, the host's id stands in for one.
-   */
-  #maySendOtherId(client: string): boolean {
-    const { heardGateways, sessions } = this.#parts;
-    return heardGateways.find([client]).some(mayUseSnippet) && sessions.modeOf(client) !== 'required';
   }
 
   /**

@@ -261,7 +261,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
       if (reply.permit === null) return this.#problem(this.#freshness.findProblem() ?? TOKEN_NEEDED, form);
     }
     const result = isPost
-      ? reports.take(request, { caller, reporter, part })
+      ? reports.take(request, { caller, reporter, part, query: reply.query })
       : reports.password(request, reporter);
     return this.#answerSecret(result, form);
   }

@@ -60,9 +60,10 @@ export async function connectGateway(apps: MetadApps, key = GATEWAY_KEY) {
     report: async (vms: unknown, digest = 'a') =>
       (await send('vms', digest, { method: 'POST', body: JSON.stringify({ ...HEALTHY, vms }) })).status,
     /** Passes on a guest's boot report. Returns the status of the answer. */
-    phoneHome: async (nic: string, body: string) =>
-      (await fetch(`http://127.0.0.1:${port}/phone-home`, { method: 'POST', headers: nicHeaders(nic), body }))
-        .status,
+    phoneHome: async (nic: string, query: string, body: string) => {
+      const url = `http://127.0.0.1:${port}/phone-home${query}`;
+      return (await fetch(url, { method: 'POST', headers: nicHeaders(nic), body })).status;
+    },
     /** Returns whether the node asks for the report. */
     probe: async (digest = 'a') => 'wantsVms' in ((await (await send('status', digest)).json()) as object),
   };

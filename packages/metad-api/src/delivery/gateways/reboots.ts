@@ -62,17 +62,6 @@ type Verdict = Pick<HostVm, 'reboot' | 'cause' | 'remedy'>;
 const SAFE: Verdict = { reboot: 'safe', cause: null, remedy: null };
 const unknown = (cause: string): Verdict => ({ reboot: 'unknown', cause, remedy: null });
 
-function selectsOpenStack({ product, assetTag }: NonNullable<Vm['smbios']>): boolean {
-  return OPENSTACK_NAMES.includes(product) || OPENSTACK_NAMES.includes(assetTag);
-}
-
-/** An ISO may be only an installer. So it counts only if the VM is not set up to boot from the network. */
-export function mayUseSnippet({ drive, smbios }: Vm): boolean {
-  return (
-    drive === 'snippet' || (drive === 'unknown' && smbios?.noCloud === false && !selectsOpenStack(smbios))
-  );
-}
-
 /** cloud-init prefers a drive to the network, and the snippet keeps its files on the guest's disk. */
 function assess(vm: Vm, offer: BootOffer, isShared: boolean): Verdict {
   const verdict = assessWithoutDrive(vm, offer, isShared);
@@ -86,7 +75,7 @@ function assess(vm: Vm, offer: BootOffer, isShared: boolean): Verdict {
 
 function assessWithoutDrive({ uuid, smbios }: Vm, offer: BootOffer, isShared: boolean): Verdict {
   if (smbios === undefined) return unknown("the hypervisor's files don't tell the VM's SMBIOS data");
-  const isOpenStack = selectsOpenStack(smbios);
+  const isOpenStack = OPENSTACK_NAMES.includes(smbios.product) || OPENSTACK_NAMES.includes(smbios.assetTag);
   // Such a VM boots from another source, as from an ISO, and at most reads data.
   if (!offer.hasFiles && !isOpenStack)
     return smbios.noCloud ? unknown('the VM uses NoCloud, and its host has no boot files') : SAFE;

@@ -102,19 +102,18 @@ test.each([
 });
 
 test.each([
-  ['snippet', 'OpenStack Nova', 'off', 200],
-  ['unknown', '', 'off', 200],
-  ['unknown', 'OpenStack Nova', 'off', 409],
-  ['plain', '', 'off', 409],
-  ['snippet', '', 'required', 409],
-  [undefined, '', 'off', 409],
+  [`?instance_id=${VM_UUID}`, 'off', 200],
+  [`?instance_id=${VM_UUID}`, 'required', 200],
+  ['?instance_id=other', 'required', 409],
+  ['?instance_id=', 'required', 409],
+  ['', 'off', 409],
 ])(
-  'with the drive %s, the product %j and session tokens %s, a boot report with another id gets %i',
-  async (drive, product, session, status) => {
+  "with the query %j and session tokens %s, a drive's boot report gets %i",
+  async (query, session, status) => {
     const { node, gateway } = await open();
     await node.write('PUT', '/v1/networks/red', { reports: true, session });
-    await gateway.report([guideVm(NIC, { drive, smbios: { product } })]);
-    expect(await gateway.phoneHome(NIC, 'instance_id=of-the-drive')).toBe(status);
+    await gateway.report([guideVm(NIC, { drive: 'snippet' })]);
+    expect(await gateway.phoneHome(NIC, query, 'instance_id=of-the-drive')).toBe(status);
   },
 );
 
