@@ -47,8 +47,9 @@ export function conditionOf(
   const rival = others.find(({ vm, fits }) => !fits && isAnother(vm))?.vm;
   const isOwn = best.fits || best.isProven;
   const verdict = judge(view, name, host, best);
-  // Two running VMs with one proof prove nothing.
-  const isSafe = verdict.isSafe && !others.some(({ vm, isProven }) => isProven && vm.nics.length > 0);
+  // Two running VMs with one proof prove nothing, and an invited learner can make up a VM.
+  const hasTwin = others.some(({ vm, isProven }) => isProven && vm.nics.length > 0);
+  const isSafe = verdict.isSafe && !hasTwin && !best.vm.source.isHearsay;
   const original = findOriginal(host, best, vms);
   return describeCondition(name, host, { ...verdict, vm: best.vm, rival, original, isOwn, isSafe });
 }

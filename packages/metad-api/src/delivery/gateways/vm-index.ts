@@ -5,8 +5,8 @@ import type { GatewayReport, ListedVm } from './gateway-report.ts';
 
 /** A VM that a hypervisor has. Unless it runs, it has no `nics`. */
 export interface SeenVm extends Readonly<ListedVm> {
-  /** The gateway, and when it last confirmed its list. */
-  readonly source: { readonly name: string; readonly confirmedAt: number };
+  /** The gateway, and when it last confirmed its list. See `Sender`. */
+  readonly source: { readonly name: string; readonly confirmedAt: number; readonly isHearsay?: boolean };
   /** The present one of its `uuids`, or ''. */
   readonly uuid: string;
   /** Its served NICs, as clients. */

@@ -49,7 +49,9 @@ export function enrollmentRoute(app: PortApp, parts: ManageParts): void {
 function planEnrollment(view: StateView, nic: string, vms: VmLookup): Checked<EnrollHost> {
   const [vm, ...others] = vmsWithNic(vms, nic);
   if (vm === undefined) return conflict(`no gateway reports a running VM with the NIC ${nic}`);
-  const { name, uuid, nics, tags, proof } = vm;
+  const { name, uuid, nics, tags, proof, source } = vm;
+  if (source.isHearsay)
+    return conflict(`only an invited learner reports this VM; let the gateway ${source.name} reach a voter`);
   if (others.some((one) => one.uuid !== uuid)) return conflict(`several VMs have the NIC ${nic}`);
   const refusal = refusalOf(view, nic, vm, vms);
   if (refusal !== null) return conflict(`${refusal.problem}; ${refusal.remedy}`);

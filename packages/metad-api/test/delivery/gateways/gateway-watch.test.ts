@@ -461,3 +461,25 @@ test('reports that the node has no free space for lose only their NICs', async (
     warnings: [expect.stringContaining('too large')],
   });
 });
+
+test.for([false, true])('only a trusted node vouches for a VM; invited: %s', async (isInvited) => {
+  const cluster = new GatewayCluster();
+  cluster.isLearnerInvited = isInvited;
+  await cluster.manage('PUT', '/v1/profiles/base', {});
+  await cluster.manage('PUT', '/v1/networks/red', { enroll: ['base'] });
+  const vm = { ...guideVm(NIC, { name: 'web' }), key: 'a', proof: 'a'.repeat(32), tags: '' };
+  const hypervisor = cluster.start(await cluster.addKey('hv'), { report: { vms: [vm] } });
+  await cluster.pass(MINUTE);
+  expect((await cluster.manage('PUT', `/v1/enrollments/${NIC}`)).status).toBe(200);
+  const { host } = (await cluster.show('hv')).nics[0] ?? {};
+
+  const uuidOf = (digit: string) => digit.repeat(8) + VM_UUID.slice(8);
+  const other = { ...vm, nic: '52:54:00:00:00:14@red', uuid: uuidOf('e'), key: 'b', proof: '' };
+  hypervisor.nodes = [LEARNER];
+  hypervisor.report = { vms: [{ ...vm, uuid: uuidOf('f') }, other] };
+  await cluster.pass(2 * MINUTE);
+  const shown = await (await cluster.manage('GET', '/v1/hosts?conditions=true')).text();
+  expect(shown).toContain(uuidOf('f'));
+  expect(shown.includes(`host reattach ${host}`)).toBe(!isInvited);
+  expect((await cluster.manage('PUT', `/v1/enrollments/${other.nic}`)).status).toBe(isInvited ? 409 : 200);
+});
