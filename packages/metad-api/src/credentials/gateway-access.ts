@@ -14,9 +14,8 @@ export interface GatewayAccess extends GatewayKey {
 export function accessOf(key: GatewayKey, { assignees, byName, byNetwork }: Assignments): GatewayAccess {
   const assignee = assignees.get(key.name);
   const mask = maskOf(assignee);
-  const patterns = key.managedBridges?.join('|').replace(/[.+]/g, '\\$&').replace(/\*+/g, '.*');
-  const managed = patterns ? new RegExp(`^(?:${patterns})$`) : null;
-  const manages = (bridge: string) => managed?.test(bridge) ?? false;
+  const patterns = key.managedBridges?.map(matcherOf) ?? [];
+  const manages = (bridge: string) => patterns.some((matches) => matches(bridge));
   const holds = ({ holders, bridge }: Segment) => (holders & mask) !== 0n && manages(bridge);
   return {
     ...key,
@@ -28,5 +27,21 @@ export function accessOf(key: GatewayKey, { assignees, byName, byNetwork }: Assi
       const found = byName.get(segment) ?? byName.get(decode(segment));
       return found?.network === network && holds(found);
     },
+  };
+}
+
+/** This runs for each request of a guest. A regular expression would try thousands of ways to place several `*`. */
+function matcherOf(pattern: string): (bridge: string) => boolean {
+  const [start = '', ...middle] = pattern.split('*');
+  const end = middle.pop();
+  if (end === undefined) return (bridge) => bridge === pattern;
+  return (bridge) => {
+    let matched = start.length;
+    for (const part of middle) {
+      const at = bridge.indexOf(part, matched);
+      if (at < 0) return false;
+      matched = at + part.length;
+    }
+    return bridge.startsWith(start) && bridge.endsWith(end) && matched + end.length <= bridge.length;
   };
 }
