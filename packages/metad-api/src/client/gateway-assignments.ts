@@ -37,6 +37,8 @@ export interface AssignmentResult {
   readonly skipped: readonly SkippedGateway[];
   /** Counts the changes of all assignments. It is not a version. */
   readonly revision: number;
+  /** The id of the cluster that counts the revision. A restore changes it. */
+  readonly cluster?: string;
   /** Set if a part of the change probably does not do what was meant. */
   readonly warnings?: readonly string[];
 }

@@ -167,6 +167,8 @@ export interface GatewayStatusList {
   readonly enrollment?: readonly NetworkEnrollment[];
   /** The newest revision of assignments that the node knows. Absent before the first. */
   readonly revision?: number;
+  /** The id of the cluster that counts the revision. */
+  readonly cluster?: string;
 }
 
 /** The response body of `GET /v1/gateway-status/{name}`. For a gateway that is not heard, it has the last report. */

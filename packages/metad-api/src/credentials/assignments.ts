@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import type { Precondition, Setting } from '@metad/kv-store';
 import type { SettingsReader } from '@metad/kv-store/internal';
 import { type AssignedNetwork, segmentName } from '../client/gateway-assignments.ts';
@@ -11,7 +12,6 @@ const PREFIX = 'gateway/assignment/';
 const REVISION = `${PREFIX}revision`;
 const SEGMENTS = `${PREFIX}segment/`;
 const ASSIGNEES = `${PREFIX}gateway/`;
-const MAX_REMOVED_GATEWAYS = 4000;
 
 /** It outlives its withdrawal, so that its next network is known to be another one. */
 export interface Segment extends AssignedNetwork {
@@ -26,7 +26,10 @@ export interface Segment extends AssignedNetwork {
 
 /** A gateway that has had an assignment. */
 export interface Assignee {
-  /** Absent after its removal. The revision stays, so that it drops its networks if it is added again. */
+  /**
+   * The first change after the gateway's removal frees its slot. The revision stays, so that it drops its networks if it is
+   * added again.
+   */
   readonly slot?: number;
   readonly revision: number;
   readonly prefer: readonly string[];
@@ -62,11 +65,10 @@ export class Assignments {
     this.revision = revisionIn(view);
     for (const [name, text] of view.settings(ASSIGNEES))
       this.assignees.set(name.slice(ASSIGNEES.length), JSON.parse(text));
-    const usedSlots = [...this.assignees.values()].reduce((mask, one) => mask | maskOf(one), 0n);
     for (const [name, text] of view.settings(SEGMENTS)) {
       const segment = JSON.parse(text);
-      segment.holders = BigInt(segment.holders) & usedSlots;
-      segment.leavers = BigInt(segment.leavers) & usedSlots;
+      segment.holders = BigInt(segment.holders);
+      segment.leavers = BigInt(segment.leavers);
       this.segments.set(name.slice(SEGMENTS.length), segment);
       this.byName.set(segmentName(segment), segment);
     }
@@ -87,44 +89,37 @@ export class Assignments {
 }
 
 /** Every write of assignments needs this condition, because it is computed from the stored ones. */
-export function unchangedAssignments(view: SettingsReader): Precondition {
-  return { type: 'equals', tree: 'setting', path: `/${REVISION}`, value: view.setting(REVISION) ?? '' };
+export function unchangedAssignments({ revision }: Assignments): Precondition {
+  return {
+    type: 'equals',
+    tree: 'setting',
+    path: `/${REVISION}`,
+    value: revision > 0 ? String(revision) : '',
+  };
 }
 
-/** Returns the settings that turn the stored assignments into these. */
+/** Returns the settings that turn the stored assignments into the next ones. */
 export function storedAssignments(
-  view: SettingsReader,
-  { revision, assignees, segments }: Pick<Assignments, 'revision' | 'assignees' | 'segments'>,
+  before: Assignments,
+  after: Pick<Assignments, 'revision' | 'assignees' | 'segments'>,
 ): Setting[] {
-  const hex = (mask: bigint) => `0x${mask.toString(16)}`;
-  const before = new Map(view.settings(PREFIX));
-  const after = new Map([...before.keys()].map((name) => [name, ''])).set(REVISION, String(revision));
-  for (const [name, one] of assignees) after.set(ASSIGNEES + name, JSON.stringify(one));
-  for (const [id, one] of segments)
-    after.set(
-      SEGMENTS + id,
-      JSON.stringify({ ...one, holders: hex(one.holders), leavers: hex(one.leavers) }),
-    );
-  return [...after].filter(([name, text]) => text !== before.get(name));
+  return [
+    [REVISION, String(after.revision)],
+    ...changedSettings(ASSIGNEES, before.assignees, after.assignees),
+    ...changedSettings(SEGMENTS, before.segments, after.segments),
+  ];
 }
 
-/**
- * Returns the settings that take everything from a removed gateway. They only free its slot, so a revocation is always a
- * small write. `storedAssignments` clears the slot's bits before another gateway gets it.
- */
-export function unassignmentOf(gateway: string, { revision, assignees }: Assignments): Setting[] {
-  const forgotten = [...assignees]
-    .filter(([name, { slot }]) => slot === undefined && name !== gateway)
-    .sort(([, a], [, b]) => b.revision - a.revision)
-    .slice(MAX_REMOVED_GATEWAYS - 1);
-  return [
-    ...forgotten.map(([name]): Setting => [ASSIGNEES + name, '']),
-    [
-      ASSIGNEES + gateway,
-      assignees.has(gateway) ? JSON.stringify({ ...UNASSIGNED, revision: revision + 1 }) : '',
-    ],
-    [REVISION, String(revision + 1)],
-  ];
+function* changedSettings<Item>(
+  prefix: string,
+  before: ReadonlyMap<string, Item>,
+  after: ReadonlyMap<string, Item>,
+): Iterable<Setting> {
+  const masksInHex = (_: string, value: unknown) =>
+    typeof value === 'bigint' ? `0x${value.toString(16)}` : value;
+  for (const name of before.keys()) if (!after.has(name)) yield [prefix + name, ''];
+  for (const [name, item] of after)
+    if (!isDeepStrictEqual(item, before.get(name))) yield [prefix + name, JSON.stringify(item, masksInHex)];
 }
 
 /** An admin's acceptance was for the cluster that made the backup, so a restore drops it. */

@@ -105,10 +105,11 @@ export class GatewayWatch {
       reason: one.reason + otherCause,
     }));
     const revision = revisionIn(view);
+    const cluster = this.#parts.replica.status().trusted?.cluster;
     return {
       gateways: this.#statusesOf(view, this.#collect(view)),
       unresponsive,
-      ...(revision > 0 && { revision }),
+      ...(revision > 0 && { revision, ...(cluster && { cluster }) }),
     };
   }
 
@@ -216,7 +217,7 @@ export class GatewayWatch {
           ? [silenceOf(senders[0])]
           : problemsOf(senders, duplicates.get(name) ?? [], heardGateways);
       const status = { name, state, problems, removed, markedOff, ...factsOf(senders, clock.now()) };
-      const assignment = this.#assignmentOf(status, assignees.get(name));
+      const assignment = removed ? null : this.#assignmentOf(status, assignees.get(name));
       return { ...status, ...(assignment && { assignment }) };
     });
   }

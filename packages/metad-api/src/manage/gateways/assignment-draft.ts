@@ -14,6 +14,7 @@ import {
 import { formatList } from '../../delivery/gateways/gateway-problems.ts';
 
 export const MAX_SEGMENTS = 8192;
+const MAX_REMOVED_GATEWAYS = 4000;
 
 /** The next revision of the assignments, while a request changes it. A returned text is a conflict, and spoils the draft. */
 export class AssignmentDraft {
@@ -23,6 +24,7 @@ export class AssignmentDraft {
   readonly #before: Assignments;
   /** The gateways that the request is for. */
   #targets = 0n;
+  /** The gateways that get the new revision. */
   #changed = 0n;
 
   /** `appliedBy` returns the revision that a gateway has confirmed. */
@@ -42,10 +44,26 @@ export class AssignmentDraft {
     }
   }
 
+  /** Takes everything from the gateways that have no key. They can read nothing, so they need not confirm that. */
+  dropRemoved(hasKey: (gateway: string) => boolean): void {
+    const removed = [...this.assignees].filter(([name, { slot }]) => slot !== undefined && !hasKey(name));
+    if (removed.length === 0) return;
+    const mask = removed.reduce((all, [, one]) => all | maskOf(one), 0n);
+    this.#changed |= mask;
+    for (const [name] of removed) this.assignees.set(name, { ...UNASSIGNED, revision: this.revision });
+    for (const [id, one] of this.segments)
+      this.segments.set(id, { ...one, holders: one.holders & ~mask, leavers: one.leavers & ~mask });
+    const newestFirst = [...this.assignees]
+      .filter(([name]) => !hasKey(name))
+      .sort(([, a], [, b]) => b.revision - a.revision);
+    for (const [name] of newestFirst.slice(MAX_REMOVED_GATEWAYS)) this.assignees.delete(name);
+  }
+
   set(gateway: string, wanted: Pick<AssignmentChange, 'prefer'> & Pick<Assignee, 'replaces'>): void {
     const old = this.assignees.get(gateway) ?? UNASSIGNED;
     const { prefer = old.prefer, replaces = old.replaces } = wanted;
-    if (prefer.join() !== old.prefer.join() || replaces !== old.replaces) this.#changed |= maskOf(old);
+    if (prefer.join() === old.prefer.join() && replaces === old.replaces) return;
+    this.#changed |= maskOf(old);
     this.assignees.set(gateway, { ...old, prefer, replaces });
   }
 
@@ -58,6 +76,7 @@ export class AssignmentDraft {
     const id = segmentId(wanted);
     let segment = this.segments.get(id) ?? { ...wanted, holders: 0n, leavers: 0n, withdrawn: 0 };
     const isHandover = segment.network !== wanted.network;
+    // Without a handover, the segment may still get another spelling, which all its gateways must share.
     if (isHandover || segmentName(segment) !== segmentName(wanted)) {
       const old = `${segment.network}=${segmentName(segment)}`;
       const start = `${segmentName(wanted)} is not free for ${wanted.network}:`;

@@ -1,88 +1,125 @@
-import type { StateView } from '@metad/kv-store';
+import type { Precondition, Setting, StateView } from '@metad/kv-store';
 import {
+  type AssignedNetwork,
   type AssignmentChange,
   type AssignmentResult,
   type SkippedGateway,
   segmentName,
 } from '../../client/gateway-assignments.ts';
-import { type Assignments, segmentId, storedAssignments } from '../../credentials/assignments.ts';
+import {
+  type Assignments,
+  segmentId,
+  storedAssignments,
+  unchangedAssignments,
+} from '../../credentials/assignments.ts';
 import type { GatewayAccess } from '../../credentials/gateway-access.ts';
 import { formatList } from '../../delivery/gateways/gateway-problems.ts';
+import type { GatewayWatch } from '../../delivery/gateways/gateway-watch.ts';
 import { badRequest, type Checked, ok, type Problem, refuse } from '../../http/problem.ts';
-import { documentOf } from '../../render/document.ts';
 import type { ManageParts } from '../base/common.ts';
-import type { WritePlan } from '../write/write.ts';
 import { AssignmentDraft } from './assignment-draft.ts';
 
 export function noGateway(name: string): Problem {
   return { reason: 'notFound', message: `there is no gateway ${JSON.stringify(name)}` };
 }
 
+export interface AssignmentPlan {
+  readonly precondition: Precondition;
+  /** Empty if nothing changes. */
+  readonly settings: readonly Setting[];
+  readonly result: AssignmentResult;
+}
+
 /** Turns a request to `PATCH /v1/gateways` into one write. */
 export function planAssignment(
   view: StateView,
   change: AssignmentChange,
-  { gateways, gatewayWatch }: ManageParts,
-): Checked<WritePlan> {
+  { gateways, gatewayWatch, replica }: ManageParts,
+): Checked<AssignmentPlan> {
   const before = gateways.assignments(view);
-  const newestKeys = new Map(
-    gateways
-      .keys(view)
-      .sort((a, b) => a.createdAt - b.createdAt)
-      .map((key) => [key.name, key]),
-  );
+  const oldestFirst = gateways.keys(view).sort((a, b) => a.createdAt - b.createdAt);
+  const newestKeys = new Map(oldestFirst.map((key) => [key.name, key]));
   const names = [...new Set(change.gateways === 'all' ? newestKeys.keys() : change.gateways)].sort();
   const unknown = names.concat(change.like ?? []).find((name) => !newestKeys.has(name));
   if (unknown !== undefined) return refuse(noGateway(unknown));
-  const added = [...before.networksOf(change.like ?? ''), ...(change.add ?? [])];
-  for (const same of Map.groupBy(added, segmentId).values()) {
-    const [one, other] = new Set(same.map((item) => `${item.network}=${segmentName(item)}`));
-    if (other) return refuse(badRequest(`add: ${one} and ${other} are on the same bridge and VLAN`));
-  }
-
-  const bridges = [...new Set(added.map(({ bridge }) => bridge))];
-  const skipped: SkippedGateway[] = [];
-  const targets: string[] = [];
-  for (const name of names) {
-    const foreign = bridges.find((bridge) => !newestKeys.get(name)?.manages(bridge));
-    if (foreign)
-      skipped.push({ name, reason: `the managed_bridges of its newest key don't include ${foreign}` });
-    else if (change.accept && gatewayWatch.confirmationOf(name) === null)
-      skipped.push({ name, reason: 'it has reported no assignment to this cluster' });
-    else targets.push(name);
-  }
+  const add = [...before.networksOf(change.like ?? ''), ...(change.add ?? [])];
+  const clash = findClash(add);
+  if (clash !== null) return refuse(clash);
+  const keys = names.flatMap((name) => newestKeys.get(name) ?? []);
+  const { targets, skipped } = chooseTargets(keys, { ...change, add }, gatewayWatch);
 
   const draft = new AssignmentDraft(
     before,
     targets,
     (name) => gatewayWatch.confirmationOf(name)?.applied ?? 0,
   );
+  draft.dropRemoved((name) => newestKeys.has(name));
   for (const name of targets) {
     const replaces = change.accept ? gatewayWatch.confirmationOf(name)?.otherCluster : undefined;
     draft.set(name, { prefer: change.prefer, replaces });
   }
-  const removed = new Set(
-    change.remove?.map(({ network, bridge, vlan }) =>
-      bridge ? `${network}=${segmentId({ bridge, vlan })}` : network,
-    ),
-  );
-  draft.withdraw((one) => removed.has(one.network) || removed.has(`${one.network}=${segmentId(one)}`));
+  if (change.remove) draft.withdraw(isAmong(change.remove));
   let conflict: string | null = null;
-  for (const one of targets.length > 0 ? added : []) conflict ??= draft.add(one, change);
+  for (const one of targets.length > 0 ? add : []) conflict ??= draft.add(one, change);
   conflict ??= draft.trim(change);
   if (conflict !== null) return refuse({ reason: 'conflict', message: conflict });
 
   const hasChanged = draft.finish();
   const warnings = warningsOf(change, before, targets, newestKeys);
   const { revision } = hasChanged ? draft : before;
-  const result: AssignmentResult = {
-    gateways: targets,
-    skipped,
-    revision,
-    ...(warnings.length > 0 && { warnings }),
-  };
-  const settings = hasChanged ? storedAssignments(view, draft) : [];
-  return ok({ operations: [{ type: 'setSettings', settings }], document: documentOf(result) });
+  const cluster = replica.status().trusted?.cluster;
+  return ok({
+    precondition: unchangedAssignments(before),
+    settings: hasChanged ? storedAssignments(before, draft) : [],
+    result: {
+      gateways: targets,
+      skipped,
+      revision,
+      ...(cluster && { cluster }),
+      ...(warnings.length > 0 && { warnings }),
+    },
+  });
+}
+
+function findClash(added: readonly AssignedNetwork[]): Problem | null {
+  for (const same of Map.groupBy(added, segmentId).values()) {
+    const [one, other] = new Set(same.map((item) => `${item.network}=${segmentName(item)}`));
+    if (other) return badRequest(`add: ${one} and ${other} are on the same bridge and VLAN`);
+  }
+  return null;
+}
+
+/** Separates the gateways that can take the whole change from the others. */
+function chooseTargets(
+  keys: readonly GatewayAccess[],
+  { add = [], accept }: AssignmentChange,
+  watch: GatewayWatch,
+) {
+  const bridges = [...new Set(add.map(({ bridge }) => bridge))];
+  const targets: string[] = [];
+  const skipped: SkippedGateway[] = [];
+  // Most keys have the same patterns, and a change may have thousands of bridges.
+  const foreignByPatterns = new Map<string, string>();
+  for (const { name, managedBridges = [], manages } of keys) {
+    const patterns = managedBridges.join();
+    const foreign = foreignByPatterns.get(patterns) ?? bridges.find((bridge) => !manages(bridge)) ?? '';
+    foreignByPatterns.set(patterns, foreign);
+    if (foreign)
+      skipped.push({ name, reason: `the managed_bridges of its newest key don't include ${foreign}` });
+    else if (accept && watch.confirmationOf(name) === null)
+      skipped.push({ name, reason: 'it has reported no assignment to this cluster' });
+    else targets.push(name);
+  }
+  return { targets, skipped };
+}
+
+function isAmong(remove: NonNullable<AssignmentChange['remove']>): (one: AssignedNetwork) => boolean {
+  const named = new Set(
+    remove.map(({ network, bridge, vlan }) =>
+      bridge ? `${network}=${segmentId({ bridge, vlan })}` : network,
+    ),
+  );
+  return (one) => named.has(one.network) || named.has(`${one.network}=${segmentId(one)}`);
 }
 
 function warningsOf(

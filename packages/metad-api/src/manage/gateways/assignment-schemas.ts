@@ -75,5 +75,6 @@ export const ASSIGNMENT_RESULT = z.object({
     .array(z.object({ name: z.string(), reason: z.string() }))
     .describe('Those that got no part of it'),
   revision: z.int(),
+  cluster: z.string().optional().describe('The id of the cluster. A restore changes it'),
   warnings: z.array(z.string()).optional(),
 } satisfies ShapeOf<AssignmentResult>);

@@ -4,7 +4,6 @@ import type { StateView } from '@metad/kv-store';
 import { ASSIGNMENTS_LEVEL, GATEWAYS_LEVEL } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import type { GatewayListBody, ManagedGateway, NewGateway } from '../../client/managed-gateways.ts';
-import { unassignmentOf } from '../../credentials/assignments.ts';
 import {
   fingerprintOf,
   type GatewayKey,
@@ -37,7 +36,7 @@ import {
   READ_QUERY,
   WRITE_QUERY,
 } from '../base/common.ts';
-import { noGateway, planAssignment } from '../gateways/assignment-plan.ts';
+import { noGateway } from '../gateways/assignment-plan.ts';
 import {
   ASSIGNMENT_CHANGE,
   ASSIGNMENT_RESULT,
@@ -45,7 +44,7 @@ import {
   MAX_CHANGE_VALUES,
 } from '../gateways/assignment-schemas.ts';
 import { AssignmentWriter } from '../gateways/assignment-writer.ts';
-import { WRITE_HEADERS, WRITE_RESPONSES, type WritePlan, write } from '../write/write.ts';
+import { WRITE_HEADERS, WRITE_RESPONSES, write } from '../write/write.ts';
 
 /** Every list and every write of these routes reads the networks of all keys. */
 const MAX_NETWORKS = 256;
@@ -86,10 +85,10 @@ export function levelTooLow(things: string, level: number): Problem {
 /** `/v1/gateways`: the keys with which hypervisors may ask for the NICs of some networks. */
 export function gatewayRoutes(app: PortApp, parts: ManageParts): void {
   listRoute(app, parts);
-  addKeyRoute(app, parts);
   const writer = new AssignmentWriter(parts);
+  addKeyRoute(app, parts, writer);
   assignRoute(app, parts, writer);
-  removeRoute(app, parts, writer);
+  removeRoute(app, parts);
 }
 
 function listRoute(app: PortApp, { freshness, trees }: ManageParts): void {
@@ -111,7 +110,7 @@ function listRoute(app: PortApp, { freshness, trees }: ManageParts): void {
   });
 }
 
-function addKeyRoute(app: PortApp, parts: ManageParts): void {
+function addKeyRoute(app: PortApp, parts: ManageParts, writer: AssignmentWriter): void {
   const route = createRoute({
     method: 'put',
     path: GATEWAY_PATH,
@@ -138,6 +137,11 @@ function addKeyRoute(app: PortApp, parts: ManageParts): void {
       return respond(c, levelTooLow('gateways', GATEWAYS_LEVEL));
     if (wanted.value.managedBridges && parts.feed.read((view) => view.featureLevel()) < ASSIGNMENTS_LEVEL)
       return respond(c, levelTooLow('managed bridges', ASSIGNMENTS_LEVEL));
+    if (parts.feed.read((view) => hasLeftAssignment(view, wanted.value.name, parts))) {
+      // Each change drops the assignments of removed gateways, even an empty one.
+      const dropped = await writer.write(c, { gateways: [] });
+      if ('reason' in dropped) return respond(c, dropped);
+    }
     const stored = parts.feed.read(gatewayKeysIn);
     const key = keyToStore(wanted.value, stored);
     if (key.type === 'problem') return respond(c, key.problem);
@@ -147,6 +151,12 @@ function addKeyRoute(app: PortApp, parts: ManageParts): void {
     const settings = [...revocation, storedGatewayKey(key.value)];
     return write(c, { operations: [{ type: 'setSettings', settings }], document: show(key.value) }, parts);
   });
+}
+
+/** Whether a new gateway would inherit the assignment of a removed one with the same name. */
+function hasLeftAssignment(view: StateView, name: string, { gateways }: ManageParts): boolean {
+  const isAssigned = gateways.assignments(view).assignees.get(name)?.slot !== undefined;
+  return isAssigned && !gatewayKeysIn(view).some((key) => key.name === name);
 }
 
 function assignRoute(app: PortApp, parts: ManageParts, writer: AssignmentWriter): void {
@@ -161,8 +171,7 @@ function assignRoute(app: PortApp, parts: ManageParts, writer: AssignmentWriter)
     ...needs(['admin']),
     request: {
       query: WRITE_QUERY,
-      // A repeated request changes nothing.
-      headers: WRITE_HEADERS.omit({ 'idempotency-key': true }),
+      headers: WRITE_HEADERS,
       body: jsonBody(ASSIGNMENT_CHANGE),
     },
     'x-max-body-values': MAX_CHANGE_VALUES,
@@ -171,17 +180,18 @@ function assignRoute(app: PortApp, parts: ManageParts, writer: AssignmentWriter)
     },
   });
   addRoute(app, route, async (c) => {
+    const problem = await parts.freshness.passBarrier();
+    if (problem !== null) return respond(c, problem);
+    if (parts.feed.read((view) => view.featureLevel()) < ASSIGNMENTS_LEVEL)
+      return respond(c, levelTooLow('assignments of gateways', ASSIGNMENTS_LEVEL));
     // A gateway may have confirmed a withdrawal only to other nodes.
     await parts.gatewayWatch.refresh();
-    const plan = (view: StateView) =>
-      view.featureLevel() < ASSIGNMENTS_LEVEL
-        ? refuse(levelTooLow('assignments of gateways', ASSIGNMENTS_LEVEL))
-        : planAssignment(view, c.req.valid('json'), parts);
-    return respond(c, await writer.write(c, plan));
+    return respond(c, await writer.write(c, c.req.valid('json'), c.req.valid('header')['idempotency-key']));
   });
 }
 
-function removeRoute(app: PortApp, parts: ManageParts, writer: AssignmentWriter): void {
+/** A revocation must not wait for other writes, so it leaves the assignment to `AssignmentDraft.dropRemoved`. */
+function removeRoute(app: PortApp, parts: ManageParts): void {
   const route = createRoute({
     method: 'delete',
     path: GATEWAY_PATH,
@@ -198,29 +208,18 @@ function removeRoute(app: PortApp, parts: ManageParts, writer: AssignmentWriter)
     responses: WRITE_RESPONSES,
   });
   addRoute(app, route, async (c) => {
-    const [name, { keep }] = [c.var.path.slice(1), c.req.valid('query')];
-    return respond(c, await writer.write(c, (view) => planRemoval(view, name, keep, parts)));
-  });
-}
-
-function planRemoval(
-  view: StateView,
-  name: string,
-  keep: 'newest' | undefined,
-  parts: ManageParts,
-): Checked<WritePlan> {
-  const keys = sortedKeys(view).filter((key) => key.name === name);
-  if (keys.length === 0) return refuse(noGateway(name));
-  const revoked = keep === undefined ? keys : keys.slice(0, -1);
-  const settings = revocationOf(view, revoked, clusterTimeOf(parts.replica));
-  if (keep === undefined) {
-    settings.push(gatewayNote('heard', name, null), gatewayNote('off', name, null));
-    if (view.featureLevel() >= ASSIGNMENTS_LEVEL)
-      settings.push(...unassignmentOf(name, parts.gateways.assignments(view)));
-  }
-  return ok({
-    operations: [{ type: 'setSettings', settings }],
-    warnings: [...warningsOfRevocation(view, revoked, parts)],
+    // Keys that were added on other nodes must be revoked, too.
+    const problem = await parts.freshness.passBarrier();
+    if (problem !== null) return respond(c, problem);
+    const name = c.var.path.slice(1);
+    const keys = parts.feed.read(sortedKeys).filter((key) => key.name === name);
+    if (keys.length === 0) return respond(c, noGateway(name));
+    const revoked = c.req.valid('query').keep === undefined ? keys : keys.slice(0, -1);
+    const now = clusterTimeOf(parts.replica);
+    const settings = parts.feed.read((view) => revocationOf(view, revoked, now));
+    if (revoked === keys) settings.push(gatewayNote('heard', name, null), gatewayNote('off', name, null));
+    const warnings = parts.feed.read((view) => [...warningsOfRevocation(view, revoked, parts)]);
+    return write(c, { operations: [{ type: 'setSettings', settings }], warnings }, parts);
   });
 }
 

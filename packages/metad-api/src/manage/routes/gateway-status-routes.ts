@@ -83,6 +83,7 @@ const LIST = z.object({
   unresponsive: UNRESPONSIVE_NODES,
   enrollment: z.array(ENROLLMENT).optional().describe('The networks that enroll VMs, if there are any'),
   revision: z.int().optional().describe('The newest revision of assignments that this node knows'),
+  cluster: z.string().optional().describe('The id of the cluster that counts the revision'),
 } satisfies ShapeOf<GatewayStatusList>);
 
 const DETAILS = z.object({

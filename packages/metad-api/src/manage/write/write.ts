@@ -109,6 +109,8 @@ export const WRITE_RESPONSES = {
 export interface WritePlan {
   readonly operations: Operations;
   readonly preconditions?: readonly Precondition[];
+  /** Replaces the key in the header. */
+  readonly idempotencyKey?: string;
   /** The field of the body that lists the preconditions, for error messages. Absent: they are in the headers. */
   readonly listedAs?: 'if';
   /** For each operation, the index of the item of a batch that made it. */
@@ -175,9 +177,10 @@ async function checkAndPropose(c: PortContext, plan: WritePlan, parts: ManagePar
   const barrierProblem = needsNoCheck && !plan.isPreview ? null : await parts.freshness.passBarrier();
   const refusal = barrierProblem ?? request.findWithdrawal();
   if (refusal !== null) return refusal;
+  const sentKey = plan.idempotencyKey ?? headers['idempotency-key'] ?? '';
   const admitted = needsNoCheck
-    ? ok({ operations: plan.operations, idempotencyKey: headers['idempotency-key'] ?? '' })
-    : parts.feed.read((view) => authorizeWrite(view, plan, request));
+    ? ok({ operations: plan.operations, idempotencyKey: sentKey })
+    : parts.feed.read((view) => authorizeWrite(view, plan, identity, sentKey));
   if (admitted.type === 'problem') return admitted.problem;
   const { operations, idempotencyKey } = admitted.value;
   const reviewed =
@@ -231,7 +234,11 @@ async function replicate(
   if ('version' in outcome) parts.feed.noteVersion(outcome.version);
   if (outcome.type !== 'applied') return problemOf(outcome, plan, mayReadRules);
   const { version, repeated, isFinal } = outcome;
-  if (plan.document !== undefined) return documentAnswer(plan.document, form, { version, headers: SECRET });
+  if (plan.document !== undefined)
+    return documentAnswer(plan.document, form, {
+      version,
+      headers: { ...SECRET, ...(repeated && REPLAYED) },
+    });
   // A write that changed nothing returns the version of an earlier write, whose changes are not its own. A repeated
   // request returns an earlier version too, but must get the warnings of its first attempt.
   const mayChangeAccess = isAdministrative(command.operations) && (repeated || version > versionBefore);
@@ -293,7 +300,8 @@ function adminMark(
 function authorizeWrite(
   view: StateView,
   plan: WritePlan,
-  { identity, headers }: WriteRequest,
+  identity: Identity,
+  idempotencyKey: string,
 ): Checked<Pick<WriteCommand, 'operations' | 'idempotencyKey'>> {
   const operations =
     isUndo(plan.operations) || allows(identity, 'admin')
@@ -301,13 +309,13 @@ function authorizeWrite(
       : withoutPresentModes(view, plan.operations);
   const lack = findWriteLack(view, identity, { ...plan, operations });
   if (lack !== null) return refuse(lack);
-  const key = admitWrite(view, identity, { operations, idempotencyKey: headers['idempotency-key'] ?? '' });
+  const key = admitWrite(view, identity, { operations, idempotencyKey });
   return key.type === 'ok' ? ok({ operations, idempotencyKey: key.value }) : key;
 }
 
 /** No cache may keep a new token. */
 const SECRET = { 'Cache-Control': 'no-store' };
-const REPLAYED = { 'Idempotency-Replayed': 'true' };
+export const REPLAYED = { 'Idempotency-Replayed': 'true' };
 const FINAL = { [UNDO_HEADER]: 'none' };
 const BLOCKED = { [UNDO_HEADER]: 'blocked' };
 const NOT_KEPT =

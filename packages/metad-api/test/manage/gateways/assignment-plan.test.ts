@@ -7,7 +7,7 @@ import { AssigningCluster, MAC } from '../../support/assigning-cluster.ts';
 import { LEARNER, NODES, TICK_MS } from '../../support/gateway-cluster.ts';
 import { newGatewayKey } from '../../support/gateway-node.ts';
 import { guideVm } from '../../support/test-gateway.ts';
-import { settle } from '../../support/test-node.ts';
+import { askManage, JSON_TYPE, settle } from '../../support/test-node.ts';
 
 const RED = { network: 'red', bridge: 'br', vlan: 20 };
 const BLUE = { ...RED, network: 'blue' };
@@ -53,6 +53,7 @@ test('a bad request says what is wrong, and like a repeated one it makes no vers
     gateways: ['hv'],
     skipped: [],
     revision: 1,
+    cluster: 'c',
   });
   expect((await cluster.assign({ remove: [BLUE] })).warnings).toEqual(['no gateway was assigned blue=br:20']);
   expect(await (await cluster.manage('POST', '/v1/undo', { version })).text()).toMatch(
@@ -156,6 +157,59 @@ test('concurrent writes at all nodes lose nothing', async () => {
   await Promise.all(networks(12).map((one, i) => cluster.assign({ add: [one] }, NODES[i % 3])));
   expect((await cluster.fetch(hv)).networks).toHaveLength(13);
   expect(cluster.replica.writes.length - before, 'some were retried').toBeGreaterThan(12);
+});
+
+async function assignOnce(cluster: AssigningCluster, key: string, change: object, at = 1) {
+  const response = await askManage(cluster.apps(at), '/v1/gateways', {
+    method: 'PATCH',
+    body: { gateways: 'all', ...change },
+    headers: { ...JSON_TYPE, 'idempotency-key': key },
+  });
+  return { ...((await response.json()) as object), replayed: response.headers.has('idempotency-replayed') };
+}
+
+test('a late retry neither repeats a force nor brings a withdrawn network back', async () => {
+  const { cluster, hv } = await withRed();
+  const force = (at: number) => assignOnce(cluster, 'job', { add: [BLUE], force: true }, at);
+  const first = { gateways: ['hv'], skipped: [], revision: 2, cluster: 'c', replayed: false };
+  const retried = { ...first, replayed: true };
+  expect(await Promise.all([force(1), force(2)])).toEqual(expect.arrayContaining([first, retried]));
+  expect(await force(2)).toEqual(retried);
+  await cluster.assign({ add: [RED], force: true });
+  expect(await force(2)).toEqual({
+    ...retried,
+    revision: 3,
+    warnings: [expect.stringContaining('changed since')],
+  });
+  expect((await cluster.fetch(hv)).networks).toMatchObject([RED]);
+
+  // The key of a request that changed nothing counts too.
+  await assignOnce(cluster, 'other job', { add: [RED] });
+  await cluster.assign({ remove: [RED] });
+  expect(await assignOnce(cluster, 'other job', { add: [RED] })).toMatchObject({ replayed: true });
+  expect((await cluster.fetch(hv)).networks).toEqual([]);
+});
+
+test('a revocation passes an assignment that hangs, and a new gateway of that name inherits nothing', async () => {
+  const { cluster, hv } = await withRed();
+  const { propose } = cluster.replica;
+  const [proposed, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  cluster.replica.propose = async (write) => {
+    proposed.resolve();
+    if (write.preconditions.length > 0) await released.promise;
+    return propose(write);
+  };
+  const hanging = cluster.assign({ add: [{ ...BLUE, vlan: 21 }], prefer: ['https://a:1'] });
+  await proposed.promise;
+  expect((await cluster.manage('DELETE', '/v1/gateways/hv')).status).toBe(200);
+  expect(await cluster.reads(hv, 'red')).toBe(false);
+  released.resolve();
+  await hanging;
+  expect(await cluster.fetch(await cluster.join('hv'))).toMatchObject({
+    revision: 3,
+    networks: [],
+    prefer: [],
+  });
 });
 
 test('with 300 gateways of 100 networks, one more for all is one small write', async () => {
