@@ -230,28 +230,15 @@ export class ManagedGateways {
   }
 
   /**
-   * Waits until the gateways of `assign` have applied it, except those that are `off`. `refused` has those whose file forbids a part
-   * of their assignment. After `timeoutMs` (default: a minute), it fails with `unknownOutcome`, and the change stays stored.
+   * Waits until the gateways of `assign` have applied its revision or a later one, except those that are `off`. `refused` has those
+   * whose file forbids a part of their assignment, and those that were removed. It fails with `unknownOutcome` after a restore, or
+   * after `timeoutMs` (default: a minute). A timeout leaves the change stored.
    */
-  async waitUntilApplied(
-    result: Pick<AssignmentResult, 'gateways' | 'revision'>,
-    { timeoutMs = APPLY_TIMEOUT_MS, signal }: CallOptions = {},
+  waitUntilApplied(
+    result: Pick<AssignmentResult, 'gateways' | 'revision' | 'cluster'>,
+    options: CallOptions = {},
   ): Promise<{ readonly off: readonly string[]; readonly refused: readonly SkippedGateway[] }> {
-    const [names, deadline] = [new Set(result.gateways), performance.now() + timeoutMs];
-    for (;;) {
-      const { gateways, revision = 0 } = await this.status({
-        signal,
-        timeoutMs: Math.max(deadline - performance.now(), LAST_POLL_MS),
-      });
-      const meant = gateways.filter(({ name, removed }) => names.has(name) && !removed);
-      // A node that lags would compare with the assignments from before the change.
-      const behind = meant.filter((one) => revision < result.revision || !hasApplied(one, result.revision));
-      const awaited = behind.filter(({ state }) => state !== 'off');
-      if (awaited.length === 0 && revision >= result.revision)
-        return { off: behind.map(({ name }) => name), refused: meant.flatMap(refusalsOf) };
-      if (performance.now() >= deadline) throw notApplied(awaited);
-      await pause(APPLY_POLL_MS, signal ? [signal] : []);
-    }
+    return pollUntilApplied(this, result, options);
   }
 
   /** Returns the condition of all gateways. It needs no quorum. A node of release 0.6.0 or older gives `notFound`. */
@@ -277,16 +264,53 @@ export class ManagedGateways {
 
 const STATUS_PATH = '/v1/gateway-status';
 const APPLY_TIMEOUT_MS = 60_000;
-const APPLY_POLL_MS = 250;
+const APPLY_POLL_MS = { min: 250, max: 5000 };
 const LAST_POLL_MS = 2000;
 const MAX_NAMED = 10;
+
+async function pollUntilApplied(
+  client: ManagedGateways,
+  result: Pick<AssignmentResult, 'gateways' | 'revision' | 'cluster'>,
+  { timeoutMs = APPLY_TIMEOUT_MS, signal }: CallOptions,
+) {
+  const deadline = performance.now() + timeoutMs;
+  const leftMs = () => deadline - performance.now();
+  // For each poll, the node asks all members and looks at all VMs. So a long wait polls less often.
+  for (let pauseMs = APPLY_POLL_MS.min; ; pauseMs *= 1.25) {
+    const {
+      gateways,
+      revision = 0,
+      cluster,
+    } = await client.status({ signal, timeoutMs: Math.max(leftMs(), LAST_POLL_MS) });
+    if (cluster && result.cluster && cluster !== result.cluster)
+      throw new MetadError(
+        'unknownOutcome',
+        'the cluster was restored, and may lack the assignment; repeat it',
+      );
+    const present = new Map(gateways.filter(({ removed }) => !removed).map((one) => [one.name, one]));
+    const meant = result.gateways.flatMap((name) => present.get(name) ?? []);
+    // A node that lags would compare with the assignments from before the change.
+    const lags = revision < result.revision;
+    const behind = meant.filter((one) => lags || !hasApplied(one, result.revision));
+    const awaited = behind.filter(({ state }) => state !== 'off');
+    if (awaited.length === 0 && !lags) {
+      const refused = result.gateways.flatMap((name) => refusalsOf(name, present.get(name)));
+      return { off: behind.map(({ name }) => name), refused };
+    }
+    if (leftMs() <= 0) throw notApplied(awaited);
+    await pause(Math.min(pauseMs, APPLY_POLL_MS.max, Math.ceil(leftMs())), signal ? [signal] : []);
+  }
+}
 
 function hasApplied({ assignment }: GatewayStatus, revision: number): boolean {
   return assignment?.state === 'pending' ? assignment.applied >= revision : assignment?.state !== 'waiting';
 }
 
-function refusalsOf({ name, problems }: GatewayStatus): SkippedGateway[] {
-  return problems.flatMap(({ kind, message }) => (kind === 'assignment' ? { name, reason: message } : []));
+function refusalsOf(name: string, status: GatewayStatus | undefined): SkippedGateway[] {
+  if (status === undefined) return [{ name, reason: 'was removed' }];
+  return status.problems.flatMap(({ kind, message }) =>
+    kind === 'assignment' ? { name, reason: message } : [],
+  );
 }
 
 function notApplied(gateways: readonly GatewayStatus[]): MetadError {
@@ -299,7 +323,7 @@ function notApplied(gateways: readonly GatewayStatus[]): MetadError {
   const more = gateways.length > MAX_NAMED ? ` and ${gateways.length - MAX_NAMED} more` : '';
   return new MetadError(
     'unknownOutcome',
-    `the assignment is stored, but not yet applied by ${named.join(', ')}${more}`,
+    `the assignment is stored, but not yet applied by ${named.join(', ') || 'the node that was asked'}${more}`,
   );
 }
 
