@@ -110,6 +110,13 @@ export class VersionEffects {
     return text == null ? null : decodeNames(text);
   }
 
+  /** The last version that has written a value, a client's rules or a record. Undefined if there is no such row. */
+  lastWriteOf(kind: ChangeKind, name: string): Version | undefined {
+    return kind === 'data' || kind === 'mapping' || kind === 'rules'
+      ? this.#statements.lastWrite[kind].get(name)
+      : this.#registry.row(kind, name)?.touched;
+  }
+
   /** The old values that are kept for an undo, data and files last. Lacks those of a very large deletion. */
   *kept(version: Version): Generator<AccessPrior> {
     yield* this.#statements.keptAccess.iterate(version);
@@ -320,7 +327,14 @@ const MAY_BE_WIDE = `iif(rules.host IS NOT NULL,
 
 function prepareStatements(db: Database.Database) {
   const kept = 'SELECT kind, name, before FROM main.kept WHERE version = ? AND kind';
+  const versionIn = (table: string, key: string) =>
+    db.prepare<[name: string], Version>(`SELECT version FROM main.${table} WHERE ${key} = ?`).pluck();
   return {
+    lastWrite: {
+      data: versionIn('data', 'path'),
+      mapping: versionIn('mapping', 'path'),
+      rules: versionIn('rules', 'host'),
+    },
     author: db.prepare<[version: number], string>('SELECT author FROM history WHERE version = ?').pluck(),
     after: db
       .prepare<[version: number], Version | null>('SELECT min(version) FROM history WHERE version > ?')

@@ -28,9 +28,10 @@ export interface ChangeQuery {
 type Page<Item> = { readonly changes: Item[]; next: Version };
 
 interface Edit {
+  readonly version: Version;
   readonly change: HistoryChange;
   /** The history stores only old values. So the result of a change is the old value of the path's next change. */
-  successor: HistoryChange | 'none' | 'unknown';
+  successor: HistoryChange | 'none' | 'removed' | 'unknown';
 }
 
 type ListedVersion = Omit<HistoryEntry, 'changes'> & { readonly edits: readonly Edit[] };
@@ -70,6 +71,7 @@ export function* readChangePage(view: StateView, query: ChangeQuery): Steps<Chec
 /** Finds the versions of a page. It reads on beyond them, until it knows the successor of each of their changes. */
 function* collect(view: StateView, { scope, from, limit }: ChangeQuery): Steps<Checked<Page<ListedVersion>>> {
   const page: Page<ListedVersion> = { changes: [], next: from };
+  /** The last change of each path in the page, until its successor is known. */
   const newest = new Map<string, Edit>();
   const meter = new StepMeter();
   for (const entry of entriesAfter(view, from)) {
@@ -90,15 +92,41 @@ function* collect(view: StateView, { scope, from, limit }: ChangeQuery): Steps<C
       if (previous !== undefined) previous.successor = change;
       newest.delete(key);
       if (isFull) continue;
-      const edit: Edit = { change, successor: 'none' };
+      const edit: Edit = { version: entry.version, change, successor: 'none' };
       newest.set(key, edit);
       edits.push(edit);
     }
     if (edits.length > 0) page.changes.push({ ...entry, edits });
     if (!isFull) page.next = entry.version;
+    if (!isFull && page.changes.length === limit) yield* dropKnownResults(view, page, newest, meter);
     if (meter.shouldYieldAfter(2 * QUERY_COST)) yield;
   }
   return ok(page);
+}
+
+/**
+ * Ends the search for the successors of removals, and of changes whose result is still stored. Most of these have none, so each
+ * page would read the whole rest of the history.
+ */
+function* dropKnownResults(
+  view: StateView,
+  page: Page<ListedVersion>,
+  newest: Map<string, Edit>,
+  meter: StepMeter,
+): Steps<void> {
+  for (const { version } of page.changes) {
+    for (const [kind, path, before, mark] of view.effects().listed(version) ?? []) {
+      const key = keyOf(kind, path);
+      const edit = newest.get(key);
+      if (meter.shouldYieldAfter(edit ? costOf(edit.change) : 1, before?.length)) yield;
+      if (edit?.version !== version) continue;
+      const isStored = view.effects().lastWriteOf(kind, path) === version;
+      // The mark 1 means a removal.
+      if (!isStored && mark !== 1) continue;
+      edit.successor = isStored ? 'none' : 'removed';
+      newest.delete(key);
+    }
+  }
 }
 
 /** Whether a version without old values may have changed the scope. Its names, or the data for its undo, can rule that out. */
@@ -141,6 +169,7 @@ function* show(
 
 function resultOf(view: StateView, { change, successor }: Edit): Document | undefined {
   if (successor === 'none') return presentDocument(view, change);
+  if (successor === 'removed') return null;
   return successor === 'unknown' || successor.isErased
     ? undefined
     : priorDocument(change.kind, successor.before);

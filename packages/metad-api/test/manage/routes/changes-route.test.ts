@@ -1,6 +1,6 @@
 import { type ContentCommand, type Leaf, writeOf } from '@metad/kv-store';
 import { PROFILES_LEVEL } from '@metad/kv-store/internal';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { waitFor } from '../../../../../test/wait-for.ts';
 import type { ChangePage } from '../../../src/client/documents.ts';
 import { ManagePort } from '../../support/manage-port.ts';
@@ -102,6 +102,34 @@ test('new values count against the size of a page and of a version', async () =>
   expect((await changes(admin, `from=${from}`)).next).toBe(from + 2);
   expect((await changes(admin, `from=${from + 2}`)).next).toBe(from + 3);
   expect(await changes(admin, `from=${from + 3}`)).toMatchObject(LIST_ANEW);
+});
+
+test('a page far behind does not read the rest of the history', async () => {
+  const { admin, node, put } = await open();
+  const from = await put('/gone', '1');
+  await admin.must('PUT /v1/hosts/web', { addresses: ['10.0.0.1'], data: { a: '1' } });
+  await admin.must('DELETE /v1/data/gone');
+  await put('/twice', '1');
+  await put('/twice', '2');
+  node.replica.applyAll(Array.from({ length: 200 }, (_, i) => writeOf([setting([[`/later/${i}`, 'x']])])));
+  await put('/gone', 'back');
+  const all = await changes(admin, `from=${from}`);
+  const reads = vi.spyOn(node.replica.state.read(Object.getPrototypeOf), 'history');
+  onTestFinished(() => reads.mockRestore());
+  expect((await changes(admin, `from=${from}&limit=3`)).changes).toEqual(all.changes.slice(0, 3));
+  expect(reads).toHaveBeenCalledTimes(5);
+});
+
+test('writes of settings neither wake a follower nor make it list anew, even in a full state', async () => {
+  const { admin, node, put, hold } = await open();
+  const from = node.replica.version();
+  const { answer } = await hold();
+  await admin.withScopes({ read: ['/blue'] }, 'blue');
+  const large = writeOf([{ type: 'setSettings', settings: [['large', 'x'.repeat(2_000_000)]] }]);
+  node.replica.applyAll([{ ...large, undoBytes: 0 }]);
+  expect(await changes(admin, `from=${from}`)).toEqual({ changes: [], next: from + 2 });
+  const version = await put('/red/a', '1');
+  expect(await answer).toMatchObject({ changes: [{ version }] });
 });
 
 test('an erased value is not sent, but its successor is', async () => {
