@@ -25,9 +25,20 @@ const (
 	compareTimeout = 1500 * time.Millisecond
 )
 
-// queryInPath matches a path that seems to have a query. Its "?" would be sent as a part of a name, so a read would find nothing,
-// and a DELETE would succeed without deleting anything.
-var queryInPath = regexp.MustCompile(`\?[\w&-]+=`)
+var (
+	anyQuery  = regexp.MustCompile(`\?[\w&-]+=`)
+	treePath  = regexp.MustCompile(`^/v1/(data|mapping)/`)
+	treeQuery = regexp.MustCompile(`\?(.*&)?(subs|network|version|limit|cursor|wait|consistency|min_version|max_lag|pretty)=`)
+)
+
+// hasQuery reports whether a path seems to have a query. Its "?" would be sent as a part of a name, so a read would find nothing,
+// and a DELETE would succeed without deleting anything. Names in a tree can be any text, so only a tree's parameters count there.
+func hasQuery(path string) bool {
+	if treePath.MatchString(path) {
+		return treeQuery.MatchString(path)
+	}
+	return anyQuery.MatchString(path)
+}
 
 // ManageOptions configures a Manage. Only Nodes is required.
 type ManageOptions struct {
@@ -143,7 +154,7 @@ func (m *Manage) Write(ctx context.Context, write Write) (Answer, error) {
 }
 
 func (m *Manage) call(ctx context.Context, r request, isVersioned bool) (Answer, error) {
-	if r.query == nil && queryInPath.MatchString(r.path) {
+	if r.query == nil && hasQuery(r.path) {
 		return Answer{}, fmt.Errorf("the path %q has a query; pass it in Write.Query or to Manage.Query, or pass an empty one if this is a name", r.path)
 	}
 	ctx, cancel := context.WithTimeout(ctx, m.timeout)

@@ -96,16 +96,20 @@ func TestAQueryIsSentOrRefused(t *testing.T) {
 	if readErr == nil || writeErr == nil || errors.Is(writeErr, ErrUnknownOutcome) {
 		t.Error("expected two definite failures:", readErr, writeErr)
 	}
+	if _, err := manage.Write(t.Context(), Write{Method: http.MethodDelete, Path: "/v1/data/a?subs=c"}); err == nil {
+		t.Error("a tree's parameter was sent as a name")
+	}
 	for _, write := range []Write{
 		{Method: http.MethodDelete, Path: "/v1/hosts/a", Query: url.Values{"data": {"true"}}},
-		{Method: http.MethodDelete, Path: "/v1/data/a?b=c", Query: url.Values{}},
+		{Method: http.MethodDelete, Path: "/v1/data/a?subs=c", Query: url.Values{}},
+		{Method: http.MethodDelete, Path: "/v1/data/a?b=c"},
 		{Method: http.MethodDelete, Path: "/v1/data/why?"},
 	} {
 		if _, err := manage.Write(t.Context(), write); err != nil {
 			t.Error(err)
 		}
 	}
-	if !slices.Equal(nodes.targets, []string{"/v1/hosts/a?data=true", "/v1/data/a%3Fb=c", "/v1/data/why%3F"}) {
+	if !slices.Equal(nodes.targets, []string{"/v1/hosts/a?data=true", "/v1/data/a%3Fsubs=c", "/v1/data/a%3Fb=c", "/v1/data/why%3F"}) {
 		t.Error(nodes.targets)
 	}
 }

@@ -5,7 +5,8 @@ import { accessOf } from '../../src/credentials/gateway-access.ts';
 
 const NONE = new Assignments({ setting: () => undefined, settings: () => [] });
 const KEY = { fingerprint: '', name: 'hv', networks: [], createdAt: 0, expiresAt: null };
-const textOf = (letters: string) => fc.string({ unit: fc.constantFrom(...letters), minLength: 1, maxLength: 6 });
+const textOf = (letters: string) =>
+  fc.string({ unit: fc.constantFrom(...letters), minLength: 1, maxLength: 6 });
 
 test('a pattern matches like a regular expression', () => {
   const agrees = (pattern: string, bridge: string) =>
