@@ -184,9 +184,9 @@ test('a late retry neither repeats a force nor brings a withdrawn network back',
   expect((await cluster.fetch(hv)).networks).toMatchObject([RED]);
 
   // The key of a request that changed nothing counts too.
-  await assignOnce(cluster, 'other job', { add: [RED] });
+  await assignOnce(cluster, 'other-job', { add: [RED] });
   await cluster.assign({ remove: [RED] });
-  expect(await assignOnce(cluster, 'other job', { add: [RED] })).toMatchObject({ replayed: true });
+  expect(await assignOnce(cluster, 'other-job', { add: [RED] })).toMatchObject({ replayed: true });
   expect((await cluster.fetch(hv)).networks).toEqual([]);
 });
 
