@@ -276,7 +276,6 @@ describe('a silent gateway', () => {
       'key',
       'revoked',
       'note',
-      'assignment',
     ]);
   });
 
