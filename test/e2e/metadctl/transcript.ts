@@ -174,6 +174,7 @@ export const CHAPTERS: readonly Chapter[] = [
       'metadctl setup lab/ca.crt',
       'metadctl context remove lab',
       'metadctl gateway add hv1 --network lan=br0 --nodes https://node1.example:9611',
+      'metadctl gateway assign hv1 --prefer https://learner.example:9611',
       'metadctl gateway list -o value',
       'metadctl gateway off hv1',
       'metadctl gateway show hv1 -o value',
