@@ -93,7 +93,7 @@ func factsOf(nics []discovery.NIC) map[string]relay.Facts {
 	facts := map[string]relay.Facts{}
 	for _, nic := range nics {
 		if nic.State == discovery.Served && nic.VMKey != "" {
-			facts[nic.VMKey] = relay.Facts{NICs: append(facts[nic.VMKey].NICs, nic.Name()), Tags: nic.SplitTags(), Proof: nic.Proof}
+			facts[nic.VMKey] = relay.Facts{NICs: append(facts[nic.VMKey].NICs, relayNIC(nic).WithSegment()), Tags: nic.SplitTags(), Proof: nic.Proof}
 		}
 	}
 	return facts

@@ -23,6 +23,13 @@ func TestOnlyTheServedNICsOfOneVMBelongTogether(t *testing.T) {
 	}
 }
 
+func TestTheFactsNameTheSegmentOfAnAssignedNIC(t *testing.T) {
+	facts := factsOf([]discovery.NIC{{VMKey: "vm", MAC: "a", Network: "red", Segment: "br:20@7", State: discovery.Served}})
+	if got := fmt.Sprint(facts["vm"].NICs); got != "[a@red=br:20@7]" {
+		t.Fatalf("got %s", got)
+	}
+}
+
 func TestStatusSaysWhyAVMIsNotEnrolled(t *testing.T) {
 	var out strings.Builder
 	now := time.Now()

@@ -76,5 +76,5 @@ func (b *binding) follow(segment topology.Segment, t *table) discovery.Place {
 			segment, first.Name)}
 	}
 	b.Network = first.Name
-	return discovery.Place{Network: first.Name, Segment: first.BridgeSpec()}
+	return discovery.Place{Network: first.Name, Segment: first.Segment()}
 }

@@ -47,7 +47,7 @@ type NIC struct {
 	// MAC is in lower case, with colons.
 	MAC     string `json:"mac,omitempty"`
 	Network string `json:"network,omitempty"`
-	// Segment is set if the cluster has assigned the network. It is BRIDGE or BRIDGE:VLAN, as the assignment spells it.
+	// Segment is set if the cluster has assigned the network. See relay.AssignedNetwork.Segment.
 	Segment string `json:"segment,omitempty"`
 	// Source is libvirt, proxmox or attach.
 	Source string `json:"source,omitempty"`

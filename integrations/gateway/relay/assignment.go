@@ -38,6 +38,14 @@ type AssignedNetwork struct {
 	Handover uint64 `json:"handover,omitempty"`
 }
 
+// Segment returns BRIDGE[:VLAN][@HANDOVER], by which a node tells whether the entry still holds.
+func (n AssignedNetwork) Segment() string {
+	if n.Handover == 0 {
+		return n.BridgeSpec()
+	}
+	return fmt.Sprint(n.BridgeSpec(), "@", n.Handover)
+}
+
 // Applied names the assignment that is on disk, and that the ports follow.
 type Applied struct {
 	Cluster  string `json:"cluster"`

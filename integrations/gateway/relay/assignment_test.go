@@ -94,11 +94,11 @@ func TestANodeThatLacksASegmentIsSkippedAndStaysHealthy(t *testing.T) {
 	all := startNodes(t, "lagging", "b")
 	all[0].onGuest(plain(http.StatusForbidden, "not assigned"))
 	r, nic := newRelay(t, all...), web
-	nic.Segment = "br%:20"
+	nic.Segment = "br%:20@7"
 	run(t, r)
 	untilStates(t, r, "current", "current")
 	openGuest(t, r, nic).send(get("/", segmentHeader+": other")).expect(200, "b")
-	equal(t, fmt.Sprint(all[0].requests()[0].Header[segmentHeader]), "[br%25:20]")
+	equal(t, fmt.Sprint(all[0].requests()[0].Header[segmentHeader]), "[br%25:20@7]")
 	equal(t, r.Nodes()[0].State, "current")
 }
 

@@ -18,7 +18,7 @@ var profileName = regexp.MustCompile(`^[a-zA-Z\d][\w.-]{0,62}$`)
 
 // Facts describe the VM of a port. Unlike its NIC, they may change while the port is open.
 type Facts struct {
-	// The names of the VM's served NICs, as MAC@network. The port's own may be among them.
+	// The VM's served NICs, from NIC.WithSegment. The port's own may be among them.
 	NICs []string
 	Tags []string
 	// See discovery.NIC.
@@ -33,7 +33,7 @@ func (p *Port) SetFacts(facts Facts) {
 // setFacts adds the facts to a request of `nic`, and returns how many bytes they take.
 func (r *request) setFacts(nic NIC, facts *Facts) (size int) {
 	for header, values := range map[string][]string{
-		nicsHeader:  mapSlice(slices.DeleteFunc(slices.Clone(facts.NICs), func(name string) bool { return name == nic.String() }), url.PathEscape),
+		nicsHeader:  mapSlice(slices.DeleteFunc(slices.Clone(facts.NICs), func(name string) bool { return name == nic.WithSegment() }), url.PathEscape),
 		proofHeader: {facts.Proof},
 		tagsHeader:  slices.DeleteFunc(slices.Clone(facts.Tags), func(tag string) bool { return !profileName.MatchString(tag) }),
 	} {

@@ -26,7 +26,7 @@ func TestBootRequestsCarryTheFactsOfTheHypervisor(t *testing.T) {
 	c.expect(200, "")
 	equal(t, lastHeader(n, tagsHeader)+lastHeader(n, nicsHeader), "")
 	g.SetFacts(Facts{
-		NICs: []string{"52:54:00:00:00:01@lan", web.String(), "52:54:00:00:00:02@blue"},
+		NICs: []string{"52:54:00:00:00:01@lan", web.String(), "52:54:00:00:00:02@blue=br:20@7"},
 		Tags: []string{"web", "a,b", "-x", "ü", "x\n", strings.Repeat("x", 64), "DB_1.a-b"},
 	})
 	for _, sent := range []string{
@@ -35,7 +35,7 @@ func TestBootRequestsCarryTheFactsOfTheHypervisor(t *testing.T) {
 		c.send(sent)
 		c.expect(200, "")
 		equal(t, lastHeader(n, tagsHeader), "web,DB_1.a-b")
-		equal(t, lastHeader(n, nicsHeader), "52:54:00:00:00:01@lan,52:54:00:00:00:02@blue")
+		equal(t, lastHeader(n, nicsHeader), "52:54:00:00:00:01@lan,52:54:00:00:00:02@blue=br:20@7")
 	}
 }
 

@@ -60,13 +60,21 @@ type NIC struct {
 	Network string
 	// The name and the UUID of its VM. Both may be empty.
 	VM, UUID string
-	// BRIDGE or BRIDGE:VLAN if the cluster has assigned the network. The nodes check that this still holds.
+	// Set if the cluster has assigned the network. See AssignedNetwork.Segment.
 	Segment string
 }
 
 // String returns the name by which the nodes know the NIC.
 func (n NIC) String() string {
 	return n.MAC + "@" + n.Network
+}
+
+// WithSegment returns MAC@NETWORK[=SEGMENT].
+func (n NIC) WithSegment() string {
+	if n.Segment == "" {
+		return n.String()
+	}
+	return n.String() + "=" + n.Segment
 }
 
 // Relay serves any number of ports. It is safe for concurrent use.

@@ -114,6 +114,9 @@ func (vm VM) row() object {
 			row["tags"] = vm.Tags
 		}
 	}
+	if vm.Segment != "" {
+		row["segment"] = vm.Segment
+	}
 	if vm.Drive != "" {
 		row["drive"] = vm.Drive
 	}

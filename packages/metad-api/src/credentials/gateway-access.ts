@@ -7,7 +7,10 @@ export interface GatewayAccess extends GatewayKey {
   /** That of its gateway's assignment, if there is one. */
   readonly revision: number | undefined;
   manages(bridge: string): boolean;
-  /** With a segment, as in `SEGMENT_HEADER`, the network must be assigned on that very segment. */
+  /**
+   * With a segment, as in `SEGMENT_HEADER`, the network must be assigned on that very segment, and the gateway must know
+   * its last handover. Otherwise the VM may be that of a tenant who has had the segment in between.
+   */
   reads(network: string, segment?: string): boolean;
 }
 
@@ -25,8 +28,10 @@ export function accessOf(key: GatewayKey, { assignees, byName, byNetwork }: Assi
     reads(network, segment) {
       if (segment === undefined)
         return key.networks.includes(network) || (byNetwork.get(network)?.some(holds) ?? false);
-      const found = byName.get(segment) ?? byName.get(decode(segment));
-      return found?.network === network && holds(found);
+      const [name = '', handover = 0] = segment.split('@', 2);
+      const found = byName.get(name) ?? byName.get(decode(name));
+      // A gateway knows a later handover than this node if the node lags, or if a restore has lost that one.
+      return found?.network === network && holds(found) && Number(handover) >= (found.handover ?? 0);
     },
   };
 }

@@ -152,7 +152,8 @@ export class Gateways {
     const key = this.#find(request.gatewayKey ?? '');
     const listed = (header: string) => request.header(header)?.split(',', MAX_FACTS) ?? [];
     const others = listed(OTHER_NICS_HEADER).flatMap((text) => {
-      const other = key && readNic(text, key);
+      const [name = '', segment] = text.split('=', 2);
+      const other = key && readNic(name, key, segment);
       return other?.type === 'ok' ? other.value : [];
     });
     const proof = request.header(PROOF_HEADER) ?? '';

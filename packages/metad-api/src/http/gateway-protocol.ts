@@ -9,7 +9,7 @@ export const MULTIPLEXED_PROTOCOL = 'metad-gateway/2';
 
 /** The guest's NIC, as `MAC@NETWORK`. An answer repeats it, and a gateway relays no answer without it. */
 export const NIC_HEADER = 'x-metad-gateway-nic';
-/** Only for a NIC in an assigned network: its `BRIDGE` or `BRIDGE:VLAN`, percent-encoded. */
+/** Only for a NIC in an assigned network: `BRIDGE[:VLAN][@HANDOVER]`, with a percent-encoded bridge. */
 export const SEGMENT_HEADER = 'x-metad-gateway-segment';
 /** The IP address that the guest used. */
 export const GUEST_ADDRESS_HEADER = 'x-metad-gateway-address';
@@ -17,7 +17,7 @@ export const GUEST_ADDRESS_HEADER = 'x-metad-gateway-address';
 export const VM_HEADER = 'x-metad-gateway-vm';
 /** The UUID of the VM, in lower case. */
 export const UUID_HEADER = 'x-metad-gateway-uuid';
-/** The other NICs of the VM, as `MAC@NETWORK`, separated by commas. */
+/** The other NICs of the VM, as `MAC@NETWORK[=SEGMENT]`, separated by commas. */
 export const OTHER_NICS_HEADER = 'x-metad-gateway-nics';
 /** The tags of the VM, separated by commas. */
 export const TAGS_HEADER = 'x-metad-gateway-tags';

@@ -8,7 +8,7 @@ import type { Clock } from '../../wait/deadlines.ts';
 import { MALFORMED_ANSWER, type PageResult, queryPages } from '../peer-queries/paging.ts';
 import { parseWithSchema } from '../peer-queries/parse-json.ts';
 import { COUNT, type GatewayQuery, MAX_CONTESTED_NICS, NAME } from '../peer-queries/peer-query.ts';
-import { DIGEST, listOf, MAX_REPORT_BYTES, readReport } from './gateway-report.ts';
+import { DIGEST, listOf, MAX_REPORT_BYTES, readReport, textOf } from './gateway-report.ts';
 import { type HeardGateways, PROBE_INTERVAL_MS, type Sender, SILENCE_MS } from './heard-gateways.ts';
 
 /**
@@ -110,7 +110,7 @@ export class GatewayQueries {
     if (query.kind === 'gatewayReport') {
       const { report } =
         heardGateways.senders.get(query.name)?.find((one) => one.report?.digest === query.digest) ?? {};
-      const whole = report ? (report.original?.text ?? JSON.stringify(report.body)) : '';
+      const whole = report ? textOf(report) : '';
       const end = query.from + PAGE_CHARACTERS;
       return JSON.stringify({ text: whole.slice(query.from, end), next: end < whole.length ? end : null });
     }

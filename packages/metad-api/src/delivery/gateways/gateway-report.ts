@@ -41,6 +41,8 @@ export type ListedVm = z.output<typeof LISTED_VM>;
 /** One NIC of a running VM. */
 const SERVED_NIC = z.object({
   nic: TEXT,
+  /** See `SEGMENT_HEADER`. */
+  segment: TEXT.optional(),
   name: TEXT,
   uuid: z.string().regex(UUID).or(z.literal('')),
   /** Equal for the NICs of one VM. Like `proof` and `tags`, it is absent up to release 0.7.0. */
@@ -103,8 +105,10 @@ export interface GatewayReport {
   readonly served: ReadonlyMap<string, ServedNic>;
   /** The length of its text, and that of `original`. */
   readonly size: number;
-  /** Kept if the key did not allow a NIC at this revision of its assignment, because this node may have lagged. */
-  readonly original?: { readonly text: string; readonly revision: number | undefined };
+  /** The revision of the gateway's assignment by which this node has judged the NICs. */
+  readonly revision?: number | undefined;
+  /** Its text. Kept if the key did not allow a NIC, because this node may have lagged. */
+  readonly original?: string;
 }
 
 /** Parses a report. A NIC in a network that the key does not allow counts as unserved. */
@@ -114,7 +118,7 @@ export function readReport(text: string, digest: string, key: GatewayAccess): Ch
     return refuse(badRequest(`expected a digest, and a report of at most ${MAX_NICS_PER_REPORT} NICs`));
   const served = new Map<string, ServedNic>();
   for (const vm of body.vms) {
-    const client = readNic(vm.nic, key);
+    const client = readNic(vm.nic, key, vm.segment);
     const [mac = '', network = ''] = vm.nic.split('@');
     if (client.type === 'ok') served.set(client.value, vm);
     else {
@@ -124,9 +128,15 @@ export function readReport(text: string, digest: string, key: GatewayAccess): Ch
         body.warnings = [FORBIDDEN_NICS, ...body.warnings].slice(0, MAX_WARNINGS);
     }
   }
-  const report = { digest, body: { ...body, vms: [...served.values()] }, served, size: text.length };
+  const vms = [...served.values()];
+  const report = { digest, body: { ...body, vms }, served, size: text.length, revision: key.revision };
   if (served.size === body.vms.length || key.managedBridges === undefined) return ok(report);
-  return ok({ ...report, size: 2 * text.length, original: { text, revision: key.revision } });
+  return ok({ ...report, size: 2 * text.length, original: text });
+}
+
+/** Returns a text from which `readReport` can judge all NICs again. */
+export function textOf({ original, body }: GatewayReport): string {
+  return original ?? JSON.stringify(body);
 }
 
 /**

@@ -3,7 +3,7 @@ import { Groups } from '../../compact-set.ts';
 import type { GatewayAccess } from '../../credentials/gateway-access.ts';
 import { isOtherVm } from '../../hosts/enrollment.ts';
 import type { Clock } from '../../wait/deadlines.ts';
-import { type GatewayReport, readReport, type ServedNic, shortened } from './gateway-report.ts';
+import { type GatewayReport, readReport, type ServedNic, shortened, textOf } from './gateway-report.ts';
 import { VmIndex } from './vm-index.ts';
 
 // A gateway is the metadata proxy on a hypervisor. It probes the nodes, and reports its running VMs to them. This file
@@ -123,11 +123,11 @@ export class HeardGateways {
     return false;
   }
 
-  /** Reads a report with forbidden NICs again, if the gateway's assignment has changed since. */
+  /** Judges the NICs of a report again, if the gateway's assignment has changed since. */
   review(sender: Sender, key: GatewayAccess): void {
     const { report } = sender;
-    if (report?.original === undefined || report.original.revision === key.revision) return;
-    const read = readReport(report.original.text, report.digest, key);
+    if (report === null || report.revision === key.revision) return;
+    const read = readReport(textOf(report), report.digest, key);
     if (read.type === 'ok') this.put(sender, read.value, sender.confirmedAt);
   }
 

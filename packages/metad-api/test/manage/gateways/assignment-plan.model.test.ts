@@ -157,7 +157,9 @@ class World {
       );
       expect(await this.cluster.reads(hypervisor, network)).toBe(allowed.length > 0);
       for (const at of key ? SEGMENTS.map(segmentName) : [])
-        expect(await this.cluster.reads(hypervisor, network, at)).toBe(allowed.some((one) => one.at === at));
+        expect(await this.cluster.reads(hypervisor, network, `${at}@${Number.MAX_SAFE_INTEGER}`)).toBe(
+          allowed.some((one) => one.at === at),
+        );
     }
   }
 
