@@ -32,6 +32,8 @@ const FUNCTIONS = `${readFileSync(join(ROOT, 'test/e2e/gateway/machines.sh'), 'u
   create() { qm destroy $1; qm create $1; qm set $1 --name vm-$1; qm set $1 --net0 $2; power $1; }
 `;
 
+const TENANT_VM = `ip link add tn1 up type bridge; create 116 virtio=${MAC_3},bridge=tn1,firewall=1`;
+
 const INTERFACES = `
 auto vmbr0
 iface vmbr0 inet static
@@ -67,6 +69,9 @@ async function stopNode(): Promise<void> {
 async function untilUp(): Promise<void> {
   const state = (): Promise<string> => run('systemctl is-system-running --wait || true');
   await waitUntil(async () => /running|degraded/.test(await state()), 'the hypervisor', 10 * 60_000);
+}
+
+async function startNode(): Promise<void> {
   const flags = ['--id', '1', '--data_dir', join(folder, 'data'), '--listen', '127.0.0.1:8080', ...tls.flags];
   node = spawn('ip', ['netns', 'exec', machines.networkOf(HYPERVISOR), process.execPath, METAD, ...flags], {
     env: testEnvironment({}),
@@ -96,7 +101,9 @@ beforeAll(async () => {
     install ${await buildGateway()} usr/bin; cp ${ROOT}/release/gateway/*.service lib/systemd/system`);
   machines.start(HYPERVISOR);
   await untilUp();
-  await metadctl('gateway', 'add', 'pve', '--network', 'lan', '--out', `${root}/root/pve.gateway.yaml`);
+  await startNode();
+  const flags = ['--network', 'lan', '--managed_bridges', 'tn*', '--out', `${root}/root/pve.gateway.yaml`];
+  await metadctl('gateway', 'add', 'pve', ...flags);
   for (const [name, mac] of Object.entries({ 'web-3': MAC_3, 'web-4': MAC_4 })) {
     await metadctl('host', 'add', name, `${mac}@lan`);
     for (const key of ['name', 'secret']) await metadctl('put', `/nodes/${name}/${key}`, name);
@@ -180,7 +187,24 @@ test("a VM that starts while the gateway is stopped does not reach the LAN, also
   expect(await run('systemctl start metad-gateway; ask vm113')).toBe('web-3');
 });
 
-test('after a reboot, the guard is there before the bridge', async () => {
+test('an assigned bridge is guarded, served, and handed to the next tenant without its old VM', async () => {
+  const assign = (...args: string[]) => metadctl('gateway', 'assign', 'pve', '--wait', ...args);
+  for (const name of ['red', 'blue']) {
+    await metadctl('host', 'add', name, `${MAC_3}@${name}`);
+    await metadctl('put', `/nodes/${name}/name`, name);
+  }
+  await run(`${TENANT_VM}; plug stranger tn1 stranger 52:54:00:00:00:fd 10.0.0.253`);
+  const passing = async () => namesIn(await run(`listen stranger; send vm116 ${ALL_FRAMES}; heard stranger`));
+  await expect.poll(passing, { timeout: 60_000 }).toEqual(HARMLESS);
+  await assign('--network', 'red=tn1');
+  expect(await run('ask vm116')).toBe('red');
+  await assign('--network', 'blue=tn1', '--force');
+  await run('systemctl restart metad-gateway');
+  await untilStatus(/^tap116i0 .* plug the NIC anew/m);
+  expect(await run('qm stop 116; power 116; ask vm116')).toBe('blue');
+});
+
+test('after a reboot, the guard is there before the bridge, and the assignment before a node', async () => {
   await run('sync');
   await stopNode();
   await machines.powerCycle(HYPERVISOR);
@@ -188,7 +212,10 @@ test('after a reboot, the guard is there before the bridge', async () => {
   await sh(`ip -n ${machines.networkOf(OPERATOR)} neighbour flush all`);
   await untilUp();
   expect(await run('cat /run/tables-before-bridge')).toContain('table bridge metad-gateway');
-  await run('power 113');
+  await run(TENANT_VM);
+  await untilStatus(/^tap116i0 .*@blue .* none yet$/m);
+  await startNode();
+  await run('qm destroy 116; power 113');
   expect(await waitUntil(() => run('ask vm113'), 'an answer')).toBe('web-3');
 });
 

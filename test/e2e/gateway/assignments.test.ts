@@ -66,6 +66,7 @@ describe('gateways with managed bridges', skipFor(whyNoHypervisor()), () => {
       await platform.untilServed('hv1', vm);
       await platform.on('hv1').run(`poll ${vm}`);
     }
+    expect(await platform.on('hv1').run('ip tuntap list')).toContain('green-1: tap');
     await untilWaiting(VOTER, NEIGHBOURS.length);
   });
 
@@ -135,6 +136,22 @@ describe('gateways with managed bridges', skipFor(whyNoHypervisor()), () => {
     await platform.on('hv2').run('destroy blue-3 blue-3');
     await platform.boot('hv2', 'blue-3', 'brv20');
     await platform.untilServed('hv2', 'blue-3');
+  });
+
+  test('keep them apart when a VLAN returns to its first tenant, and a gateway has missed both handovers', async () => {
+    await platform.setDiskBroken('hv2', true);
+    await platform.assign({ add: onVlan('blue', 21), force: true }, ['hv1']);
+    await platform.boot('hv2', 'blue-6', 'brv21');
+    await platform.assign({ add: onVlan('red', 21), force: true }, ['hv1']);
+    await platform.on('hv2').untilPort('blue-6', { state: 'served', network: 'red' });
+    expect(await platform.ask('hv2', 'blue-6', 30)).toBe(REFUSED);
+    await eventually(async () => (await platform.manage.gateways.show('hv2')).nics).toContainEqual(
+      expect.objectContaining({ state: 'unserved', reason: expect.stringContaining('may not ask') }),
+    );
+    await platform.untilServed('hv2', 'blue-3');
+    await platform.setDiskBroken('hv2', false);
+    await eventually(() => platform.stateOf('hv2')).toBe('applied');
+    await expectHeld('hv2', 'blue-6');
   });
 
   test('move guests to an invited learner, and back in the middle of a long poll', async () => {

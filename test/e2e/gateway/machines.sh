@@ -1,13 +1,30 @@
-# Functions for scripts on the test's hypervisor. A network namespace stands in for each machine, and a veth for its tap.
+# Functions for scripts on the test's hypervisor. A network namespace stands in for each machine, and by default a veth for its tap.
 
 # on NAME COMMAND...
 on() { nsenter --net=/run/netns/$1 "${@:2}"; }
 
-# plug NAME BRIDGE TAP MAC ADDRESS: adds a machine that takes every address for a neighbour.
+# veth_cable NAME BRIDGE TAP MAC: connects a machine's eth0 to a bridge.
+veth_cable() { ip link add $3 address fe:${4#*:} master $2 up type veth peer name eth0 address $4 netns $1; }
+
+# tap_cable NAME BRIDGE TAP MAC: the same with a real tap. A process holds it and copies its frames, as QEMU does.
+tap_cable() {
+  on $1 perl -e '
+    my ($TUNSETIFF, $TAP_WITHOUT_HEADER, @ends) = (0x400454ca, 0x1002);
+    open($ends[0], "+<&=3") and open($ends[1], "+<", "/dev/net/tun") or die $!;
+    ioctl($_, $TUNSETIFF, my $request = pack("Z16 S x22", shift, $TAP_WITHOUT_HEADER)) or die $! for @ends;
+    exit if fork;
+    close STDOUT; close STDERR;
+    my ($from, $to) = fork ? @ends : reverse @ends;
+    syswrite($to, $_) while sysread($from, $_, 65536)' $3 eth0 3<> /dev/net/tun < /dev/null
+  ip -n $1 link set eth0 address $4
+  ip link set $3 address fe:${4#*:} master $2 up
+}
+
+# [CABLE=tap] plug NAME BRIDGE TAP MAC ADDRESS: adds a machine that takes every address for a neighbour.
 plug() {
   ip netns add $1
   on $1 bash -c 'echo 0 > /proc/sys/net/ipv6/conf/default/accept_dad'
-  ip link add $3 address fe:${4#*:} master $2 up type veth peer name eth0 address $4 netns $1
+  ${CABLE-veth}_cable "$@"
   printf '%s\n' 'link set eth0 up' "address add $5/24 dev eth0" 'route add default dev eth0' | ip -n $1 -batch -
 }
 

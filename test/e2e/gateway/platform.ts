@@ -112,12 +112,12 @@ export class Platform {
     return (await this.manage.gateways.show(name)).assignment?.state;
   }
 
-  /** Starts the VM of a host, such as `red-1`. Its tap has the same name. Makes the bridge if that is missing. */
+  /** Starts the VM of a host, such as `red-1`. It has a real tap of that name. Makes the bridge if that is missing. */
   async boot(name: GatewayName, vm: string, bridge: string): Promise<void> {
     const number = Number(vm.split('-')[1]);
     await this.on(name).run(`
       ip link show dev ${bridge} || ip link add name ${bridge} up type bridge
-      boot ${vm} ${bridge} ${vm} ${macOf(number)} 10.0.0.${number}`);
+      CABLE=tap boot ${vm} ${bridge} ${vm} ${macOf(number)} 10.0.0.${number}`);
   }
 
   /** Returns the name of the host whose data the VM gets, or else the HTTP status. */
