@@ -35,6 +35,9 @@ func (before bindings) place(devices *topology.Topology, t *table) (bindings, ma
 		}
 	}
 	for _, link := range devices.Links {
+		if !link.IsTapOrVeth() {
+			continue
+		}
 		if segment := devices.SegmentOf(link); segment.IsOn(t.file.ManagedBridges) {
 			key := fmt.Sprint(link.Index, " ", segment)
 			b, isKnown := before[key]

@@ -39,7 +39,7 @@ func (m *machine) restart() { m.Follower = NewFollower(m.file, m.files) }
 
 func (m *machine) plug(bridge, vlan int) (index int) {
 	m.plugged++
-	m.taps = append(m.taps, topology.Link{Index: 10 + m.plugged, Master: bridge, PVID: vlan})
+	m.taps = append(m.taps, topology.Link{Index: 10 + m.plugged, Kind: "tuntap", Master: bridge, PVID: vlan})
 	return 10 + m.plugged
 }
 

@@ -50,17 +50,18 @@ func read() (*Topology, error) {
 			}
 		}
 	}
+	t := New(links)
 	if slices.ContainsFunc(links, func(link Link) bool { return link.VLANAware }) {
-		if err := readVLANs(links); err != nil {
+		if err := t.readVLANs(); err != nil {
 			return nil, err
 		}
 	}
-	return New(links), nil
+	return t, nil
 }
 
 // readVLANs reads the VLANs of all ports as ranges. A Proxmox NIC without the option `tag` carries all VLANs, so the
 // library's BridgeVlanList would return 4094 entries for it.
-func readVLANs(links []Link) error {
+func (t *Topology) readVLANs() error {
 	const filterCompressedVLANs = 1 << 2
 	request := nl.NewNetlinkRequest(unix.RTM_GETLINK, unix.NLM_F_DUMP)
 	request.AddData(nl.NewIfInfomsg(unix.AF_BRIDGE))
@@ -68,8 +69,8 @@ func readVLANs(links []Link) error {
 	messages, err := request.Execute(unix.NETLINK_ROUTE, unix.RTM_NEWLINK)
 	for _, message := range messages {
 		index := int(nl.DeserializeIfInfomsg(message).Index)
-		if at := slices.IndexFunc(links, func(link Link) bool { return link.Index == index }); at >= 0 {
-			links[at].addVLANs(message[unix.SizeofIfInfomsg:])
+		if at, found := t.position(index); found {
+			t.Links[at].addVLANs(message[unix.SizeofIfInfomsg:])
 		}
 	}
 	return err

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"sort"
 	"strings"
 
 	"metad/integrations/gateway/config"
@@ -66,11 +67,15 @@ func (t *Topology) ByName(name string) (Link, bool) {
 }
 
 func (t *Topology) ByIndex(index int) (Link, bool) {
-	at, found := slices.BinarySearchFunc(t.Links, index, func(link Link, index int) int { return cmp.Compare(link.Index, index) })
+	at, found := t.position(index)
 	if !found {
 		return Link{}, false
 	}
 	return t.Links[at], true
+}
+
+func (t *Topology) position(index int) (at int, found bool) {
+	return sort.Find(len(t.Links), func(i int) int { return index - t.Links[i].Index })
 }
 
 var firewallBridge = regexp.MustCompile(`^fwbr(\d+)i(\d+)$`)
