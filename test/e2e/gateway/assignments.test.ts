@@ -66,7 +66,7 @@ describe('gateways with managed bridges', skipFor(whyNoHypervisor()), () => {
       await platform.untilServed('hv1', vm);
       await platform.on('hv1').run(`poll ${vm}`);
     }
-    expect(await platform.on('hv1').run('ip tuntap list')).toContain('green-1: tap');
+    expect(await platform.on('hv1').run('ip -details link show green-1')).toContain('tun type tap');
     await untilWaiting(VOTER, NEIGHBOURS.length);
   });
 
