@@ -35,6 +35,9 @@ func (before bindings) place(devices *topology.Topology, t *table) (bindings, ma
 		}
 	}
 	for _, link := range devices.Links {
+		if !link.IsTapOrVeth() {
+			continue
+		}
 		if segment := devices.SegmentOf(link); segment.IsOn(t.file.ManagedBridges) {
 			key := fmt.Sprint(link.Index, " ", segment)
 			b, isKnown := before[key]
@@ -76,5 +79,5 @@ func (b *binding) follow(segment topology.Segment, t *table) discovery.Place {
 			segment, first.Name)}
 	}
 	b.Network = first.Name
-	return discovery.Place{Network: first.Name, Segment: first.BridgeSpec()}
+	return discovery.Place{Network: first.Name, Segment: first.Segment()}
 }
