@@ -70,7 +70,7 @@ func Setup(ctx context.Context, c *config.Config, nodes *relay.Relay, options Se
 	}
 	// A missing or damaged file has nothing to keep.
 	if installed, err := config.Load(config.DefaultPath); err == nil {
-		found = append(found, carryOverSettings(c, installed)...)
+		found = append(found, carryOverSettings(c, installed, follower.Current().Networks...)...)
 	}
 	for _, warning := range found {
 		fmt.Fprintf(out, "Warning: %s.\n", warning)
@@ -96,7 +96,7 @@ func Setup(ctx context.Context, c *config.Config, nodes *relay.Relay, options Se
 
 // carryOverSettings prepares c to replace the installed file. `metadctl gateway add` does not know the operator's edits, so this
 // function carries metrics_listen over. It returns a warning for each other setting or network that would be lost.
-func carryOverSettings(c, installed *config.Config) (losses []string) {
+func carryOverSettings(c, installed *config.Config, assigned ...relay.AssignedNetwork) (losses []string) {
 	c.MetricsListen = cmp.Or(c.MetricsListen, installed.MetricsListen)
 	lacks := func(what string) { losses = append(losses, "the new file lacks "+what+", which the installed one has") }
 	for _, node := range installed.Nodes {
@@ -113,7 +113,9 @@ func carryOverSettings(c, installed *config.Config) (losses []string) {
 		lacks("fixed_nodes")
 	}
 	for _, network := range installed.Networks {
-		if !slices.Contains(c.Networks, network) {
+		isAssigned := c.ManagedBridges.Match(network.Bridge) &&
+			slices.ContainsFunc(assigned, func(one relay.AssignedNetwork) bool { return one.Network == network })
+		if !isAssigned && !slices.Contains(c.Networks, network) {
 			lacks("the network " + network.Name + " on " + cmp.Or(network.BridgeSpec(), "no bridge"))
 		}
 	}

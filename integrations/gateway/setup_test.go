@@ -8,6 +8,7 @@ import (
 
 	"metad/integrations/gateway/config"
 	"metad/integrations/gateway/discovery"
+	"metad/integrations/gateway/relay"
 	"metad/integrations/gateway/topology"
 )
 
@@ -56,6 +57,11 @@ func TestANewFileKeepsTheMetricsAndNamesWhatItLacks(t *testing.T) {
 	if got := fmt.Sprint(carryOverSettings(&config.Config{}, &config.Config{Nodes: []string{"a"}, Prefer: []string{"p"}, FixedNodes: true})); got !=
 		"[the new file lacks the preferred node p, which the installed one has the new file lacks fixed_nodes, which the installed one has]" {
 		t.Fatalf("got %q", got)
+	}
+	managed := &config.Config{ManagedBridges: config.Patterns{"br1"}}
+	losses = carryOverSettings(managed, installed, relay.AssignedNetwork{Network: lan}, relay.AssignedNetwork{Network: red})
+	if len(losses) != 1 || !strings.Contains(losses[0], "the network lan") {
+		t.Fatalf("got %q", losses)
 	}
 	next.MetricsListen = ":9613"
 	if carryOverSettings(next, installed); next.MetricsListen != ":9613" {

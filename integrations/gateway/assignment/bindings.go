@@ -60,7 +60,8 @@ func (b *binding) follow(segment topology.Segment, t *table) discovery.Place {
 		}
 	}
 	if own := segment.Network(t.file.Networks); own != "" {
-		b.Network, b.IsHeld = own, false
+		// The file has overruled all handovers so far, so they must not hold the tap once its network is assigned instead.
+		b.Network, b.Revision, b.IsHeld = own, t.Revision, false
 		return discovery.Place{}
 	}
 	entries := t.at(segment)

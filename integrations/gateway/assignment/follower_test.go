@@ -85,6 +85,22 @@ func TestTheFileWinsInEachSpelling(t *testing.T) {
 		`red on aware:1: the gateway's file has lan there red on tnv20: the gateway's file has dmz there]}`)
 }
 
+func TestANetworkMovesFromTheFileToTheAssignment(t *testing.T) {
+	for network, want := range map[string]string{"lan": "lan", "red": "!"} {
+		m := newMachine(t, config.Network{Name: "lan", Bridge: "tn"})
+		m.plug(plain, 0)
+		m.offer("a", 1, on("mistake", "tn", 0, 0))
+		m.sync()
+		m.offer("a", 3, on(network, "tn", 0, 3))
+		m.sync()
+		// The next pass stores the bindings.
+		m.sync()
+		m.file.Networks = nil
+		m.restart()
+		m.expect(want)
+	}
+}
+
 func TestTwoNetworksOnOneSegmentServeNobody(t *testing.T) {
 	m := newMachine(t)
 	m.plug(aware, 1)
