@@ -39,6 +39,10 @@ func (r *Relay) findings() (found findings) {
 			found.unreachable = append(found.unreachable, failure{n.url, n.trialProblem})
 		case state.health == down && hasLasted && r.isAlive(n.identity):
 			found.unreachable = append(found.unreachable, failure{n.url, stableText(state.problem) + adviceFor(n)})
+		case n.isPreferred && state.health == down && hasLasted && n.identity.Role == invited:
+			// Once the learner is removed, the cluster does not miss it.
+			found.warnings = append(found.warnings, "the preferred learner "+n.url+
+				" no longer answers; if it is gone, replace it with `metadctl gateway assign --prefer`, or in the file with `metad-gateway prefer`")
 		}
 	}
 	if problem := r.saveProblem.Load(); problem != nil && *problem != "" {

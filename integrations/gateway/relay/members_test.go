@@ -446,6 +446,19 @@ func TestANodeThatAloneRefusesTheKeyAndAMistypedPreferenceGetWarnings(t *testing
 	contains(t, r.Warnings()[1], "the preferred node "+all[2].URL+" has never answered")
 }
 
+func TestAPreferredLearnerThatIsGoneGetsAWarning(t *testing.T) {
+	a, site, _ := twoNodes(t)
+	voters("one", 1, a)
+	says{cluster: "one", role: invited}.at(site)
+	r := relayWith(t, func(c *Config) { c.Prefer = []string{site.URL} }, a)
+	r.limits.downGrace = 0
+	run(t, r)
+	untilStates(t, r, "current", "current")
+	site.crash()
+	until(t, "a warning", func() bool { return len(r.Warnings()) == 1 })
+	contains(t, r.Warnings()[0], "the preferred learner "+site.URL+" no longer answers")
+}
+
 func TestNewListsDisturbNoLongPoll(t *testing.T) {
 	a, site, _ := twoNodes(t)
 	voters("one", 1, a)
