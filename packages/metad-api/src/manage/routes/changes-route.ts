@@ -3,8 +3,8 @@ import { canonicalPath, type StateView, type Version, version as versionOf } fro
 import { z } from 'zod';
 import type { ChangePage } from '../../client/documents.ts';
 import type { Answer } from '../../http/answer.ts';
-import { ok } from '../../http/problem.ts';
-import { isWait, readTimeoutMs } from '../../http/query-options.ts';
+import { badRequest, ok } from '../../http/problem.ts';
+import { findIgnoredWait, isWait, readTimeoutMs } from '../../http/query-options.ts';
 import { findPathProblem } from '../../http/target.ts';
 import type { TreeQuestion } from '../../read/tree-answers.ts';
 import { record } from '../../render/document.ts';
@@ -66,6 +66,9 @@ export function changesRoute(app: PortApp, treeKinds: TreeKinds, parts: Parts): 
     if (refusal !== null) return respond(c, refusal);
     const scope = readScope(asked, treeKinds);
     if (scope.type === 'problem') return respond(c, scope.problem);
+    // An answer at once would make the follower's loop spin.
+    if (search !== null && findIgnoredWait(search) !== null)
+      return respond(c, badRequest('wait: expected true or false; pass the seconds as timeout'));
     const waitMs = search !== null && isWait(search) ? readTimeoutMs(search, settings) : ok(0);
     if (waitMs.type === 'problem') return respond(c, waitMs.problem);
     // Only a read barrier tells a node that lags from a cluster that lacks the version.

@@ -196,7 +196,7 @@ test('one address gets about half of the waits', async () => {
   for (const poll of polls) expect(await poll).toMatchObject({ changes: [{ version }] });
 });
 
-test.for(['from=x', 'from=-1', 'limit=0', 'tree=x', 'wait=true&timeout=soon', 'before=1'])(
+test.for(['from=x', 'from=-1', 'limit=0', 'tree=x', 'wait=true&timeout=soon', 'wait=5m', 'before=1'])(
   '%s is refused',
   async (query) => {
     expect(await changes(ManagePort.open(), query)).toMatchObject({ code: 400 });
