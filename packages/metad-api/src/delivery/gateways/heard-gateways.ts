@@ -114,7 +114,8 @@ export class HeardGateways {
     const sender = this.admitTrusted(key.name, address);
     if (sender === null) return false;
     const now = this.#clock.now();
-    sender.key = key.fingerprint;
+    // `metad-gateway setup` tries a new key without a digest, while the running gateway still needs the old one.
+    if (digest !== undefined || !this.isRecent(sender.confirmedAt)) sender.key = key.fingerprint;
     sender.acceptedAt = now;
     if (digest === undefined) return false;
     if (sender.report?.digest !== digest) return true;
@@ -134,7 +135,9 @@ export class HeardGateways {
   noteReport(key: GatewayAccess, address: string, report: GatewayReport): void {
     this.noteProbe(key, address, undefined);
     const sender = this.at(key.name, address);
-    if (sender !== undefined) this.put(sender, report, this.#clock.now());
+    if (sender === undefined) return;
+    sender.key = key.fingerprint;
+    this.put(sender, report, this.#clock.now());
   }
 
   /** Notes a connection or a probe with a key that was valid once. */
