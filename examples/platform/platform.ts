@@ -17,6 +17,10 @@ const manage = new MetadManageClient({
 /** Each step states a result, so a run that broke off can be repeated. */
 async function addTenant(tenant: string, bridge: string, vlan: string, userDataFile: string): Promise<void> {
   const cloudInit = { 'user-data': readFileSync(userDataFile) };
+  // A tenant that is named like one of your own networks or profiles must not get its user-data into your VMs.
+  for (const existing of [await manage.networks.get(tenant), await manage.profiles.get(tenant)])
+    if (existing.found && existing.value.tenant !== tenant)
+      return fail(`a network or profile ${tenant} exists, and does not belong to that tenant`);
   const { warnings = [] } = await manage.profiles.put(tenant, { tenant, cloudInit });
   for (const warning of warnings) console.error(`warning: ${warning}`);
   await manage.networks.patch(tenant, { tenant, enroll: [tenant], holdUnregistered: true });

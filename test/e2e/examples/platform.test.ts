@@ -77,6 +77,18 @@ test('add-tenant can be repeated, and takes no VLAN from another tenant', async 
   expect(await add('blue')).toEqual([1, expect.stringContaining('red')]);
 });
 
+test('add-tenant takes over no network or profile of the operator', async () => {
+  await cluster.client().networks.patch('lan', { holdUnregistered: true });
+  await cluster.client().profiles.put('base', { cloudInit: { 'user-data': '#!/bin/sh' } });
+  const version = await cluster.version(1);
+  for (const name of ['lan', 'base'])
+    expect(await run('add-tenant', name, 'vmbr1', '30', join(files, 'user-data'))).toEqual([
+      1,
+      expect.stringContaining('does not belong'),
+    ]);
+  expect(await cluster.version(1)).toBe(version);
+});
+
 test('a late retry of a job changes nothing', async () => {
   const add = (job: string) => run('add-vm', job, 'red', 'red-db', uuidOf(9), macOf(9));
   const remove = () => run('remove-vm', 'job-2', 'red-db');
