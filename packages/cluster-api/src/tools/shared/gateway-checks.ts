@@ -67,12 +67,12 @@ const PROBLEMS: Readonly<
   restore: {
     label: 'waits after a restore',
     remedy: (name) =>
-      `see the differences in metadctl gateway show ${name}, and repeat the lost changes. To drop them instead, run metadctl gateway assign ${name} --accept`,
+      `see the differences in metadctl gateway show ${name}, and repeat the lost changes, with --force where a VLAN has changed its network. To drop them instead, run metadctl gateway assign ${name} --accept`,
   },
   assignment: {
     label: 'refused assignment',
     remedy: (name) =>
-      `take that part back with metadctl gateway assign ${name}, or change the file on its hypervisor`,
+      `take that part back with metadctl gateway assign ${name} --withdraw NETWORK or --prefer none, or install a file that allows it`,
   },
 };
 

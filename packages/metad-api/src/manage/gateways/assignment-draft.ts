@@ -82,8 +82,12 @@ export class AssignmentDraft {
       const start = `${segmentName(wanted)} is not free for ${wanted.network}:`;
       if (segment.holders && !force)
         return `${this.#list(`${start} ${old} is assigned to`, segment.holders)}; withdraw that first, or use force`;
+      const advice =
+        segment.withdrawn === this.revision
+          ? 'withdraw it in a request of its own and wait, or use force'
+          : 'wait for that, or use force if a gateway is down, is not installed, or waits after a restore';
       if (segment.leavers && isHandover && !force)
-        return `${this.#list(`${start} the withdrawal of ${old} is not confirmed by`, segment.leavers)}; withdraw it in a request of its own and wait, or use force`;
+        return `${this.#list(`${start} the withdrawal of ${old} is not confirmed by`, segment.leavers)}; ${advice}`;
       const handover = isHandover ? this.revision : segment.handover;
       segment = { ...this.#without(segment, segment.holders), ...wanted, vlan: wanted.vlan, handover };
       this.#changed |= this.#targets;

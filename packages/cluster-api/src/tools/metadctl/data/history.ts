@@ -170,7 +170,7 @@ async function findEntry(
   if (fullPage === null && entry?.version !== version) return null;
   if (entry?.version !== version)
     throw new CommandError(
-      `the history has no version ${version}; metadctl history lists them. Changes of credentials, session settings and signing keys can't be undone`,
+      `the history has no version ${version}; metadctl history lists them. Changes of credentials, gateways, session settings and signing keys can't be undone`,
       EXIT.notFound,
     );
   if (entry.undo) return fullPage === null ? { ...entry, partial: true } : entry;
