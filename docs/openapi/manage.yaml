@@ -15571,6 +15571,12 @@ paths:
           in: query
         - schema:
             type: string
+            pattern: ^[!-~]{1,255}$
+          required: false
+          name: idempotency-key
+          in: header
+        - schema:
+            type: string
           required: false
           name: x-metad-author
           in: header
@@ -15664,6 +15670,22 @@ paths:
               description: The version of the state that the response shows or has made, if any
               schema:
                 type: string
+            X-Metad-Warning:
+              description: A JSON list of texts, if the write is probably a mistake
+              schema:
+                type: string
+            X-Metad-Warning-Details:
+              description: A JSON list with the ProblemDetails of each warning, or null
+              schema:
+                type: string
+            Idempotency-Replayed:
+              description: '"true" if an earlier request with this key made the write'
+              schema:
+                type: string
+            X-Metad-Undo:
+              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              schema:
+                type: string
           content:
             application/json:
               schema:
@@ -15689,6 +15711,9 @@ paths:
                     description: Those that got no part of it
                   revision:
                     type: integer
+                  cluster:
+                    type: string
+                    description: The id of the cluster. A restore changes it
                   warnings:
                     type: array
                     items:
@@ -15721,6 +15746,9 @@ paths:
                     description: Those that got no part of it
                   revision:
                     type: integer
+                  cluster:
+                    type: string
+                    description: The id of the cluster. A restore changes it
                   warnings:
                     type: array
                     items:
@@ -15768,7 +15796,7 @@ paths:
         - {}
         - token:
             - admin
-      x-max-body-values: 5000
+      x-max-body-values: 6024
       parameters:
         - name: Accept
           in: header
@@ -15808,6 +15836,27 @@ paths:
                     pattern: ^[a-z0-9][a-z0-9._-]{0,62}$
                   maxItems: 256
                   description: The networks whose NICs it may name. May be empty with managedBridges
+                segments:
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      network:
+                        type: string
+                        pattern: ^[a-z0-9][a-z0-9._-]{0,62}$
+                      bridge:
+                        type: string
+                        pattern: ^\w[\w.+-]{0,14}$
+                      vlan:
+                        type: integer
+                        minimum: 1
+                        maximum: 4094
+                    required:
+                      - network
+                      - bridge
+                    additionalProperties: false
+                  maxItems: 256
+                  description: The bridges and VLANs of those networks. No other network is then assigned there
                 managedBridges:
                   type: array
                   items:
@@ -16222,6 +16271,9 @@ paths:
                   revision:
                     type: integer
                     description: The newest revision of assignments that this node knows
+                  cluster:
+                    type: string
+                    description: The id of the cluster that counts the revision
                 required:
                   - gateways
                   - unresponsive
@@ -16417,6 +16469,9 @@ paths:
                   revision:
                     type: integer
                     description: The newest revision of assignments that this node knows
+                  cluster:
+                    type: string
+                    description: The id of the cluster that counts the revision
                 required:
                   - gateways
                   - unresponsive

@@ -98,7 +98,7 @@ describe('gateways with managed bridges', skipFor(whyNoHypervisor()), () => {
 
   test("refuse the bridge of the file's own network", async () => {
     const taken = [{ network: 'red', bridge: 'tn-lan' }];
-    await platform.assign({ add: taken });
+    await platform.assign({ add: taken, force: true });
     expect((await platform.manage.gateways.show('hv1')).problems).toMatchObject([
       { kind: 'assignment', message: expect.stringContaining('file has lan there') },
     ]);

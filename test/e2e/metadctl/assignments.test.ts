@@ -78,11 +78,44 @@ test('a new hypervisor gets the networks of another, and holds up a handover unt
   await ctl('gateway assign --all --withdraw red');
   await confirm();
   expect(await ctl('gateway assign --all --wait')).toEqual(ended(0, /are off: hv2/));
-  expect(await ctl('gateway assign hv1 --network blue=br1:20')).toEqual(ended(1, /not confirmed by hv2;/));
+  expect(await ctl('gateway assign hv1 --network blue=br1:20')).toEqual(
+    ended(1, /not confirmed by hv2; wait .* after a restore/),
+  );
   expect((await ctl('gateway assign hv1 --network blue=br1:20 --force')).code).toBe(0);
   expect(await ctl(`gateway add hv2 --network lan --out ${files}/next`)).toEqual(
     ended(0, /previous key has --managed_bridges/),
   );
+});
+
+test('a file and an assignment give no VLAN to two networks', async () => {
+  const add = (out: string, flags: string) => ctl(`gateway add own ${flags} --out ${files}/${out}`);
+  expect(await add('a', '--network old=br1v20')).toEqual(ended(1, /blue is assigned there/));
+  expect((await add('a', '--network old=br1v30 --network dmz=br2')).code).toBe(0);
+  const green = 'gateway assign hv1 --network green=br1:30';
+  expect(await ctl(green)).toEqual(ended(1, /the file of own has old there/));
+  for (const line of [`${green} --force`, green]) expect((await ctl(line)).code).toBe(0);
+  expect((await add('b', '--network old=br1v30 --network dmz=br2 --managed_bridges br2')).code).toBe(0);
+  await ctl('gateway assign hv1 --withdraw green');
+});
+
+test('gateway add warns of a dropped network, unless that is assigned', async () => {
+  expect((await ctl('gateway assign own --network dmz=br2')).code).toBe(0);
+  expect(await ctl(`gateway add own --managed_bridges br2 --out ${files}/c`)).toEqual(
+    ended(0, /the new file lacks old, which/),
+  );
+});
+
+test('a key that setup only tries does not count as installed', async () => {
+  const used = async () => (await cluster.client([node]).gateways.show('hv1')).key;
+  await ctl(`gateway add hv1 --managed_bridges br1,tn-* --out ${files}/rotated`);
+  await confirm();
+  const old = await used();
+  hv1.hangUp();
+  hv1 = await TestGateway.fromFile(`${files}/rotated`);
+  expect((await hv1.ask(port(), { headers: { 'X-Metad-Gateway-Query': 'status' } })).status).toBe(200);
+  expect(await used()).toBe(old);
+  await confirm();
+  expect(await used()).not.toBe(old);
 });
 
 test('a refusal fails the wait, and health warns', async () => {

@@ -38,6 +38,8 @@ export interface ManagedGateway {
 
 export interface NewGateway {
   readonly networks: readonly string[];
+  /** The bridges and VLANs of `networks`, as in its file. No other network is then assigned there. It needs feature level 8. */
+  readonly segments?: readonly AssignedNetwork[];
   /** The bridges on which it may be assigned networks, as in its file. `*` matches any text. It needs feature level 8. */
   readonly managedBridges?: readonly string[];
   /** An Ed25519 public key, as PEM. */

@@ -1,6 +1,7 @@
 import { hash, type KeyObject } from 'node:crypto';
 import type { Setting } from '@metad/kv-store';
 import { GATEWAY_NOTE_SETTING, type SettingsReader } from '@metad/kv-store/internal';
+import type { AssignedNetwork } from '../client/gateway-assignments.ts';
 import { restoredAssignments } from './assignments.ts';
 
 // A gateway proves itself with a private key that only its hypervisor has. The state has the fingerprint of the public
@@ -22,6 +23,8 @@ export interface GatewayKey {
   readonly name: string;
   /** The networks whose NICs the gateway may name without an assignment. `GatewayAccess` knows all. */
   readonly networks: readonly string[];
+  /** Where its file has those networks, as far as that is known. This grants nothing. */
+  readonly segments?: readonly AssignedNetwork[];
   /** Patterns of the bridges on which it may be assigned networks. Absent if there is none. */
   readonly managedBridges?: readonly string[];
   /** In ms since 1970. It also orders the keys of one name. */

@@ -18,6 +18,7 @@ import type { GatewayWatch } from '../../delivery/gateways/gateway-watch.ts';
 import { badRequest, type Checked, ok, type Problem, refuse } from '../../http/problem.ts';
 import type { ManageParts } from '../base/common.ts';
 import { AssignmentDraft } from './assignment-draft.ts';
+import { findTakenByFile } from './own-segments.ts';
 
 export function noGateway(name: string): Problem {
   return { reason: 'notFound', message: `there is no gateway ${JSON.stringify(name)}` };
@@ -43,7 +44,7 @@ export function planAssignment(
   const unknown = names.concat(change.like ?? []).find((name) => !newestKeys.has(name));
   if (unknown !== undefined) return refuse(noGateway(unknown));
   const add = [...before.networksOf(change.like ?? ''), ...(change.add ?? [])];
-  const clash = findClash(add);
+  const clash = findClash(add) ?? (change.force ? null : findTakenByFile(add, newestKeys.values(), before));
   if (clash !== null) return refuse(clash);
   const keys = names.flatMap((name) => newestKeys.get(name) ?? []);
   const { targets, skipped } = chooseTargets(keys, { ...change, add }, gatewayWatch);

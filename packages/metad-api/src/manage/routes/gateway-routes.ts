@@ -38,12 +38,14 @@ import {
 } from '../base/common.ts';
 import { noGateway } from '../gateways/assignment-plan.ts';
 import {
+  ASSIGNED_NETWORK,
   ASSIGNMENT_CHANGE,
   ASSIGNMENT_RESULT,
   MANAGED_BRIDGES,
   MAX_CHANGE_VALUES,
 } from '../gateways/assignment-schemas.ts';
 import { AssignmentWriter } from '../gateways/assignment-writer.ts';
+import { findTakenByAssignment } from '../gateways/own-segments.ts';
 import { WRITE_HEADERS, WRITE_RESPONSES, write } from '../write/write.ts';
 
 /** Every list and every write of these routes reads the networks of all keys. */
@@ -58,6 +60,11 @@ const BODY = z.strictObject({
     .array(z.string(EXPECTED_NETWORK).regex(NETWORK_NAME, EXPECTED_NETWORK), EXPECTED_NETWORKS)
     .max(MAX_NETWORKS, EXPECTED_NETWORKS)
     .describe('The networks whose NICs it may name. May be empty with managedBridges'),
+  segments: z
+    .array(ASSIGNED_NETWORK, 'expected a list')
+    .max(MAX_NETWORKS, `expected at most ${MAX_NETWORKS} items`)
+    .optional()
+    .describe('The bridges and VLANs of those networks. No other network is then assigned there'),
   managedBridges: MANAGED_BRIDGES,
   publicKey: z.string(EXPECTED_KEY).max(1024, EXPECTED_KEY).describe('Ed25519, as PEM'),
   expires: z.string(EXPIRES).max(64, EXPIRES).nullable().default(null),
@@ -124,7 +131,7 @@ function addKeyRoute(app: PortApp, parts: ManageParts, writer: AssignmentWriter)
       headers: WRITE_HEADERS.omit({ 'idempotency-key': true }),
       body: jsonBody(BODY),
     },
-    'x-max-body-values': FEW_VALUES,
+    'x-max-body-values': FEW_VALUES + 4 * MAX_NETWORKS,
     responses: { 200: response('The key', documentContent(GATEWAY)) },
   });
   addRoute(app, route, async (c) => {
@@ -135,8 +142,9 @@ function addKeyRoute(app: PortApp, parts: ManageParts, writer: AssignmentWriter)
     if (problem !== null) return respond(c, problem);
     if (parts.feed.read((view) => view.featureLevel()) < GATEWAYS_LEVEL)
       return respond(c, levelTooLow('gateways', GATEWAYS_LEVEL));
-    if (wanted.value.managedBridges && parts.feed.read((view) => view.featureLevel()) < ASSIGNMENTS_LEVEL)
-      return respond(c, levelTooLow('managed bridges', ASSIGNMENTS_LEVEL));
+    const { managedBridges, segments } = wanted.value;
+    if ((managedBridges || segments) && parts.feed.read((view) => view.featureLevel()) < ASSIGNMENTS_LEVEL)
+      return respond(c, levelTooLow(managedBridges ? 'managed bridges' : 'segments', ASSIGNMENTS_LEVEL));
     if (parts.feed.read((view) => hasLeftAssignment(view, wanted.value.name, parts))) {
       // Each change drops the assignments of removed gateways, even an empty one.
       const dropped = await writer.write(c, { gateways: [] });
@@ -145,6 +153,9 @@ function addKeyRoute(app: PortApp, parts: ManageParts, writer: AssignmentWriter)
     const stored = parts.feed.read(gatewayKeysIn);
     const key = keyToStore(wanted.value, stored);
     if (key.type === 'problem') return respond(c, key.problem);
+    const assignments = parts.feed.read((view) => parts.gateways.assignments(view));
+    const taken = findTakenByAssignment(key.value, stored, assignments);
+    if (taken !== null) return respond(c, taken);
     // Otherwise expired keys would add up when keys are changed regularly.
     const expired = stored.filter((one) => one.name === key.value.name && hasExpired(one, now));
     const revocation = parts.feed.read((view) => revocationOf(view, expired, now));
@@ -260,6 +271,7 @@ function readKey(name: string, body: z.output<typeof BODY>, now: number): Checke
     name,
     networks: [...new Set(body.networks)].sort(),
     ...(managedBridges.length > 0 && { managedBridges }),
+    ...(body.segments && { segments: body.segments }),
     createdAt: now,
     expiresAt,
   });

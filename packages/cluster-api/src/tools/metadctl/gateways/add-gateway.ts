@@ -2,7 +2,7 @@ import { createPublicKey, generateKeyPairSync, randomUUID } from 'node:crypto';
 import { existsSync, linkSync, rmSync } from 'node:fs';
 import { ASSIGNMENTS_LEVEL } from '@metad/kv-store/internal';
 import { networkNameOf } from '@metad/kv-store/internal/host-model';
-import type { ManagedGateway } from '@metad/metad-api/client';
+import type { ManagedGateway, NewGateway } from '@metad/metad-api/client';
 import { load } from 'js-yaml';
 import { z } from 'zod';
 import { writeDurably } from '../../../common/files/text-file.ts';
@@ -10,7 +10,7 @@ import { readUserText } from '../../../common/files/user-file.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { printable } from '../../shared/text.ts';
 import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
-import { expectFeatures } from '../framework/feature-level.ts';
+import { expectFeatures, nullIfUnsupported } from '../framework/feature-level.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 
 /** Says which NICs of a hypervisor are in a network. Without a bridge, `metad-gateway setup` fills it in. */
@@ -47,6 +47,9 @@ export interface AddedGateway extends ManagedGateway {
 
 const NEEDS_UPGRADE = 'gateways need feature level 6: upgrade all nodes, and see metadctl status';
 
+/** A key stores no more. A longer file works all the same. */
+const MAX_SEGMENTS = 256;
+
 type Session = Pick<ManageSession, 'client' | 'signal'>;
 
 /**
@@ -57,18 +60,35 @@ export async function addGateway(plan: GatewayPlan, session: Session): Promise<A
   const { name, file, managedBridges, expires = null } = plan;
   if (managedBridges)
     await expectFeatures([{ feature: '--managed_bridges', level: ASSIGNMENTS_LEVEL }], session);
+  const segments = await segmentsOf(plan, session);
   const isResumed = plan.resumes === true && existsSync(file);
   const publicKey = isResumed ? readPublicKey(plan) : writeNewFile(plan);
   const networks = [...new Set(plan.networks.map(({ network }) => network))];
   const { client, signal } = session;
   const gateway = await client.gateways
-    .add(name, { networks, publicKey, expires, ...(managedBridges && { managedBridges }) }, { signal })
+    .add(
+      name,
+      { networks, publicKey, expires, ...segments, ...(managedBridges && { managedBridges }) },
+      { signal },
+    )
     .catch((error: unknown) => {
       // The key may be registered all the same. Without the file it is useless, and the command can be repeated.
       if (!plan.resumes) rmSync(file, { force: true });
       throw statusOf(error) === 404 ? new CommandError(NEEDS_UPGRADE) : error;
     });
   return { ...gateway, file, createdNetworks: await createNetworks(networks, `${file} is ready`, session) };
+}
+
+/** Tells the nodes which bridges and VLANs the file takes, if they can store that. */
+async function segmentsOf(
+  { networks }: GatewayPlan,
+  { client, signal }: Session,
+): Promise<Pick<NewGateway, 'segments'>> {
+  const segments = networks
+    .flatMap(({ bridge, ...rest }) => (bridge ? { ...rest, bridge } : []))
+    .slice(0, MAX_SEGMENTS);
+  const status = segments.length > 0 ? await nullIfUnsupported(client.cluster.status({ signal })) : null;
+  return status && status.feature_level >= ASSIGNMENTS_LEVEL ? { segments } : {};
 }
 
 export function describeCreated(network: string): string {

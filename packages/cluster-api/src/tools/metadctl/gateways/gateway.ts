@@ -128,13 +128,14 @@ function addCommand(options: ProgramOptions): Command {
           );
         const added = await addGateway(plan, session);
         session.show(added, { table: () => describeAdded(added), value: () => added.file });
-        await warnOfDroppedBridges(added, session);
+        await warnOfLosses(added, session);
       }),
     );
 }
 
-async function warnOfDroppedBridges(
-  { name, managedBridges }: AddedGateway,
+/** A new key inherits no flags. */
+async function warnOfLosses(
+  { name, networks, managedBridges }: AddedGateway,
   { client, signal, warn }: ManageSession,
 ): Promise<void> {
   const previous = (await client.gateways.list({ signal })).filter((key) => key.name === name).at(-2);
@@ -142,6 +143,13 @@ async function warnOfDroppedBridges(
   if (dropped.length > 0)
     warn(
       `the previous key has --managed_bridges ${shellWord(dropped.join())}; the new file serves assigned networks only on the bridges that it names itself`,
+    );
+  const omitted = previous?.networks.filter((one) => !networks.includes(one)) ?? [];
+  const details = omitted.length > 0 && managedBridges ? await client.gateways.show(name, { signal }) : null;
+  const lost = omitted.filter((one) => !details?.assigned?.some(({ network }) => network === one));
+  if (lost.length > 0)
+    warn(
+      `the new file lacks ${lost.join(', ')}, which the previous key has; to keep serving those VMs, add the gateway again with each --network`,
     );
 }
 
