@@ -15796,7 +15796,7 @@ paths:
         - {}
         - token:
             - admin
-      x-max-body-values: 5000
+      x-max-body-values: 6024
       parameters:
         - name: Accept
           in: header
@@ -15836,6 +15836,27 @@ paths:
                     pattern: ^[a-z0-9][a-z0-9._-]{0,62}$
                   maxItems: 256
                   description: The networks whose NICs it may name. May be empty with managedBridges
+                segments:
+                  type: array
+                  items:
+                    type: object
+                    properties:
+                      network:
+                        type: string
+                        pattern: ^[a-z0-9][a-z0-9._-]{0,62}$
+                      bridge:
+                        type: string
+                        pattern: ^\w[\w.+-]{0,14}$
+                      vlan:
+                        type: integer
+                        minimum: 1
+                        maximum: 4094
+                    required:
+                      - network
+                      - bridge
+                    additionalProperties: false
+                  maxItems: 256
+                  description: The bridges and VLANs of those networks. No other network is then assigned there
                 managedBridges:
                   type: array
                   items:

@@ -35,6 +35,9 @@ func (before bindings) place(devices *topology.Topology, t *table) (bindings, ma
 		}
 	}
 	for _, link := range devices.Links {
+		if !link.IsTapOrVeth() {
+			continue
+		}
 		if segment := devices.SegmentOf(link); segment.IsOn(t.file.ManagedBridges) {
 			key := fmt.Sprint(link.Index, " ", segment)
 			b, isKnown := before[key]
@@ -57,7 +60,8 @@ func (b *binding) follow(segment topology.Segment, t *table) discovery.Place {
 		}
 	}
 	if own := segment.Network(t.file.Networks); own != "" {
-		b.Network, b.IsHeld = own, false
+		// The file has overruled all handovers so far, so they must not hold the tap once its network is assigned instead.
+		b.Network, b.Revision, b.IsHeld = own, t.Revision, false
 		return discovery.Place{}
 	}
 	entries := t.at(segment)
@@ -76,5 +80,5 @@ func (b *binding) follow(segment topology.Segment, t *table) discovery.Place {
 			segment, first.Name)}
 	}
 	b.Network = first.Name
-	return discovery.Place{Network: first.Name, Segment: first.BridgeSpec()}
+	return discovery.Place{Network: first.Name, Segment: first.Segment()}
 }

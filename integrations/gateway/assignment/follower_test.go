@@ -39,7 +39,7 @@ func (m *machine) restart() { m.Follower = NewFollower(m.file, m.files) }
 
 func (m *machine) plug(bridge, vlan int) (index int) {
 	m.plugged++
-	m.taps = append(m.taps, topology.Link{Index: 10 + m.plugged, Master: bridge, PVID: vlan})
+	m.taps = append(m.taps, topology.Link{Index: 10 + m.plugged, Kind: "tuntap", Master: bridge, PVID: vlan})
 	return 10 + m.plugged
 }
 
@@ -83,6 +83,22 @@ func TestTheFileWinsInEachSpelling(t *testing.T) {
 		on("red", "tn-later", 0, 0), on("lan", "aware", 0, 0), on("a@b", "tn", 0, 0))
 	m.expect(`- - - red {a 1 [] [red on br0: managed_bridges in the gateway's file does not match this bridge "a@b" is not the name of a network ` +
 		`red on aware:1: the gateway's file has lan there red on tnv20: the gateway's file has dmz there]}`)
+}
+
+func TestANetworkMovesFromTheFileToTheAssignment(t *testing.T) {
+	for network, want := range map[string]string{"lan": "lan", "red": "!"} {
+		m := newMachine(t, config.Network{Name: "lan", Bridge: "tn"})
+		m.plug(plain, 0)
+		m.offer("a", 1, on("mistake", "tn", 0, 0))
+		m.sync()
+		m.offer("a", 3, on(network, "tn", 0, 3))
+		m.sync()
+		// The next pass stores the bindings.
+		m.sync()
+		m.file.Networks = nil
+		m.restart()
+		m.expect(want)
+	}
 }
 
 func TestTwoNetworksOnOneSegmentServeNobody(t *testing.T) {

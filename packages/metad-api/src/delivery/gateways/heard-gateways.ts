@@ -3,7 +3,7 @@ import { Groups } from '../../compact-set.ts';
 import type { GatewayAccess } from '../../credentials/gateway-access.ts';
 import { isOtherVm } from '../../hosts/enrollment.ts';
 import type { Clock } from '../../wait/deadlines.ts';
-import { type GatewayReport, readReport, type ServedNic, shortened } from './gateway-report.ts';
+import { type GatewayReport, readReport, type ServedNic, shortened, textOf } from './gateway-report.ts';
 import { VmIndex } from './vm-index.ts';
 
 // A gateway is the metadata proxy on a hypervisor. It probes the nodes, and reports its running VMs to them. This file
@@ -114,7 +114,8 @@ export class HeardGateways {
     const sender = this.admitTrusted(key.name, address);
     if (sender === null) return false;
     const now = this.#clock.now();
-    sender.key = key.fingerprint;
+    // `metad-gateway setup` tries a new key without a digest, while the running gateway still needs the old one.
+    if (digest !== undefined || !this.isRecent(sender.confirmedAt)) sender.key = key.fingerprint;
     sender.acceptedAt = now;
     if (digest === undefined) return false;
     if (sender.report?.digest !== digest) return true;
@@ -123,18 +124,20 @@ export class HeardGateways {
     return false;
   }
 
-  /** Reads a report with forbidden NICs again, if the gateway's assignment has changed since. */
+  /** Judges the NICs of a report again, if the gateway's assignment has changed since. */
   review(sender: Sender, key: GatewayAccess): void {
     const { report } = sender;
-    if (report?.original === undefined || report.original.revision === key.revision) return;
-    const read = readReport(report.original.text, report.digest, key);
+    if (report === null || report.revision === key.revision) return;
+    const read = readReport(textOf(report), report.digest, key);
     if (read.type === 'ok') this.put(sender, read.value, sender.confirmedAt);
   }
 
   noteReport(key: GatewayAccess, address: string, report: GatewayReport): void {
     this.noteProbe(key, address, undefined);
     const sender = this.at(key.name, address);
-    if (sender !== undefined) this.put(sender, report, this.#clock.now());
+    if (sender === undefined) return;
+    sender.key = key.fingerprint;
+    this.put(sender, report, this.#clock.now());
   }
 
   /** Notes a connection or a probe with a key that was valid once. */
