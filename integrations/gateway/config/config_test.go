@@ -26,6 +26,7 @@ func TestAFileSurvivesBeingWrittenAgain(t *testing.T) {
 func TestMistakesAreNamed(t *testing.T) {
 	for rest, want := range map[string]string{
 		"":                            "the file has no networks",
+		"managed_bridges: ['br?']":    `managed_bridges: "br?" is neither`,
 		"managed_bridges: br0":        "line 6: expected a list",
 		"managed_bridges: ['br0:20']": `managed_bridges: "br0:20" is neither`,
 		"managed_bridges: [" + strings.Repeat("a,", 17) + "]": "at most 16",
@@ -48,12 +49,12 @@ func TestMistakesAreNamed(t *testing.T) {
 }
 
 func TestOnlyTheStarIsSpecialInAPattern(t *testing.T) {
-	c, err := Parse([]byte(head + `managed_bridges: [vmbr1, 'tn-*', 'a?[b].\', '*x*y']`))
+	c, err := Parse([]byte(head + `managed_bridges: [vmbr1, 'tn-*', 'a.b+', '*x*y']`))
 	if err != nil {
 		t.Fatal(err)
 	}
 	for bridge, want := range map[string]bool{"vmbr1": true, "vmbr10": false, "tn-": true, "tn-red": true, "atn-red": false,
-		`a?[b].\`: true, `acb.\`: false, "xyxy": true, "xyx": false, "": false} {
+		"a.b+": true, "acb": false, "xyxy": true, "xyx": false, "": false} {
 		if c.ManagedBridges.Match(bridge) != want {
 			t.Errorf("%q: want %t", bridge, want)
 		}

@@ -5,16 +5,12 @@ import (
 	"path"
 	"regexp"
 	"slices"
-	"strings"
 )
 
 const maxPatterns = 16
 
-var (
-	bridgePattern = regexp.MustCompile(`^[^\x00-\x20\x7f/:]{1,32}$`)
-	// The characters besides `*` that are special to path.Match.
-	escapePattern = strings.NewReplacer(`\`, `\\`, `?`, `\?`, `[`, `\[`)
-)
+// The nodes have the same rule. Of these characters, only `*` is special to path.Match.
+var bridgePattern = regexp.MustCompile(`^[\w*][\w.+*-]{0,14}$`)
 
 // Patterns are names of bridges, in which `*` stands for any text.
 type Patterns []string
@@ -22,7 +18,7 @@ type Patterns []string
 // Match tells whether one of the patterns matches the whole name.
 func (p Patterns) Match(bridge string) bool {
 	return bridge != "" && slices.ContainsFunc(p, func(pattern string) bool {
-		matches, _ := path.Match(escapePattern.Replace(pattern), bridge)
+		matches, _ := path.Match(pattern, bridge)
 		return matches
 	})
 }
