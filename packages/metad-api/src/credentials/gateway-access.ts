@@ -17,9 +17,8 @@ export interface GatewayAccess extends GatewayKey {
 export function accessOf(key: GatewayKey, { assignees, byName, byNetwork }: Assignments): GatewayAccess {
   const assignee = assignees.get(key.name);
   const mask = maskOf(assignee);
-  const patterns = key.managedBridges?.join('|').replace(/[.+]/g, '\\$&').replace(/\*+/g, '.*');
-  const managed = patterns ? new RegExp(`^(?:${patterns})$`) : null;
-  const manages = (bridge: string) => managed?.test(bridge) ?? false;
+  const patterns = key.managedBridges?.map(matcherOf) ?? [];
+  const manages = (bridge: string) => patterns.some((matches) => matches(bridge));
   const holds = ({ holders, bridge }: Segment) => (holders & mask) !== 0n && manages(bridge);
   return {
     ...key,
@@ -33,5 +32,21 @@ export function accessOf(key: GatewayKey, { assignees, byName, byNetwork }: Assi
       // A gateway knows a later handover than this node if the node lags, or if a restore has lost that one.
       return found?.network === network && holds(found) && Number(handover) >= (found.handover ?? 0);
     },
+  };
+}
+
+/** This runs for each request of a guest. A regular expression would try thousands of ways to place several `*`. */
+function matcherOf(pattern: string): (bridge: string) => boolean {
+  const [start = '', ...middle] = pattern.split('*');
+  const end = middle.pop();
+  if (end === undefined) return (bridge) => bridge === pattern;
+  return (bridge) => {
+    let matched = start.length;
+    for (const part of middle) {
+      const at = bridge.indexOf(part, matched);
+      if (at < 0) return false;
+      matched = at + part.length;
+    }
+    return bridge.startsWith(start) && bridge.endsWith(end) && matched + end.length <= bridge.length;
   };
 }
