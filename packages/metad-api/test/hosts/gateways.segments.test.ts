@@ -35,7 +35,11 @@ test.each(['request', 'report'])('an enrollment by a %s omits a NIC on a lost se
   const { cluster, hv, handTo } = await withRed();
   await cluster.manage('PUT', '/v1/profiles/base', {});
   await cluster.manage('PUT', '/v1/networks/red', { enroll: ['base'] });
-  const nics = [[`${MAC}@red`, 'br:21'], [`${SECOND}@red`, 'br:20'], [`${THIRD}@red`, 'br:21']];
+  const nics = [
+    [`${MAC}@red`, 'br:21'],
+    [`${SECOND}@red`, 'br:20'],
+    [`${THIRD}@red`, 'br:21'],
+  ];
   // The nodes read this report before the handover, as one that lags would.
   hv.report = { vms: nics.map(([nic = '', segment]) => guideVm(nic, { segment, key: 'vm', tags: '' })) };
   hv.nodes = [2];
