@@ -52,7 +52,7 @@ export function tellFirstYear(release: '0.6.0' | '0.7.0'): void {
     // This story goes on with the learner in the gateway's own file.
     await operate(`metadctl gateway assign hv1 --prefer none --wait
       metadctl cluster add-learner ${LEARNER} --for ${HYPERVISOR}`);
-    await on(HYPERVISOR, `grep '^prefer:.*${LEARNER}' /etc/metad-gateway/gateway.yaml`);
+    expect(await on(HYPERVISOR, 'grep -A1 ^prefer: /etc/metad-gateway/gateway.yaml')).toContain(LEARNER);
     await expectServed();
   });
 
