@@ -369,6 +369,8 @@ function readCondition(value: unknown): Precondition {
   const tree = typeof treeIndex === 'number' ? CONDITION_KINDS[treeIndex] : undefined;
   if (tree === undefined) throw new CommandFormatError('a precondition must name a tree');
   const target = { tree, path: readPath(path) };
+  if (tree === 'setting' && type !== CONDITION.equals)
+    throw new CommandFormatError('a precondition on a setting must compare its value');
   if (type === CONDITION.unchangedSince && rest.length === 1)
     return { type: 'unchangedSince', ...target, version: readVersion(rest[0]) };
   if (type === CONDITION.absent && rest.length === 0) return { type: 'absent', ...target };

@@ -19,7 +19,7 @@ function modulesFrom(
   if (seen.has(name)) return seen;
   seen.add(name);
   const code = readFileSync(file, 'utf8').replace(TYPES_ONLY, '');
-  for (const [, specifier = ''] of code.matchAll(/(?:\bfrom|\bimport)\s*\(?\s*['"]([^'"]+)['"]/g)) {
+  for (const [, specifier = ''] of code.matchAll(/(?<!")(?:\bfrom|\bimport)\s*\(?\s*['"]([^'"]+)['"]/g)) {
     if (specifier.startsWith('.')) modulesFrom(join(dirname(file), specifier), platform, seen);
     else if (specifier === '#platform')
       modulesFrom(join(SOURCES, `client/${platform}-platform.ts`), platform, seen);
