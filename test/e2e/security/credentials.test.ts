@@ -89,7 +89,7 @@ test.each(['manage', 'cluster'] as const)('every route of the %s port needs its 
     status === 403 && `${text} ${headers['x-metad-error']}`.includes('lacks the scope');
   for (const { method, path, scopes } of operations) {
     // The scope `rules` is enough for the history of rules, not for that of data.
-    const query = /^\/v1\/(?:history|diff)/.test(path) ? '?tree=rule' : '';
+    const query = /^\/v1\/(?:history|diff|changes)/.test(path) ? '?tree=rule' : '';
     const target = path.replace(/\{\w+\}/, '10.0.0.1') + query;
     for (const [scope, token] of tokens) {
       const reply = await ask(target, { port, method, token });
