@@ -75,7 +75,7 @@ export const KNOWN_REQUESTS: Readonly<Record<PortName, readonly [KnownRequest, .
     ask('PUT /v1/data/mix/k', [400]),
     ask('PUT /v1/data/mix/k', [400], { body: '"w"', headers: ['If-Match: W/'] }),
     ask('PUT /v1/data/mix/k', [400], { body: '['.repeat(3000) }),
-    ask('POST /v1/rule', [400], { body: '{"10.0.0.1":[{"path":"/","mode":1.0}]}' }),
+    ask('POST /v1/rule', [400], { body: '{"10.0.0.1":[{"path":"/","mode":1.5}]}' }),
     ask('GET /v1/hosts/none', [404]),
     ask('GET /v1/hosts?address=%00@', [400]),
     ask('GET /v1/clients?limit=1', [200]),
