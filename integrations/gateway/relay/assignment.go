@@ -134,7 +134,7 @@ func (r *Relay) queryAssignment(ctx context.Context, n *node) (*Assignment, erro
 	}
 	defer resp.close()
 	if resp.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("answered %d: %s", resp.StatusCode, printable(string(resp.bodyPrefix())))
+		return nil, fmt.Errorf("answered %d: %s", resp.StatusCode, resp.message())
 	}
 	rest, err := io.ReadAll(io.LimitReader(resp.Body, maxListBytes))
 	if err != nil {

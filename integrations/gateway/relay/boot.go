@@ -81,7 +81,7 @@ func (p *Port) forwardOrDrop(ctx context.Context, r *request, hungUp <-chan stru
 		return resp, nil
 	}
 	if err == nil {
-		err = failures{{resp.node.url, printable(string(resp.bodyPrefix()))}}
+		err = failures{{resp.node.url, resp.message()}}
 		resp.close()
 	}
 	// For the operator, this is a 503 like any other in an outage.

@@ -241,6 +241,33 @@ func TestALateAnswerCountsIfNoOtherNodeIsUsable(t *testing.T) {
 	untilStates(t, r, "current")
 }
 
+func TestANodeIsDownOneTimeoutAfterItsLastBytes(t *testing.T) {
+	n := startNode(t, "a", protocol)
+	r := newRelay(t, n)
+	r.limits.probeTimeout, r.limits.probeInterval = 200*time.Millisecond, never
+	n.onProbe(func(w http.ResponseWriter, request *http.Request) {
+		w.Header().Set("Content-Length", "1000")
+		for r.configured[0].latency.delay() < r.limits.probeTimeout && request.Context().Err() == nil {
+			io.WriteString(w, " ")
+			w.(http.Flusher).Flush()
+			time.Sleep(r.limits.probeTimeout / 10)
+		}
+		hang(w, request)
+	})
+	run(t, r)
+	untilStates(t, r, "down")
+}
+
+func TestAStatusThatBreaksOffIsNoSignOfAnOldRelease(t *testing.T) {
+	n := startNode(t, "a", protocol)
+	n.onProbe(func(w http.ResponseWriter, r *http.Request) {
+		io.WriteString(w, `{"name":`)
+		w.(http.Flusher).Flush()
+		reset(w, r)
+	})
+	equal(t, newRelay(t, n).Check(t.Context())[0], NodeState{n.URL, "down", errReset.Error()})
+}
+
 func TestAPostLeavesNoConnectionToAnOldNodeBehind(t *testing.T) {
 	r := newRelay(t, startNode(t, "a", oldProtocol))
 	openGuest(t, r, web).send(report).expect(200, "a")

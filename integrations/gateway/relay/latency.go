@@ -40,18 +40,20 @@ func (r *Relay) awaitHealth(n *node, results <-chan probeResult, pause time.Dura
 		n.latency.dueAt.Store(nil)
 	}()
 	silent := probeResult{health: down, problem: errSilent.Error()}
-	for wait := pause + r.limits.probeTimeout; ; wait = r.limits.probeInterval {
+	for wait := pause + r.limits.probeTimeout; ; {
 		select {
 		case result, isOpen = <-results:
 			return result, isOpen
 		case <-time.After(wait):
 		}
+		wait = r.limits.probeInterval
 		silence := n.silence(time.Since(dueAt))
 		switch hasOthers, areFaster := r.compareLatency(n, silence); {
 		case silence >= r.limits.slowProbeTimeout || time.Since(dueAt) >= r.limits.responseTimeout:
 			return silent, true
 		case silence < r.limits.probeTimeout:
 			// The link or the gateway is busy: the result is queued behind other data.
+			wait = min(wait, r.limits.probeTimeout-silence)
 		case areFaster:
 			return silent, true
 		case !hasOthers:

@@ -167,7 +167,11 @@ func (r *Relay) queryStatus(ctx context.Context, n *node, query *request, timeou
 	if resp.StatusCode != http.StatusOK {
 		return Status{}, false, resp.rejection()
 	}
-	status, err = parseStatus(resp.bodyPrefix())
+	body, err := resp.bodyPrefix()
+	if err != nil {
+		return Status{}, false, normalizeError(resp.Request.Context(), err)
+	}
+	status, err = parseStatus(body)
 	status.HasHeartbeats = status.HasHeartbeats && resp.conn.isHTTP2 && !resp.isDraining()
 	return status, resp.isDraining(), err
 }

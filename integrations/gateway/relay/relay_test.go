@@ -68,14 +68,15 @@ func TestAnExpiredCertificateNamesItsRemedyUntilItIsRenewed(t *testing.T) {
 		return config, nil
 	}
 	r := newRelay(t, n)
-	run(t, r)
-	untilStates(t, r, "down")
+	// No probes run yet: the guest could share a handshake that one of them began before the renewal.
+	equal(t, r.Check(t.Context())[0].State, "down")
 	// The report to the nodes has this form.
 	contains(t, stableText(r.Nodes()[0].Problem), "run `metadctl cluster renew`")
 	g := openGuest(t, r, web)
 	g.send(get("/")).expect(503, unavailable)
 	n.update(func() { shown = renewed })
 	g.send(get("/")).expect(200, "a")
+	run(t, r)
 	untilStates(t, r, "current")
 }
 

@@ -109,26 +109,31 @@ func IsDenied(err error) bool {
 // rejection describes a response that the gateway can't use.
 func (r *response) rejection() error {
 	if r.StatusCode == http.StatusUnauthorized || r.StatusCode == http.StatusForbidden {
-		return deniedError{errors.New(printable(string(r.bodyPrefix())))}
+		return deniedError{errors.New(r.message())}
 	}
 	if r.StatusCode == http.StatusServiceUnavailable {
 		// The node has no room for the connection, and has not processed the request.
-		return unprocessedError{fmt.Errorf("is full: %s", printable(string(r.bodyPrefix())))}
+		return unprocessedError{fmt.Errorf("is full: %s", r.message())}
 	}
 	if r.StatusCode >= http.StatusBadRequest {
-		return fmt.Errorf("answered %d: %s", r.StatusCode, printable(string(r.bodyPrefix())))
+		return fmt.Errorf("answered %d: %s", r.StatusCode, r.message())
 	}
 	return fmt.Errorf("answered %d, but did not confirm the NIC", r.StatusCode)
 }
 
 // bodyPrefix returns a small body, or the beginning of a large one.
-func (r *response) bodyPrefix() []byte {
+func (r *response) bodyPrefix() ([]byte, error) {
 	if r.isBuffered {
-		return r.body
+		return r.body, nil
 	}
 	r.idleTimer.Reset(r.limits.probeTimeout)
-	body, _ := io.ReadAll(io.LimitReader(r.Body, maxBufferedBytes))
-	return body
+	return io.ReadAll(io.LimitReader(r.Body, maxBufferedBytes))
+}
+
+// message returns the text of an error response, as far as it arrives.
+func (r *response) message() string {
+	body, _ := r.bodyPrefix()
+	return printable(string(body))
 }
 
 // printable makes a node's text fit for one line of a terminal.
