@@ -48,6 +48,8 @@ type limits struct {
 	giveWayTimeout time.Duration
 	// How often the long poll of an idle guest ends at its node; see renewal.go.
 	idlePeriod time.Duration
+	// How many NICs end their idle polls at the same moment.
+	idleGroupSize int
 	// How late a node may end a renewable long poll, before the gateway asks the guest to renew it.
 	latePollGrace time.Duration
 	// How long the hypervisor's files may take for an inventory. A node waits 15 seconds, including the time until the next probe.
@@ -62,7 +64,7 @@ var defaultLimits = limits{
 	probeInterval: time.Second, probeTimeout: 3 * time.Second, slowProbeTimeout: 15 * time.Second, pingTimeout: 10 * time.Second,
 	downGrace: 20 * time.Second, clusterGrace: 30 * time.Second, trialInterval: 45 * time.Second, startTimeout: time.Second,
 	maxExtraPause: 4 * time.Second, maxLostResponses: 2048, giveWayTimeout: 4 * time.Second,
-	ackInterval: 4500 * time.Millisecond, idlePeriod: 5 * time.Minute, latePollGrace: 2 * time.Second,
+	ackInterval: 4500 * time.Millisecond, idlePeriod: 5 * time.Minute, idleGroupSize: 100, latePollGrace: 2 * time.Second,
 	bootTimeout: 8 * time.Second, noCloudTimeout: 30 * time.Second, inventoryTimeout: 8 * time.Second,
 }
 

@@ -3,7 +3,6 @@ package relay
 import (
 	"context"
 	"log/slog"
-	"math/rand/v2"
 	"net"
 	"net/http"
 	"sync"
@@ -69,7 +68,7 @@ func (r *Relay) OpenWithFacts(nic NIC, facts Facts, listeners ...net.Listener) *
 
 func (r *Relay) open(nic NIC, facts Facts, rank ranking, listeners ...net.Listener) *Port {
 	p := &Port{relay: r, nic: nic, rank: rank, listeners: listeners, parked: map[string]*standingPoll{}}
-	p.idlePhase = rand.N(r.limits.idlePeriod).Truncate(time.Second)
+	p.idlePhase = r.idlePhases.next(&r.limits)
 	p.SetFacts(facts)
 	p.floors, p.releaseFloors = r.floors.acquire(nic.String())
 	p.ctx, p.cancel = context.WithCancel(context.Background())

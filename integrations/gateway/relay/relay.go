@@ -116,6 +116,7 @@ type Relay struct {
 	sharedConnections atomic.Int64
 	metrics           *metrics
 	floors            floorTable
+	idlePhases        idlePhases
 	// The SHA-256 of each certificate in Config.CA, in hex.
 	authorities []string
 	// A random id, by which the nodes tell this process from another with the same key.

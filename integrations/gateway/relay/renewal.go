@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
+	"sync"
 	"time"
 )
 
@@ -111,8 +113,25 @@ func (p *Port) isIdle(lease time.Duration) bool {
 	return activeAt == nil || time.Since(*activeAt) >= lease
 }
 
-// startPoll opens a poll. An idle one ends at the port's own second of idlePeriod, so guests that began together don't return
-// together.
+// idlePhases gives each group of ports a random second of idlePeriod. So a fleet that began together does not return together,
+// while the polls of a group share their packets, which is cheaper for a node than polls that come alone.
+type idlePhases struct {
+	mutex   sync.Mutex
+	ports   int
+	current time.Duration
+}
+
+func (p *idlePhases) next(l *limits) time.Duration {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	if p.ports%l.idleGroupSize == 0 {
+		p.current = rand.N(l.idlePeriod).Truncate(time.Second)
+	}
+	p.ports++
+	return p.current
+}
+
+// startPoll opens a poll. An idle one ends at the port's idlePhase.
 func (p *Port) startPoll(r *request, isIdle bool) *standingPoll {
 	if isIdle {
 		period := p.relay.limits.idlePeriod

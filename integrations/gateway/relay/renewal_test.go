@@ -119,11 +119,12 @@ func TestWithoutACurrentNodeNoPollIsRenewed(t *testing.T) {
 	equal(t, lastTimeout(b) <= 1, true)
 }
 
-func TestOnlyIdleGuestsWaitLongerAndEachUntilItsOwnMoment(t *testing.T) {
+func TestOnlyIdleGuestsWaitLongerAndEachGroupUntilItsOwnMoment(t *testing.T) {
 	a, _, g, change := idleGuest(t)
 	close(change)
+	g.relay.limits.idleGroupSize = 2
 	minutes := map[int]bool{}
-	for i := range 200 {
+	for i := range 400 {
 		openGuest(t, g.relay, NIC{MAC: web.MAC, Network: fmt.Sprint(i)}).send(renewable).expect(200, "v9.")
 		minutes[int(lastTimeout(a)-4)/60] = true
 	}
@@ -132,6 +133,14 @@ func TestOnlyIdleGuestsWaitLongerAndEachUntilItsOwnMoment(t *testing.T) {
 		get("/?wait=true&prev_version=8&timeout=60", renewHeader+": true")} {
 		g.send(sent).expect(200, "v9.")
 		equal(t, lastTimeout(a), 60)
+	}
+}
+
+func TestTheNICsOfAGroupShareTheirMoment(t *testing.T) {
+	r := newRelay(t, startNode(t, "a", protocol))
+	first := openGuest(t, r, web)
+	for i := range r.limits.idleGroupSize - 1 {
+		equal(t, openGuest(t, r, NIC{MAC: web.MAC, Network: fmt.Sprint(i)}).idlePhase, first.idlePhase)
 	}
 }
 
