@@ -3,6 +3,7 @@ import { createRoute } from '@hono/zod-openapi';
 import type { StateView } from '@metad/kv-store';
 import { ASSIGNMENTS_LEVEL, GATEWAYS_LEVEL } from '@metad/kv-store/internal';
 import { z } from 'zod';
+import { type AssignedNetwork, segmentName } from '../../client/gateway-assignments.ts';
 import type { GatewayListBody, ManagedGateway, NewGateway } from '../../client/managed-gateways.ts';
 import {
   fingerprintOf,
@@ -297,6 +298,8 @@ function keyToStore(wanted: GatewayKey, stored: readonly GatewayKey[]): Checked<
       same.name === wanted.name &&
       same.networks.join() === wanted.networks.join() &&
       same.managedBridges?.join() === wanted.managedBridges?.join() &&
+      // A request that is repeated across an upgrade names its segments only the second time.
+      (!same.segments || !wanted.segments || textOf(same.segments) === textOf(wanted.segments)) &&
       !hasExpired(same, wanted.createdAt);
     return isRepeated ? ok(same) : conflict(`the gateway ${same.name} has this key already; make a new key`);
   }
@@ -307,6 +310,13 @@ function keyToStore(wanted: GatewayKey, stored: readonly GatewayKey[]): Checked<
   // If the cluster's time has gone back, `keep=newest` must still keep this key.
   const earlier = stored.filter(({ name }) => name === wanted.name).map(({ createdAt }) => createdAt + 1);
   return ok({ ...wanted, createdAt: Math.max(wanted.createdAt, ...earlier) });
+}
+
+function textOf(segments: readonly AssignedNetwork[]): string {
+  return segments
+    .map((one) => `${one.network}=${segmentName(one)}`)
+    .sort()
+    .join(' ');
 }
 
 function sortedKeys(view: StateView): GatewayKey[] {

@@ -27,6 +27,16 @@ test('a repeated request changes nothing, and one key has one name and one scope
   expect(await keysOf(node, 'hv2')).toEqual([key.fingerprint]);
 });
 
+test('a key that is repeated with other segments is refused', async () => {
+  const node = await GatewayNode.open();
+  const key = newGatewayKey();
+  const put = async (...vlans: number[]) => {
+    const segments = vlans.map((vlan) => ({ network: 'red', bridge: 'br0', vlan }));
+    return (await node.manage('PUT', '/v1/gateways/hv2', bodyOf(key, { segments }))).status;
+  };
+  expect([await put(1, 2), await put(2, 1), await put(1, 3), await put(1)]).toEqual([200, 200, 409, 409]);
+});
+
 test('keep=newest keeps the last key, even if the clock has gone back', async () => {
   const node = await GatewayNode.open();
   const key = newGatewayKey();
