@@ -121,33 +121,47 @@ func (r *Relay) Check(ctx context.Context) []NodeState {
 // its host. Ask works without Run, and does not appear in the nodes' request log.
 func (r *Relay) Ask(ctx context.Context, nic *NIC) (Status, error) {
 	type result struct {
-		status Status
-		err    error
+		status  Status
+		err     error
+		wasDown bool
 	}
 	nodes := slices.DeleteFunc(slices.Clone(r.nodes()), func(n *node) bool { return n.state.Load().health == unused })
 	if len(nodes) == 0 {
 		return Status{}, failures{}
 	}
 	results := make(chan result, len(nodes))
+	// A stale answer does not wait for nodes that are down.
+	awaited := 0
 	for _, n := range nodes {
+		wasDown := n.state.Load().health == down
+		if !wasDown {
+			awaited++
+		}
 		go func() {
 			status, _, err := r.queryStatus(ctx, n, statusRequest(nic, nil), r.limits.probeTimeout)
 			if err != nil {
 				err = fmt.Errorf("%s: %w", n.url, err)
 			}
-			results <- result{status, err}
+			results <- result{status, err, wasDown}
 		}()
 	}
 	var fallback *Status
 	var problems []error
 	for range nodes {
-		switch next := <-results; {
+		next := <-results
+		switch {
 		case next.err != nil:
 			problems = append(problems, next.err)
 		case next.status.Current:
 			return next.status, nil
 		default:
 			fallback = &next.status
+		}
+		if !next.wasDown {
+			awaited--
+		}
+		if fallback != nil && awaited == 0 {
+			break
 		}
 	}
 	if fallback == nil {

@@ -97,3 +97,18 @@ func TestAskPrefersACurrentNode(t *testing.T) {
 	contains(t, ask(nil), nodes[0].URL+": unknown [0m key")
 	contains(t, ask(nil), nodes[1].URL+": serves no gateways")
 }
+
+func TestAStaleAnswerDoesNotWaitForANodeThatIsDown(t *testing.T) {
+	a, b, r := twoNodes(t)
+	a.onProbe(hang)
+	b.onProbe(status(false))
+	r.limits.probeTimeout, r.limits.responseTimeout = 2*never, 2*never
+	r.setState(r.configured[0], probeResult{health: down})
+	answers := make(chan Status, 1)
+	go func() {
+		got, _ := r.Ask(t.Context(), &web)
+		answers <- got
+	}()
+	until(t, "the answer", func() bool { return len(answers) == 1 })
+	equal(t, (<-answers).Host, "web-3")
+}
