@@ -121,6 +121,15 @@ export class Evidence {
     return this.#findLossSince(0, Math.max(this.#activeSince, Date.now() - KEPT_MS));
   }
 
+  /**
+   * Returns the reason why some member's log may lack a response with the version, or null. If a later version has replaced
+   * the change, no new request makes up for such a loss, however long ago it was.
+   */
+  findLossSinceVersion(): string | null {
+    const { version } = this.#past.timeline;
+    return this.#findLossSince(version, 0, this.#timeOf(version));
+  }
+
   /** Returns the reason why some member's log may lack guests that take up to `ms` to ask again, or null. */
   findLossWithin(ms: number): string | null {
     const time = Math.max(this.#activeSince, Date.now() - ms);
@@ -189,14 +198,13 @@ export class Evidence {
     const node = nodesWithUntracked.find(
       ({ untracked }) => recordVersion > Math.max(host.born, untracked?.after ?? 0),
     );
-    return node !== undefined && this.#timeOf(recordVersion) >= this.#activeSince
+    return node !== undefined && (this.#activeSince === 0 || this.#timeOf(recordVersion) >= this.#activeSince)
       ? `node ${node.id} has not kept the requests from its earlier addresses`
       : null;
   }
 
-  /** Returns when a version was written. Returns 0 if it has left the history, or if the time does not matter. */
+  /** Returns when a version was written. Returns 0 if it has left the history. */
   #timeOf(version: number): number {
-    if (this.#activeSince === 0) return 0;
     const read = () => this.#past.scan.view.history({ before: versionOf(version), limit: 1 })[0]?.time ?? 0;
     const time = this.#times.get(version) ?? read();
     this.#times.set(version, time);

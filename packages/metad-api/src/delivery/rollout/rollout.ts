@@ -336,7 +336,8 @@ export class Rollout {
       return this.#tally.addFailed(who, result.read, { lockout, step: result.step, failingSince });
     }
     if (type === 'unapplied') return yield* this.#tally.add(who, 'delivered', result, result.reason);
-    const gap = type === 'behind' ? null : yield* evidence.findGap(machine, known);
+    let gap = type === 'behind' ? null : yield* evidence.findGap(machine, known);
+    if (type === 'superseded') gap ??= evidence.findLossSinceVersion();
     // In these cases a gap matters even if the machine has every change. The lost requests may include the response
     // that the machine seems to have missed, or a request that the new settings refuse.
     const isInDoubt = type === 'superseded' || effect === 'stricter' || admissionResult?.type === 'none';

@@ -84,6 +84,22 @@ test('after a restart, a wait with a claim speaks for the host, and one without 
   expect(await hostOf(version)).toMatchObject({ state: 'unknown', reason: 'node 2 has restarted' });
 });
 
+test('a replaced version counts as missed only if no node has restarted since', async () => {
+  const { node, agent, change, hostOf } = await shop(['/roles/web']);
+  node.start(2);
+  await agent.stop();
+  const version = await change();
+  const supersededBy = await change();
+  await agent.round();
+  expect(await hostOf(version)).toMatchObject({ state: 'behind', supersededBy });
+  node.start(2);
+  expect(await hostOf(version)).toMatchObject({
+    state: 'unknown',
+    reason: 'node 2 has restarted',
+    supersededBy,
+  });
+});
+
 test('an agent with more paths than a node keeps passes only by a claim for the version', async () => {
   const requestLimits = { ...REQUEST_LIMITS, ownPaths: 1, maxPaths: 1 };
   const { node, change, hostOf } = await shop([], {}, { requestLimits });

@@ -21,7 +21,7 @@ export function adviceOn(rollout: GateResult, flags: GateFlags): string[] {
       'metadctl requests HOST shows how a host asks. --active TIME leaves out those that have stopped asking earlier.',
     );
   if (counts.unknown > 0) lines.push(...unreachable.map((node) => adviceOnUnreachable(node, flags)));
-  if (counts.unknown > 0 && unreachable.length === 0)
+  if (counts.unknown > 0 && unreachable.length === 0 && !supersedingVersion)
     lines.push(
       'A host that never asks stays unknown. --active TIME counts only recent requests and restarts, but a stuck host then passes as idle.',
     );
