@@ -62,7 +62,7 @@ type Detail = null | number | string | { readonly [name: string]: Detail };
 /** For paths that are missing, forbidden or not mapped. A client must not be able to tell which. */
 export const NOT_FOUND: Problem = { reason: 'notFound', message: 'Not found' };
 
-export const CLIENT_GONE: Problem = { reason: 'clientGone', message: 'The client has disconnected' };
+export const CLIENT_GONE: Problem = { reason: 'clientGone', message: 'The connection was closed' };
 
 /** For a bug or a fault. The details go to the log, not to the client. */
 export const INTERNAL_ERROR: Problem = { reason: 'internal', message: 'Internal error' };

@@ -31,7 +31,9 @@ export function reasonOf({ rule, target, reason }: ExplainedLeaf): string {
 }
 
 /** Says in one sentence with which status the node refuses the client, and why. */
-export function describeClientRefusal({ status, certain, reason }: Refusal): string {
+export function describeClientRefusal({ cause, status, certain, reason }: Refusal): string {
+  // Its requests may not even reach a node.
+  if (cause === 'network' && certain) return printable(`It gets none of its metadata: ${reason}.`);
   return printable(`It gets ${status}${certain ? ' for each request:' : ''} ${reason}.`);
 }
 
