@@ -16117,6 +16117,7 @@ paths:
                                   - warnings
                                   - restore
                                   - assignment
+                                  - unserved
                               message:
                                 type: string
                             required:
@@ -16315,6 +16316,7 @@ paths:
                                   - warnings
                                   - restore
                                   - assignment
+                                  - unserved
                               message:
                                 type: string
                             required:
@@ -16582,6 +16584,7 @@ paths:
                             - warnings
                             - restore
                             - assignment
+                            - unserved
                         message:
                           type: string
                       required:
@@ -16779,6 +16782,7 @@ paths:
                             - warnings
                             - restore
                             - assignment
+                            - unserved
                         message:
                           type: string
                       required:

@@ -5,7 +5,7 @@ import { useCluster } from '../../harness/cluster.ts';
 import { GO_LIMIT_MS } from '../../harness/go.ts';
 import { skipFor } from '../../skips.ts';
 import { whyNoHypervisor } from './hypervisor.ts';
-import { GATEWAYS, type GatewayName, NO_ANSWER, Platform, REFUSED } from './platform.ts';
+import { eventually, GATEWAYS, type GatewayName, NO_ANSWER, Platform, REFUSED } from './platform.ts';
 
 // VLANs change hands while gateways stop and fall behind. After each step, every VM asks, without a retry.
 
@@ -98,6 +98,7 @@ class Story {
 
   async check(steps: string): Promise<void> {
     const running = this.#vms.filter(({ gateway }) => this.#faults.get(gateway) !== 'stopped');
+    const withUnserved = new Set<GatewayName>();
     await Promise.all(
       running.map(async ({ name, gateway, vlan, isHeld }) => {
         const isApplied = (await this.#platform.stateOf(gateway)) === 'applied';
@@ -106,8 +107,13 @@ class Story {
         const allowed = isApplied ? [isDue ? name : NO_ANSWER] : [name, NO_ANSWER, REFUSED];
         expect(allowed, `${name} on ${gateway} after${steps}`).toContain(got);
         if (isApplied) this.outcomes.add(isDue ? 'served' : 'unserved');
+        if (got !== name) withUnserved.add(gateway);
       }),
     );
+    for (const gateway of this.#healthy())
+      await eventually(async () =>
+        (await this.#platform.manage.gateways.show(gateway)).problems.some(({ kind }) => kind === 'unserved'),
+      ).toBe(withUnserved.has(gateway));
   }
 
   #pick<T>(items: readonly T[]): T {

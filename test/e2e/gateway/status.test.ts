@@ -55,8 +55,11 @@ test('each voter knows the gateways, also after a restart of all nodes', async (
   await cluster.start(LEARNER);
   const registered = await manage().hosts.put('web', { addresses: [], macs: [NIC] });
   const vms = [{ nic: NIC, name: 'web-vm', uuid: '' }];
+  const mac = '52:54:00:00:00:99';
+  await manage().hosts.put('db', { addresses: [], macs: [`${mac}@blue`] });
+  const unserved = [{ tap: 'tap7', mac, network: '', name: 'db-vm', state: 'ignored', reason: 'no network' }];
   const stop = run(await addGateway('dying'), 2);
-  run(await addGateway('remote'), LEARNER, { vms, guard: false });
+  run(await addGateway('remote'), LEARNER, { vms, unserved, guard: false });
   run(await addGateway('removed'), 3);
   await addGateway('spare');
   await addGateway('parked');
@@ -65,16 +68,19 @@ test('each voter knows the gateways, also after a restart of all nodes', async (
   const version = await cluster.version(1);
 
   await manage(2).gateways.setOff('parked', true);
-  const lasting = { remote: 'up unguarded', removed: 'refused key', spare: 'new', parked: 'off' };
+  const lasting = { remote: 'up unguarded unserved', removed: 'refused key', spare: 'new', parked: 'off' };
   await untilAllShow({ ...lasting, dying: 'up' });
-  expect((await manage(3).gateways.show('remote')).nics).toMatchObject([{ vm: 'web-vm', host: 'web' }]);
+  expect((await manage(3).gateways.show('remote')).nics).toMatchObject([
+    { vm: 'web-vm', host: 'web' },
+    { vm: 'db-vm' },
+  ]);
   stop();
   await untilAllShow({ ...lasting, dying: 'silent silent' });
   const rollout = ['rollout', String(registered.version), '--wait', '--active', '5s'];
   expect(await metadctl(...rollout, ...cluster.endpoints(1))).toMatchObject({
     code: 0,
     output: expect.stringContaining(
-      'may pass as idle without this version: dying (silent), removed (refused);',
+      'may pass as idle without this version: dying (silent), remote (unserved hosts), removed (refused);',
     ),
   });
 

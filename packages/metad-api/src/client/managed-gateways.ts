@@ -76,6 +76,7 @@ export type GatewayState = (typeof GATEWAY_STATES)[number];
  * - `warnings`: it reports a fault of its hypervisor or its file, such as a missing bridge.
  * - `restore`: it keeps its assignment from before a restore, until an admin accepts that of this cluster.
  * - `assignment`: its file forbids a part of its assignment.
+ * - `unserved`: a VM on its hypervisor has the MAC address of a host, but no NIC of that host is served.
  */
 export const GATEWAY_PROBLEMS = [
   'silent',
@@ -88,6 +89,7 @@ export const GATEWAY_PROBLEMS = [
   'warnings',
   'restore',
   'assignment',
+  'unserved',
 ] as const;
 export type GatewayProblemKind = (typeof GATEWAY_PROBLEMS)[number];
 

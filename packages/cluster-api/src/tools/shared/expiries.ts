@@ -27,7 +27,7 @@ const WORDINGS: Readonly<Record<Expiry['kind'], Wording>> = {
     if (gateway !== undefined)
       return {
         fault: `the key of the gateway ${gateway} ${when}; after that its VMs get no metadata`,
-        remedy: `install a new file from metadctl gateway add ${gateway}. If nobody needs it, run metadctl gateway remove ${gateway}`,
+        remedy: `install a new file from metadctl gateway add ${gateway}, with the same --network and --managed_bridges as before. If nobody needs it, run metadctl gateway remove ${gateway}`,
       };
     return {
       fault: `the credential ${name} ${when}`,

@@ -39,7 +39,7 @@ const PROBLEMS: Readonly<
   key: {
     label: 'invalid key',
     remedy: (name) =>
-      `install a new file from metadctl gateway add ${name} on its hypervisor. If that is retired, stop metad-gateway there`,
+      `install a new file from metadctl gateway add ${name} on its hypervisor, with the same --network and --managed_bridges as before. If that is retired, stop metad-gateway there`,
   },
   connection: {
     label: 'no new connection',
@@ -73,6 +73,11 @@ const PROBLEMS: Readonly<
     label: 'refused assignment',
     remedy: (name) =>
       `take that part back with metadctl gateway assign ${name} --withdraw NETWORK or --prefer none, or install a file that allows it`,
+  },
+  unserved: {
+    label: 'unserved hosts',
+    remedy: (name) =>
+      `see the reasons in metadctl gateway show ${name}. If it lacks their network, run metadctl gateway assign ${name} --network NETWORK=BRIDGE, or install a file that has it. If they need no metadata, stop the VMs or remove the hosts`,
   },
 };
 

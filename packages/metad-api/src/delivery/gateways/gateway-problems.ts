@@ -51,7 +51,11 @@ export function silenceOf(last: Sender | undefined): GatewayProblem {
 }
 
 /** Returns the problems of a gateway that is not silent. `heard` are its senders. */
-export function problemsOf(heard: readonly Sender[], duplicates: readonly string[], gateways: HeardGateways) {
+export function problemsOf(
+  heard: readonly Sender[],
+  gateways: HeardGateways,
+  { duplicates, unserved }: Record<'duplicates' | 'unserved', readonly string[]>,
+): GatewayProblem[] {
   const bodies = heard.flatMap(
     ({ report, confirmedAt }) => (gateways.isRecent(confirmedAt) && report?.body) || [],
   );
@@ -83,6 +87,7 @@ export function problemsOf(heard: readonly Sender[], duplicates: readonly string
       'refuses a part of its assignment:',
       bodies.flatMap(({ assignment }) => assignment?.refused ?? []),
     ),
+    unserved: formatList('does not serve running VMs with the MAC addresses of the hosts', unserved),
     warnings: formatList(
       'warns:',
       bodies.flatMap(({ warnings }) => warnings),

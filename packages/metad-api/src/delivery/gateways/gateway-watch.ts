@@ -19,15 +19,19 @@ import {
 import type { Freshness } from '../../read/freshness.ts';
 import { clusterTimeOf, isInvited } from '../../replica.ts';
 import { compareUtf8 } from '../../sort.ts';
+import { stepwise } from '../../steps.ts';
 import { detailsOf, factsOf } from './gateway-facts.ts';
 import { findDuplicates, problemsOf, silenceOf } from './gateway-problems.ts';
 import type { GatewayQueries, QueryParts } from './gateway-queries.ts';
 import type { Sender } from './heard-gateways.ts';
+import { UnservedHosts } from './unserved-hosts.ts';
 
 /** An admin has this long to shut a hypervisor down after marking it as off. A later contact ends the mark. */
 const SHUTDOWN_MS = 3_600_000;
 /** A request waits this long for the members. Then it uses their earlier answers. */
 const PEER_TIMEOUT_MS = 500;
+/** For the metrics, the hosts of unserved NICs are looked up this often. */
+const LOOK_UP_EVERY_MS = 30_000;
 
 interface WatchParts extends QueryParts {
   readonly freshness: Freshness;
@@ -58,10 +62,13 @@ export class GatewayWatch {
   /** A node that does not serve takes no probes, so silence counts only from this time. */
   #servingSince: number | null;
   #isWriting = false;
+  readonly #unserved: UnservedHosts;
+  #lookedUpAt = -Infinity;
   readonly #stopTimer: (() => void) | undefined;
 
   constructor(parts: WatchParts) {
     this.#parts = parts;
+    this.#unserved = new UnservedHosts(parts.feed, parts.heardGateways);
     const { clock, gatewayPollMs, onError = console.error } = parts;
     this.#servingSince = clock.now();
     if (gatewayPollMs !== undefined)
@@ -77,6 +84,7 @@ export class GatewayWatch {
     const { replica, feed, freshness, heardGateways, clock } = this.#parts;
     this.#servingSince = freshness.findProblem() === null ? (this.#servingSince ?? clock.now()) : null;
     await this.refresh();
+    if (clock.now() - this.#lookedUpAt >= LOOK_UP_EVERY_MS) await this.lookUpHosts();
     if (!feed.isLive || freshness.findProblem() !== null) return;
     const gateways = feed.read((view) => this.#collect(view));
     for (const { name, wasHeard } of gateways) heardGateways.dropSilent(name, { keepsLast: wasHeard });
@@ -95,6 +103,13 @@ export class GatewayWatch {
     const { feed, queries, freshness } = this.#parts;
     if (freshness.findProblem() !== null || !feed.read(hasHadGateways)) return;
     await Promise.race([queries.askAll(), sleep(PEER_TIMEOUT_MS, null, { ref: false })]);
+  }
+
+  /** Brings the problem `unserved` up to date. */
+  async lookUpHosts(): Promise<void> {
+    const { clock, freshness } = this.#parts;
+    this.#lookedUpAt = clock.now();
+    if (freshness.findProblem() === null) await stepwise(this.#unserved.update());
   }
 
   list(view: StateView): GatewayStatusList {
@@ -215,7 +230,10 @@ export class GatewayWatch {
       const problems =
         state === 'silent'
           ? [silenceOf(senders[0])]
-          : problemsOf(senders, duplicates.get(name) ?? [], heardGateways);
+          : problemsOf(senders, heardGateways, {
+              duplicates: duplicates.get(name) ?? [],
+              unserved: this.#unserved.at(senders),
+            });
       const status = { name, state, problems, removed, markedOff, ...factsOf(senders, clock.now()) };
       const assignment = removed ? null : this.#assignmentOf(status, assignees.get(name));
       return { ...status, ...(assignment && { assignment }) };

@@ -15,6 +15,7 @@ import {
   revocationOf,
   storedGatewayKey,
 } from '../../credentials/gateway-keys.ts';
+import { formatList } from '../../delivery/gateways/gateway-problems.ts';
 import { readNetwork } from '../../hosts/networks.ts';
 import { EXPECTED_NETWORK, NETWORK_NAME } from '../../http/client-name.ts';
 import { readExpiry } from '../../http/expiry.ts';
@@ -231,6 +232,9 @@ function removeRoute(app: PortApp, parts: ManageParts): void {
     const settings = parts.feed.read((view) => revocationOf(view, revoked, now));
     if (revoked === keys) settings.push(gatewayNote('heard', name, null), gatewayNote('off', name, null));
     const warnings = parts.feed.read((view) => [...warningsOfRevocation(view, revoked, parts)]);
+    const assigned = parts.feed.read((view) => parts.gateways.assignments(view).networksOf(name));
+    if (revoked === keys && assigned.length > 0)
+      warnings.push(formatList(`if you add ${name} again, assign its networks again:`, assigned.map(specOf)));
     return write(c, { operations: [{ type: 'setSettings', settings }], warnings }, parts);
   });
 }
@@ -313,10 +317,11 @@ function keyToStore(wanted: GatewayKey, stored: readonly GatewayKey[]): Checked<
 }
 
 function textOf(segments: readonly AssignedNetwork[]): string {
-  return segments
-    .map((one) => `${one.network}=${segmentName(one)}`)
-    .sort()
-    .join(' ');
+  return segments.map(specOf).sort().join(' ');
+}
+
+function specOf(segment: AssignedNetwork): string {
+  return `${segment.network}=${segmentName(segment)}`;
 }
 
 function sortedKeys(view: StateView): GatewayKey[] {

@@ -106,6 +106,7 @@ export function gatewayStatusRoutes(app: PortApp, parts: ManageParts): void {
   };
   const answer = async (c: PortContext, find: () => Promise<object> | object | null) => {
     await gatewayWatch.refresh();
+    await gatewayWatch.lookUpHosts();
     const problem = freshness.findProblem();
     if (problem !== null) return respond(c, problem);
     const body = await find();

@@ -111,6 +111,30 @@ test.each([
   await expectEverywhere(cluster, { hv: 'up' });
 });
 
+test('a running VM whose host has no served NIC is a problem, also without a request for the status', async () => {
+  const cluster = new GatewayCluster();
+  const second = '52:54:00:00:00:14@red';
+  const unserved = [{ ...UNSERVED, state: 'ignored' }];
+  const hv = cluster.start(await cluster.addKey('hv'), { report: { unserved } });
+  await cluster.pass(TICK_MS);
+  await expectEverywhere(cluster, { hv: 'up' });
+  await cluster.manage('PUT', '/v1/hosts/web', { macs: [NIC, second] });
+  await cluster.pass(MINUTE);
+  expect(cluster.apps(2).gatewayStatus()?.[0]?.problems).toEqual([
+    { kind: 'unserved', message: 'does not serve running VMs with the MAC addresses of the hosts web' },
+  ]);
+  for (const [report, verdict] of [
+    [{ unserved, vms: [guideVm(second)] }, 'up'],
+    [{ unserved: [{ ...UNSERVED, network: 'red' }] }, 'up unserved'],
+    [{ unserved: [{ ...UNSERVED, network: 'blue' }] }, 'up'],
+    [{ unserved: [{ ...UNSERVED, mac: '' }] }, 'up'],
+  ] as const) {
+    hv.report = report;
+    await cluster.pass(TICK_MS);
+    await expectEverywhere(cluster, { hv: verdict });
+  }
+});
+
 test('a NIC in a network that the key does not allow is shown as unserved, on each node', async () => {
   const cluster = new GatewayCluster();
   cluster.start(await cluster.addKey('hv'), { nodes: [LEARNER], report: { vms: [guideVm(`${MAC}@other`)] } });

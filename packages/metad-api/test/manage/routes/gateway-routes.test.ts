@@ -37,6 +37,19 @@ test('a key that is repeated with other segments is refused', async () => {
   expect([await put(1, 2), await put(2, 1), await put(1, 3), await put(1)]).toEqual([200, 200, 409, 409]);
 });
 
+test('a removal names the assigned networks that it drops', async () => {
+  const node = await GatewayNode.open();
+  await node.write('PUT', '/v1/gateways/hv1', bodyOf(newGatewayKey(), { managedBridges: ['br0'] }));
+  await node.write('PATCH', '/v1/gateways', {
+    gateways: ['hv1'],
+    add: [{ network: 'blue', bridge: 'br0', vlan: 7 }],
+  });
+  const warningOf = async (path: string) =>
+    (await node.manage('DELETE', path)).headers.get('X-Metad-Warning');
+  expect(await warningOf('/v1/gateways/hv1?keep=newest')).toBeNull();
+  expect(await warningOf('/v1/gateways/hv1')).toContain('assign its networks again: blue=br0:7');
+});
+
 test('keep=newest keeps the last key, even if the clock has gone back', async () => {
   const node = await GatewayNode.open();
   const key = newGatewayKey();

@@ -25,7 +25,7 @@ export function gatewaysText(
   );
   const problems = sample.gauge(
     'metad_gateway_problems',
-    'Gateways by problem: silent, unguarded, key, connection, clusters, duplicate, shared, warnings, restore or assignment. Absent while this node cannot tell.',
+    'Gateways by problem: silent, unguarded, key, connection, clusters, duplicate, shared, warnings, restore, assignment or unserved. Absent while this node cannot tell.',
     ['problem'],
   );
   const enrolling = sample.gauge(

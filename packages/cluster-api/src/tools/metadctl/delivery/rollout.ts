@@ -118,11 +118,13 @@ export function rolloutCommand(options: ProgramOptions): Command {
     });
 }
 
-/** The guests behind a gateway that no node serves have stopped asking, so `--active` lets them pass as idle. */
+/** Guests whose requests can't reach a node seem to have stopped asking, so `--active` lets them pass as idle. */
 async function warnOfGateways(session: ManageSession): Promise<void> {
-  const lost = [...(await readStatuses(session)).values()]
-    .filter(({ state }) => state === 'silent' || state === 'refused' || state === 'unknown')
-    .map(({ name, state }) => `${printable(name)} (${state})`);
+  const lost = [...(await readStatuses(session)).values()].flatMap(({ name, state, problems }) => {
+    if (state === 'silent' || state === 'refused' || state === 'unknown')
+      return `${printable(name)} (${state})`;
+    return problems.some(({ kind }) => kind === 'unserved') ? `${printable(name)} (unserved hosts)` : [];
+  });
   if (lost.length === 0) return;
   const names =
     lost.slice(0, MAX_NAMED_GATEWAYS).join(', ') + (lost.length > MAX_NAMED_GATEWAYS ? ', …' : '');
