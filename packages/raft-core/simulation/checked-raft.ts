@@ -60,6 +60,10 @@ export class CheckedRaft {
     return this.#raft.hasReady();
   }
 
+  takeMessagesDuringSync(): readonly Message[] {
+    return this.#raft.takeMessagesDuringSync();
+  }
+
   /** Gives the core any input. Inputs with additional checks have their own methods below. */
   input<T>(act: (raft: Raft) => T): T {
     assert(!this.#lifetime.isEnded, () => `node ${this.#node.id} is down`);

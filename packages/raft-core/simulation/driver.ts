@@ -46,6 +46,7 @@ export class Driver {
 
   /** Schedules the next Ready if there is one. Inputs that arrive before that are included. */
   wake(): void {
+    if (this.#current !== null && !this.#lifetime.isPaused) this.#steps.sendDuringSync();
     if (this.#scheduled || !this.#mayTakeReady()) return;
     this.#scheduled = true;
     this.#lifetime.later(1, () => {

@@ -75,6 +75,10 @@ export class ReadySteps {
     }
   }
 
+  sendDuringSync(): void {
+    this.#send(this.#raft.takeMessagesDuringSync());
+  }
+
   /** Whether a slow entry is still being applied. No later entries are applied until `applyLate`. */
   get isLate(): boolean {
     return this.#late !== null;

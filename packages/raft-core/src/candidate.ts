@@ -36,10 +36,17 @@ export function preCampaign(state: RaftState, lostLeader: NodeId | null = null):
     votes: new Map(),
     lostLeader,
     hasGivenWay: false,
+    openElection: openElectionOf(state),
   };
   changeRole(state, preCandidate);
   askForPreVotes(state, preCandidate);
   conclude(state, preCandidate);
+}
+
+/** Returns the election of the current term, if this node can still win it. */
+function openElectionOf({ role }: RaftState): CandidateState | null {
+  if (role.type === 'candidate') return role;
+  return role.type === 'preCandidate' ? role.openElection : null;
 }
 
 export function askForPreVotes(state: RaftState, { votes }: PreCandidateState): void {
@@ -91,10 +98,11 @@ export function handlePreVoteResponse(state: RaftState, response: RequestPreVote
 }
 
 export function handleVoteResponse(state: RaftState, response: RequestVoteResponse): void {
-  const { role } = state;
-  if (role.type !== 'candidate') return;
+  const election = openElectionOf(state);
+  if (election === null) return;
   assert(response.term === state.term, 'a vote must be of the current term');
-  castVote(state, role, response);
+  // A late refusal must not end the pre-vote for the next term.
+  if (response.granted || election === state.role) castVote(state, election, response);
 }
 
 /** A late refusal, or one for an earlier request, does not revoke a granted vote. */

@@ -6,7 +6,14 @@ import type { RaftLog } from './log.ts';
 import type { AppendEntries, AppendResult, Heartbeat, InstallSnapshot } from './message.ts';
 import { ageForwardedReads } from './read-index.ts';
 import { becomeFollower } from './role.ts';
-import { hearsLeader, mayCampaign, type RaftState, resetElectionTimer, sendPersisted } from './state.ts';
+import {
+  hearsLeader,
+  isSyncingVote,
+  mayCampaign,
+  type RaftState,
+  resetElectionTimer,
+  sendPersisted,
+} from './state.ts';
 import { loseLeader, tickSuccession } from './succession.ts';
 
 /**
@@ -136,17 +143,23 @@ export function handleInstallSnapshot(state: RaftState, message: InstallSnapshot
   respond(state, message, { type: 'accepted', matched: log.committed });
 }
 
+/** A slow follower waits for one more election timeout, so that every healthy voter starts an election before it does. */
+function campaignDelayTicks({ role, slowNodes, config }: RaftState): number {
+  return role.type === 'follower' && slowNodes.has(config.id) ? config.electionTimeoutTicks : 0;
+}
+
 /** Advances the election timer of a node that is not the leader. */
 export function tickElection(state: RaftState): void {
   const { role, config } = state;
   ageForwardedReads(state);
+  if (isSyncingVote(state)) return;
   state.electionElapsedTicks += 1;
   const leader = role.type === 'follower' ? role.leader : null;
   if (leader !== null && config.ranksSuccessors === true && !hearsLeader(state) && mayCampaign(state)) {
     loseLeader(state, leader);
     return;
   }
-  if (state.electionElapsedTicks < state.electionTimeoutTicks) {
+  if (state.electionElapsedTicks < state.electionTimeoutTicks + campaignDelayTicks(state)) {
     if (role.type === 'preCandidate') tickSuccession(state, role);
     return;
   }

@@ -140,10 +140,15 @@ function checkWithinTerm(before: RaftStatus, after: RaftStatus): void {
   }
   if (after.role === 'leader') {
     if (before.role === 'leader') checkLeading(before, after);
-    else assert(before.role === 'candidate', 'only a candidate may become the leader');
+    else assert(awaitsVotes(before), 'only a candidate may become the leader');
   } else if (before.role === 'leader') {
     checkSteppingDown(before, after);
   }
+}
+
+/** A candidate that has timed out is a pre-candidate, but late votes may still elect it. */
+function awaitsVotes({ id, role, votedFor }: RaftStatus): boolean {
+  return role === 'candidate' || (role === 'preCandidate' && votedFor === id);
 }
 
 function checkLeading(before: RaftStatus, after: RaftStatus): void {

@@ -20,7 +20,7 @@ export type ProposeResult =
   | { readonly type: 'transferring' };
 
 export function becomeLeader(state: RaftState): void {
-  assert(state.role.type === 'candidate', 'only a candidate can become the leader');
+  assert(state.votedFor === state.config.id, 'only a candidate can become the leader');
   const leader: LeaderState = {
     type: 'leader',
     peers: new Map(),

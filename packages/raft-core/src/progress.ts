@@ -11,8 +11,11 @@ import type { Round } from './message.ts';
  *       └─ sent, failed ── snapshot
  */
 export type Flow =
-  /** `paused`: an append is in flight. The response to it, or to a heartbeat, allows the next one. */
-  | { readonly type: 'probe'; paused: boolean }
+  /**
+   * `paused`: an append is in flight. The response to it, or to a heartbeat, allows the next one. Only the first append
+   * has entries (`hasSentEntries`): heartbeats overtake it on a narrow link, and copies would fill that link.
+   */
+  | { readonly type: 'probe'; paused: boolean; hasSentEntries: boolean }
   | {
       readonly type: 'replicate';
       readonly inflight: Inflight;
@@ -45,7 +48,7 @@ export class Progress {
   silentTicks = Number.POSITIVE_INFINITY;
   /** The latest round of heartbeats that the peer has answered. */
   answeredRound: Round = 0;
-  flow: Flow = { type: 'probe', paused: false };
+  flow: Flow = { type: 'probe', paused: false, hasSentEntries: false };
 
   /** Starts after the leader's last entry, assuming that the logs match (paper figure 2, nextIndex). */
   constructor(next: LogIndex) {
@@ -57,7 +60,7 @@ export class Progress {
   /** Sets `next`, but never to an entry that is known to match. */
   becomeProbe(next: LogIndex, paused: boolean): void {
     this.next = maxIndex(next, nextIndex(this.matched));
-    this.flow = { type: 'probe', paused };
+    this.flow = { type: 'probe', paused, hasSentEntries: false };
   }
 
   becomeReplicate(limits: InflightLimits): void {
@@ -88,6 +91,7 @@ export class Progress {
     switch (this.flow.type) {
       case 'probe':
         this.flow.paused = true;
+        this.flow.hasSentEntries ||= count > 0;
         return;
       case 'replicate':
         this.flow.nudge = false;

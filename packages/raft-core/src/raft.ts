@@ -18,6 +18,7 @@ import { beginReads, canBeginReads, dropForwardedReads, forwardReads, readIndex 
 import type { HardState, Ready } from './ready.ts';
 import { hasAppendsDue, resetLearner, sendAppends } from './replication.ts';
 import { adoptTerm, becomeFollower, followerState } from './role.ts';
+import { SyncTimer, takeMessagesDuringSync } from './slow-sync.ts';
 import { knownLeader, type Outbox, type RaftState, resetElectionTimer } from './state.ts';
 import { placeOf, type RaftPlace, type RaftStatus, statusOf } from './status.ts';
 import { step } from './step.ts';
@@ -55,6 +56,8 @@ export class Raft {
       electionElapsedTicks: 0,
       electionTimeoutTicks: config.electionTimeoutTicks,
       persisted: hardState,
+      syncTimer: new SyncTimer(),
+      slowNodes: new Set(),
       declinesLeadership: false,
       heir: null,
     };
@@ -68,7 +71,8 @@ export class Raft {
    * catch up in a burst.
    */
   tick(): void {
-    const { role } = this.#state;
+    const { role, syncTimer } = this.#state;
+    syncTimer.tick();
     if (role.type === 'leader') tickLeader(this.#state, role);
     else tickElection(this.#state);
   }
@@ -113,10 +117,13 @@ export class Raft {
     readIndex(this.#state, id);
   }
 
-  /** Transfers leadership to a voter. With null, the voter with the longest matching log is chosen. */
-  transferLeadership(to: NodeId | null): TransferResult {
+  /**
+   * Transfers leadership to a voter. With null, the voter with the longest matching log is chosen. The attempt ends after
+   * an election timeout plus `extraTicks`, which a slow leader needs to bring that voter up to date.
+   */
+  transferLeadership(to: NodeId | null, extraTicks = 0): TransferResult {
     const { role } = this.#state;
-    if (role.type === 'leader') return startTransfer(this.#state, role, to);
+    if (role.type === 'leader') return startTransfer(this.#state, role, to, extraTicks);
     return { type: 'notLeader', leader: knownLeader(this.#state) };
   }
 
@@ -164,6 +171,14 @@ export class Raft {
    */
   forgetLeader(peer: NodeId): void {
     loseLeader(this.#state, peer);
+  }
+
+  /**
+   * Reports the nodes that would be slow leaders. If this node is one of them, it starts elections one election timeout
+   * later than the others. A leader that chooses its successor prefers the other voters.
+   */
+  reportSlowNodes(nodes: ReadonlySet<NodeId>): void {
+    this.#state.slowNodes = nodes;
   }
 
   /** Reports that the connection to a peer broke. Messages in flight were probably lost. */
@@ -227,7 +242,13 @@ export class Raft {
     const committed = state.log.unapplied(state.config.maxCommittedBytes);
     const ready = { early, snapshot, entries, hardState, mustSync, messages, committed, reads, droppedReads };
     this.#outstanding = ready;
+    if (mustSync) state.syncTimer.start();
     return ready;
+  }
+
+  /** Returns messages to send at once, although a Ready is being synced. Call it after inputs: see slow-sync.ts. */
+  takeMessagesDuringSync(): readonly Message[] {
+    return takeMessagesDuringSync(this.#state);
   }
 
   /**
@@ -242,6 +263,7 @@ export class Raft {
     state.log.advance(applied, applied !== lastOf(ready.committed));
     state.memberships.appliedTo(state.log.applied);
     state.persisted = this.#handedOut;
+    state.syncTimer.finish();
     countOwnVote(state);
     const { role, log } = state;
     // Only entries beyond the commit index can move it.

@@ -114,7 +114,8 @@ function sendAppend(
     return;
   }
   const { flow, next } = progress;
-  const empty = next > log.last.index || (flow.type === 'replicate' && flow.inflight.full);
+  const isRepeatedProbe = flow.type === 'probe' && flow.hasSentEntries;
+  const empty = next > log.last.index || isRepeatedProbe || (flow.type === 'replicate' && flow.inflight.full);
   const { entries, bytes } = empty ? NO_ENTRIES : batchFrom(state, next, batches);
   sendEarly(state, {
     from: config.id,

@@ -7,6 +7,7 @@ import type { MembershipLog } from './membership-log.ts';
 import type { Message, ReadId, Round } from './message.ts';
 import type { Progress } from './progress.ts';
 import type { HardState } from './ready.ts';
+import type { SyncTimer } from './slow-sync.ts';
 
 /** The whole state of one node. Only functions of this package change it, one input at a time. */
 export interface RaftState {
@@ -25,6 +26,9 @@ export interface RaftState {
   electionTimeoutTicks: number;
   /** The last hard state that the driver has confirmed to be on disk. */
   persisted: HardState;
+  readonly syncTimer: SyncTimer;
+  /** See `Raft.reportSlowNodes`. */
+  slowNodes: ReadonlySet<NodeId>;
   /** Whether the driver has forbidden this node to lead; see `Raft.declineLeadership`. */
   declinesLeadership: boolean;
   /**
@@ -74,6 +78,11 @@ export interface PreCandidateState {
   readonly lostLeader: NodeId | null;
   /** Whether this node has given up a round for a higher rank. */
   hasGivenWay: boolean;
+  /**
+   * This node's election in the current term, if that has timed out. A voter with a slow disk responds late, and its vote
+   * stays valid until the term ends.
+   */
+  readonly openElection: CandidateState | null;
 }
 
 export interface CandidateState {
@@ -126,6 +135,8 @@ export interface Transfer {
   readonly to: NodeId;
   /** Whether this leader was removed from the voters, or declines to lead. It then steps down, even if the transfer fails. */
   readonly leaving: boolean;
+  /** The ticks that remain before `elapsedTicks` starts to count. */
+  extraTicks: number;
   elapsedTicks: number;
 }
 
@@ -181,6 +192,16 @@ export function answersLeader({ config }: RaftState, { peers }: LeaderState, nod
 export function hearsLeader(state: RaftState): boolean {
   if (state.role.type === 'leader') return true;
   return knownLeader(state) !== null && state.electionElapsedTicks < state.config.electionTimeoutTicks;
+}
+
+/**
+ * Whether this node has voted in an election whose winner it does not know, and the vote is not on disk yet. Meanwhile the
+ * node neither starts nor supports another election, because each new term would make its disk start again.
+ */
+export function isSyncingVote(state: RaftState): boolean {
+  const { term, votedFor, persisted } = state;
+  if (votedFor === null || knownLeader(state) !== null) return false;
+  return persisted.term !== term || persisted.votedFor !== votedFor;
 }
 
 /** Draws the next election timeout in [n, 2n). A sole voter does not wait. */

@@ -2,7 +2,14 @@ import { type LogId, type LogIndex, type NodeId, nextIndex, type Term } from './
 import type { StoredMembership } from './log-reader.ts';
 import type { Flow } from './progress.ts';
 import type { Role } from './ready.ts';
-import { answersLeader, isElectable, knownLeader, type LeaderState, type RaftState } from './state.ts';
+import {
+  answersLeader,
+  isElectable,
+  isSyncingVote,
+  knownLeader,
+  type LeaderState,
+  type RaftState,
+} from './state.ts';
 
 export interface PeerStatus {
   readonly matched: LogIndex;
@@ -33,6 +40,8 @@ export interface RaftStatus extends RaftPlace {
   readonly votedFor: NodeId | null;
   /** See `Raft.declineLeadership`. */
   readonly declinesLeadership?: boolean;
+  /** Whether the election timer is paused until this node's vote is on disk. */
+  readonly isSyncingVote?: boolean;
   readonly lastLog: LogId;
   readonly committed: LogIndex;
   readonly applied: LogIndex;
@@ -84,6 +93,7 @@ export function statusOf(state: RaftState): RaftStatus {
     instance: state.config.instance,
     votedFor: state.votedFor,
     declinesLeadership: state.declinesLeadership,
+    isSyncingVote: isSyncingVote(state),
     lastLog: { term, leader, index },
     committed: log.committed,
     applied: log.applied,

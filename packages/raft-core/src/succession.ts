@@ -13,6 +13,7 @@ import type { PreCandidateState, RaftState } from './state.ts';
  * - It asks in rounds, one per heartbeat interval. If some don't answer, a quorum is enough at the end of a round.
  * - It gives up one round for a higher rank, but no more: that node may lack a quorum.
  * - At its election timeout it goes on with ordinary pre-votes.
+ * - A slow node stays a follower, so it grants the pre-votes of all ranks.
  *
  * All of this only decides who starts an election, and when. So it cannot affect safety.
  */
@@ -22,7 +23,7 @@ export function loseLeader(state: RaftState, leader: NodeId): void {
   const { role, config } = state;
   if (role.type !== 'follower' || role.leader !== leader) return;
   becomeFollower(state, { term: state.term, leader: null });
-  if (config.ranksSuccessors === true) preCampaign(state, leader);
+  if (config.ranksSuccessors === true && !state.slowNodes.has(config.id)) preCampaign(state, leader);
 }
 
 /** Each round starts without the grants of the last one. Their senders may hear the leader again. */

@@ -10,15 +10,21 @@ export type TransferResult =
 
 /**
  * Brings the target up to date and refuses proposals meanwhile. Then tells the target to start an election at
- * once (thesis §3.10). Gives up after an election timeout. If the leader was removed, a new target does not
- * extend that timeout.
+ * once (thesis §3.10). Gives up after `extraTicks` plus an election timeout. If the leader was removed, a new
+ * target does not extend that timeout.
  */
-export function startTransfer(state: RaftState, leader: LeaderState, to: NodeId | null): TransferResult {
+export function startTransfer(
+  state: RaftState,
+  leader: LeaderState,
+  to: NodeId | null,
+  extraTicks: number,
+): TransferResult {
   const target = chooseTarget(state, leader, to);
   if (target === undefined) return { type: 'noTarget' };
   const { transfer } = leader;
   if (transfer?.leaving === true) leader.transfer = { ...transfer, to: target };
-  else if (transfer?.to !== target) leader.transfer = { to: target, leaving: false, elapsedTicks: 0 };
+  else if (transfer?.to !== target)
+    leader.transfer = { to: target, leaving: false, extraTicks, elapsedTicks: 0 };
   sendTimeoutNow(state, leader);
   return { type: 'started', to: target };
 }
@@ -34,14 +40,14 @@ export function startLeaving(state: RaftState, leader: LeaderState, heir: NodeId
     becomeFollower(state, { term: state.term, leader: null });
     return;
   }
-  leader.transfer = { to, leaving: true, elapsedTicks: 0 };
+  leader.transfer = { to, leaving: true, extraTicks: 0, elapsedTicks: 0 };
   sendTimeoutNow(state, leader);
 }
 
 /**
  * Returns the requested voter. Without one, returns the voter with the longest matching log among those in the state
  * `replicate`, or else one that has not matched yet. The others have matched before, but are probed again or wait for a
- * snapshot, so they may be down.
+ * snapshot, so they may be down. A slow voter is chosen only if no other is left.
  */
 function chooseTarget(state: RaftState, { peers }: LeaderState, to: NodeId | null): NodeId | undefined {
   const voters = (effectiveMembership(state).configs.at(-1) ?? []).filter((node) => peers.has(node));
@@ -50,7 +56,8 @@ function chooseTarget(state: RaftState, { peers }: LeaderState, to: NodeId | nul
   const replicating = voters.filter((node) => peers.get(node)?.flow.type === 'replicate');
   const notHeardYet = voters.filter((node) => matched(node) === 0);
   const choice = replicating.length > 0 ? replicating : notHeardYet;
-  return choice.reduce<NodeId | undefined>(
+  const healthy = choice.filter((node) => !state.slowNodes.has(node));
+  return (healthy.length > 0 ? healthy : choice).reduce<NodeId | undefined>(
     (best, node) => (best === undefined || matched(node) > matched(best) ? node : best),
     undefined,
   );
@@ -70,7 +77,8 @@ export function sendTimeoutNow(state: RaftState, leader: LeaderState): void {
 export function tickTransfer(state: RaftState, leader: LeaderState): void {
   const { transfer } = leader;
   if (transfer === null) return;
-  transfer.elapsedTicks += 1;
+  if (transfer.extraTicks > 0) transfer.extraTicks -= 1;
+  else transfer.elapsedTicks += 1;
   if (transfer.elapsedTicks < state.config.electionTimeoutTicks) return;
   leader.transfer = null;
   if (transfer.leaving) becomeFollower(state, { term: state.term, leader: null });

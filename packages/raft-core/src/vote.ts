@@ -1,7 +1,14 @@
 import { compareLogId, maxTerm, previousTerm } from './ids.ts';
 import type { RequestPreVote, RequestVote } from './message.ts';
 import { becomeFollower } from './role.ts';
-import { envelope, knownLeader, type RaftState, resetElectionTimer, sendPersisted } from './state.ts';
+import {
+  envelope,
+  isSyncingVote,
+  knownLeader,
+  type RaftState,
+  resetElectionTimer,
+  sendPersisted,
+} from './state.ts';
 import { maybeOutrank } from './succession.ts';
 
 /*
@@ -12,6 +19,7 @@ import { maybeOutrank } from './succession.ts';
 
 /** Answers whether this node would grant the vote. This promises nothing, and changes neither term nor role. */
 export function handleRequestPreVote(state: RaftState, request: RequestPreVote): void {
+  if (request.term > state.term && isSyncingVote(state)) return;
   const granted = request.term > state.term && !maybeOutrank(state, request) && isUpToDate(state, request);
   if (state.declinesLeadership && knownLeader(state) === null && !isUpToDate(state, request))
     state.heir = request.from;
