@@ -160,6 +160,7 @@ describe.for(['leader', 'follower'] as const)('the %s', (role) => {
     const frames = [
       { type: 'statusAnswer', id: 1, text: 'x'.repeat(256 * 1024) },
       { type: 'pong', sentAt: HUGE, time: 0 },
+      { type: 'fragment', isBacklogged: false, bytes: Buffer.from([0, 4, 0, 1]) },
       Buffer.from([0xff, 0xff, 0xff, 0xff]),
       Buffer.from([0, 0, 0, 1, 0xc1]),
     ] as const;

@@ -139,9 +139,12 @@ export function snapshotFramesOf(scene: Scene): OfEachKind<SnapshotFrame> {
 }
 
 /** The frames without a list of their own. */
-export function otherFramesOf(scene: Scene): Omit<OfEachKind<PeerFrame>, 'messages' | 'call' | 'snapshot'> {
+export function otherFramesOf(
+  scene: Scene,
+): Omit<OfEachKind<PeerFrame>, 'messages' | 'call' | 'snapshot' | 'fragmentReceived'> {
   const result = { type: 'applied', version: version(HUGE) } as const;
   const request = { client: '10.0.0.5', tenure: '', audience: 'vault', algorithm: 'ES256' } as const;
+  const speed = { delays: { disk: 0, network: 0, process: 0 }, isSlow: false, canLead: true };
   const marks = Array.from({ length: scene.logEnd }, (_, at) => ({
     index: logIndex(at + 1),
     digest: 'ab'.repeat(32),
@@ -177,6 +180,7 @@ export function otherFramesOf(scene: Scene): Omit<OfEachKind<PeerFrame>, 'messag
     ).map((frame) => ({ type: 'comparison', frame })),
     disk: [{ type: 'disk', writableBytes: 0 }],
     ping: [{ type: 'ping', sentAt: HUGE }],
-    pong: [0, HUGE].map((time) => ({ type: 'pong', sentAt: 0, time })),
+    pong: [0, HUGE].map((time) => ({ type: 'pong', sentAt: 0, time, speed })),
+    fragment: [{ type: 'fragment', isBacklogged: true, bytes: new Uint8Array() }],
   };
 }

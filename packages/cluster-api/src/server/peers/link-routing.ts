@@ -66,6 +66,10 @@ export abstract class LinkRouting {
     this.linkTo(to)?.sendComparison(frame);
   }
 
+  ping(to: NodeId): void {
+    this.linkTo(to)?.ping();
+  }
+
   linkedPeer(node: NodeId): PeerIdentity | null {
     return this.linkTo(node)?.peer ?? null;
   }

@@ -4,25 +4,19 @@ import { COMPARISON_LEVEL, HOSTS_LEVEL, PEER_QUERY_LEVEL, WireError } from '@met
 import type { PeerQueryOutcome, SigningRequest } from '@metad/metad-api/internal';
 import type { Message, NodeId } from '@metad/raft-core';
 import type { LinkDirection, PeerEvent } from './events.ts';
+import { FrameStream } from './frame-stream.ts';
 import type { LinkProof } from './handshake/link-proof.ts';
 import type { PeerIdentity } from './handshake/peer-identity.ts';
 import type { PeerLimits } from './limits.ts';
 import { OpenCalls } from './open-calls.ts';
-import { batchesOf, whenQuiet } from './pacing.ts';
+import { batchesOf } from './pacing.ts';
 import type { PeerHandlers, SnapshotChannel } from './transport.ts';
 import type { Call, CallOutcome } from './wire/call.ts';
 import type { ComparisonFrame } from './wire/comparison-frame.ts';
 import { FIRST_PROTOCOL, frameForFirstProtocol } from './wire/first-protocol.ts';
-import {
-  type DigestMark,
-  decodeFrame,
-  encodeFrame,
-  encodeFrameParts,
-  FRAME_HEADER_BYTES,
-  FrameParser,
-  type PeerFrame,
-} from './wire/frame.ts';
+import { type DigestMark, encodeFrame, FRAME_HEADER_BYTES, type PeerFrame } from './wire/frame.ts';
 import { unresponsive } from './wire/peer-query-call.ts';
+import { FRAGMENTS_PROTOCOL } from './wire/protocol.ts';
 import type { SnapshotFrame } from './wire/snapshot-frame.ts';
 import { signingUnavailable, type TokenOutcome } from './wire/token-call.ts';
 
@@ -38,6 +32,7 @@ export type LinkHandlers = Pick<
   | 'comparison'
   | 'clock'
   | 'disk'
+  | 'speed'
 >;
 
 export interface LinkOptions {
@@ -67,7 +62,7 @@ export class PeerLink {
 
   readonly #options: LinkOptions;
   readonly #socket: Duplex;
-  readonly #parser: FrameParser;
+  readonly #frames: FrameStream;
   readonly #calls = new OpenCalls<CallOutcome>((message) => ({ type: 'unknown', message }));
   readonly #tokenCalls = new OpenCalls(signingUnavailable);
   readonly #statusCalls = new OpenCalls<string | null>(() => null);
@@ -91,12 +86,12 @@ export class PeerLink {
     this.proof = options.proof;
     this.#options = options;
     this.#socket = options.socket;
-    this.#parser = new FrameParser(options.limits.maxReceivedFrameBytes ?? options.limits.maxFrameBytes);
+    this.#frames = new FrameStream({ ...options, onBacklog: () => options.handlers.speed?.backlog() });
     this.snapshots = {
       peer: options.peer,
       closed: this.#closeSignal.signal,
       send: (frame) => this.#sendSnapshotFrame(frame),
-      quiet: () => whenQuiet(this.#socket, this.#closeSignal.signal),
+      quiet: () => this.#frames.quiet(),
       destroy: (reason) => this.destroy(reason),
     };
   }
@@ -112,7 +107,7 @@ export class PeerLink {
     socket.on('close', () => this.#finish());
     // The server's sockets stay half open. A peer that has ended its side is not answered any more.
     socket.on('end', () => this.end('the peer closed the connection'));
-    this.#ping();
+    this.ping();
     if (head.length > 0) this.#receive(head);
     socket.on('data', (chunk: Buffer) => this.#receive(chunk));
   }
@@ -160,21 +155,23 @@ export class PeerLink {
     if (bytes.length - FRAME_HEADER_BYTES > maxFrameBytes) {
       const maxBytes = maxFrameBytes - CALL_OVERHEAD_BYTES;
       this.#calls.settle(id, { type: 'refused', error: { type: 'tooLarge', maxBytes } });
-    } else if (!this.#hasCapacity(bytes.length)) {
+    } else if (!this.#hasCapacity(frame, bytes.length)) {
       this.#calls.settle(id, { type: 'refused', error: { type: 'overloaded' } });
     } else {
-      this.#socket.write(bytes);
+      this.#frames.write(frame, [bytes]);
     }
     return outcome;
   }
 
   /** Asks the peer to sign an identity token (a JWT for a guest). Releases before `HOSTS_LEVEL` are not asked. */
   signToken(request: SigningRequest, timeoutMs: number): Promise<TokenOutcome> {
-    const hasCapacity = this.#tokenCalls.size < this.#options.limits.maxCallsPerLink && this.#hasCapacity(1);
+    const hasCapacity =
+      this.#tokenCalls.size < this.#options.limits.maxCallsPerLink &&
+      this.#hasCapacity({ type: 'tokenCall', id: 0, request });
     if (!this.#canSend() || !hasCapacity || this.peer.levels.known < HOSTS_LEVEL)
       return Promise.resolve(signingUnavailable(`node ${this.peer.node} can't be asked for a token`));
     const { id, outcome } = this.#tokenCalls.expect(timeoutMs);
-    this.#socket.write(encodeFrame({ type: 'tokenCall', id, request }));
+    this.#frames.write({ type: 'tokenCall', id, request });
     return outcome;
   }
 
@@ -206,7 +203,7 @@ export class PeerLink {
       this.destroy('the peer has been silent for too long');
       return;
     }
-    this.#ping();
+    this.ping();
   }
 
   /** Ends open calls as `unknown`. They may still take effect. */
@@ -237,7 +234,7 @@ export class PeerLink {
     if (this.#isClosed || this.#closeTimer) return;
     this.#noteCloseReason(reason);
     this.#closeTimer = setTimeout(() => this.destroy(reason), this.#options.limits.closeTimeoutMs);
-    this.#socket.end();
+    this.#frames.end();
   }
 
   /** Closes at once. */
@@ -270,9 +267,9 @@ export class PeerLink {
     return !this.#isClosed && this.#socket.writable;
   }
 
-  /** Whether the send queue can take `bytes` more. An empty queue accepts any frame, whatever the limits are. */
-  #hasCapacity(bytes: number): boolean {
-    const queued = this.#socket.writableLength;
+  /** Whether the send queue can take a frame of `bytes`. An empty queue accepts any frame, whatever the limits are. */
+  #hasCapacity(frame: PeerFrame, bytes = 1): boolean {
+    const queued = this.#frames.bytesAheadOf(frame);
     return queued === 0 || queued + bytes <= this.#options.limits.maxQueuedBytes;
   }
 
@@ -284,10 +281,10 @@ export class PeerLink {
   /** Sends a frame that may be lost. */
   #sendOrDrop(frame: PeerFrame): void {
     const translated = this.#translate(frame);
-    if (translated && this.#canSend() && this.#hasCapacity(1)) this.#socket.write(encodeFrame(translated));
+    if (translated && this.#canSend() && this.#hasCapacity(translated)) this.#frames.write(translated);
   }
 
-  #ping(): void {
+  ping(): void {
     const now = Math.floor(performance.now());
     this.#sendOrDrop({ type: 'ping', sentAt: now });
     // A peer of release 0.1.0 (`FIRST_PROTOCOL`) sends no time, so this node's clock stands in for it. A leader needs
@@ -296,23 +293,27 @@ export class PeerLink {
       this.#options.handlers.clock({ time: Date.now(), askedAt: now, answeredAt: now }, this.peer);
   }
 
+  #pong(sentAt: number): void {
+    const { protocol, handlers } = this.#options;
+    const speed = protocol >= FRAGMENTS_PROTOCOL ? handlers.speed?.report() : undefined;
+    this.#sendOrDrop({ type: 'pong', sentAt, time: Date.now(), ...(speed && { speed }) });
+  }
+
   #sendSnapshotFrame(frame: SnapshotFrame): void {
-    if (!this.#canSend()) return;
-    this.#socket.cork();
-    for (const part of encodeFrameParts({ type: 'snapshot', frame })) this.#socket.write(part);
-    this.#socket.uncork();
+    if (this.#canSend()) this.#frames.write({ type: 'snapshot', frame });
   }
 
   #sendBatch(messages: readonly Message[]): 'queueFull' | 'tooLarge' | null {
     const { maxFrameBytes } = this.#options.limits;
     // The connection is closing, which is reported separately.
     if (!this.#canSend()) return null;
+    const frame: PeerFrame = { type: 'messages', messages };
     // Checked first, to save the encoding.
-    if (!this.#hasCapacity(1)) return 'queueFull';
-    const bytes = encodeFrame({ type: 'messages', messages });
+    if (!this.#hasCapacity(frame)) return 'queueFull';
+    const bytes = encodeFrame(frame);
     if (bytes.length - FRAME_HEADER_BYTES > maxFrameBytes) return 'tooLarge';
-    if (!this.#hasCapacity(bytes.length)) return 'queueFull';
-    this.#socket.write(bytes);
+    if (!this.#hasCapacity(frame, bytes.length)) return 'queueFull';
+    this.#frames.write(frame, [bytes]);
     return null;
   }
 
@@ -336,7 +337,7 @@ export class PeerLink {
   #parse(chunk: Buffer): { readonly frames: readonly PeerFrame[]; readonly error: WireError | null } {
     const frames: PeerFrame[] = [];
     try {
-      for (const body of this.#parser.push(chunk)) frames.push(this.#decode(body));
+      for (const frame of this.#frames.read(chunk)) frames.push(this.#validate(frame));
     } catch (error) {
       if (!(error instanceof WireError)) throw error;
       return { frames, error };
@@ -344,8 +345,7 @@ export class PeerLink {
     return { frames, error: null };
   }
 
-  #decode(body: Uint8Array): PeerFrame {
-    const frame = decodeFrame(body);
+  #validate(frame: PeerFrame): PeerFrame {
     for (const { from, to, type } of messagesOf(frame)) {
       if (from === this.peer.node && to === this.#options.self) continue;
       throw new WireError(
@@ -410,9 +410,10 @@ export class PeerLink {
         this.#options.handlers.disk(frame.writableBytes, this.peer);
         return;
       case 'ping':
-        if (frame.sentAt !== null) this.#sendOrDrop({ type: 'pong', sentAt: frame.sentAt, time: Date.now() });
+        if (frame.sentAt !== null) this.#pong(frame.sentAt);
         return;
       case 'pong':
+        this.#options.handlers.speed?.pong(this.peer.node, frame.sentAt, frame.speed);
         this.#options.handlers.clock(
           { time: frame.time, askedAt: frame.sentAt, answeredAt: performance.now() },
           this.peer,
@@ -430,7 +431,7 @@ export class PeerLink {
     if (frame === null || !this.#canSend()) return;
     if (this.#socket.writableLength >= 2 * this.#options.limits.maxQueuedBytes)
       this.destroy('the peer does not read the answers to its calls');
-    else this.#socket.write(encodeFrame(frame));
+    else this.#frames.write(frame);
   }
 
   /** Answers a token call. The answer may be dropped: the peer then asks another voter. */

@@ -1,12 +1,16 @@
-import type { Duplex } from 'node:stream';
 import type { Message } from '@metad/raft-core';
+import { SMALL_FRAME_BYTES } from './bulk-queue.ts';
+import type { PeerFrame } from './wire/frame.ts';
 import { messageBytesAtMost } from './wire/message-codec.ts';
 
-// Keeps what a link sends at once small, so that a heartbeat never waits behind much data.
+// Separates the bulk data of a link from heartbeats and other frames that must not wait behind it.
 
 const FRAME_TARGET_BYTES = 1024 * 1024;
 
-/** Groups messages into frames that are small enough for the peer to process one while the next one arrives. */
+/**
+ * Groups messages into frames that are small enough for the peer to process one while the next one arrives. A frame has
+ * either only bulk messages or none.
+ */
 export function* batchesOf(
   messages: readonly Message[],
   maxFrameBytes: number,
@@ -16,7 +20,8 @@ export function* batchesOf(
   let bytes = 0;
   for (const message of messages) {
     const messageBytes = messageBytesAtMost(message);
-    if (batch.length > 0 && bytes + messageBytes > maxBatchBytes) {
+    const fits = bytes + messageBytes <= maxBatchBytes && isBulkMessage(message) === isBulkMessage(batch[0]);
+    if (batch.length > 0 && !fits) {
       yield batch;
       batch = [];
       bytes = 0;
@@ -27,19 +32,25 @@ export function* batchesOf(
   if (batch.length > 0) yield batch;
 }
 
-/** Larger than the high-water mark of any stream, so that a socket with more queued data emits 'drain'. */
-const QUIET_BYTES = 128 * 1024;
+/**
+ * Whether a frame belongs in the link's `BulkQueue`: it may be large, or must stay in order with frames that may be large.
+ */
+export function isBulk(frame: PeerFrame): boolean {
+  switch (frame.type) {
+    case 'messages':
+      return isBulkMessage(frame.messages[0]);
+    case 'call':
+    case 'snapshot':
+    case 'comparison':
+      return true;
+    case 'peerQueryAnswer':
+      return frame.outcome.type === 'answered' && frame.outcome.text.length > SMALL_FRAME_BYTES;
+    default:
+      return false;
+  }
+}
 
-/** Resolves once the socket has little queued data, or `closed` is aborted. */
-export function whenQuiet(socket: Duplex, closed: AbortSignal): Promise<void> {
-  if (closed.aborted || socket.writableLength <= QUIET_BYTES) return Promise.resolve();
-  return new Promise((resolve) => {
-    const end = () => {
-      socket.off('drain', end);
-      closed.removeEventListener('abort', end);
-      resolve();
-    };
-    socket.on('drain', end);
-    closed.addEventListener('abort', end);
-  });
+/** This includes an append without entries, because the peer would reject it if it overtook earlier entries. */
+function isBulkMessage(message: Message | undefined): boolean {
+  return message?.type === 'appendEntries';
 }

@@ -57,6 +57,8 @@ export interface TcpTransport extends PeerTransport {
   reviewLinks(): void;
   /** Whether an open link still uses an earlier token or certificate of this node. */
   hasOutdatedLinks(): boolean;
+  /** Sends an additional ping, to measure the round trip. */
+  ping(to: NodeId): void;
   /** Asks a voter to sign an identity token. */
   signToken(to: NodeId, request: SigningRequest, timeoutMs: number): Promise<TokenOutcome>;
   /** Sends a peer query: a question about a member's request log, gateways or manage address. */

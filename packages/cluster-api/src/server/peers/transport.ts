@@ -6,6 +6,7 @@ import type { Call, CallOutcome } from './wire/call.ts';
 import type { ComparisonFrame } from './wire/comparison-frame.ts';
 import type { DigestMark } from './wire/frame.ts';
 import type { SnapshotFrame } from './wire/snapshot-frame.ts';
+import type { SpeedReport } from './wire/speed-report.ts';
 import type { TokenOutcome } from './wire/token-call.ts';
 
 // The interfaces between a node and its peer connections. A link is an open, authenticated connection with one peer. It
@@ -27,8 +28,8 @@ export interface PeerHandlers {
    */
   admit(peer: PeerIdentity, direction: LinkDirection): Admission;
   /**
-   * Takes messages, in the order in which the peer sent them. Returns why a correct node can't have sent one of them,
-   * which closes the link, or null.
+   * Takes messages in the order in which the peer sent them, except that appends may be overtaken by other messages.
+   * Returns why a correct node can't have sent one of them, which closes the link, or null.
    */
   receive(messages: readonly Message[], from: PeerIdentity): string | null;
   /** Carries out a call that another node has forwarded. Never rejects. */
@@ -54,6 +55,7 @@ export interface PeerHandlers {
   clock(reading: ClockReading, from: PeerIdentity): void;
   /** Takes a peer's report of its free disk space, as the bytes of writes that still fit. */
   disk(writableBytes: number, from: PeerIdentity): void;
+  readonly speed?: SpeedHandlers;
   /** A member has refused this node, because the committed membership at `without` does not contain it. */
   notMember(without: LogId): void;
   /** A node of another cluster has answered at the address of this member. */
@@ -62,6 +64,16 @@ export interface PeerHandlers {
   unreachable(peer: NodeId): void;
   /** No link with the peer is left, and a dial has failed. Its process has probably ended. */
   down?(peer: NodeId): void;
+}
+
+/** The callbacks by which a node compares its speed with that of the voters. */
+export interface SpeedHandlers {
+  /** Returns this node's report for a pong, if it has one. */
+  report(): SpeedReport | undefined;
+  /** Takes the response to a ping that was sent at `sentAt` of this node's monotonic clock. */
+  pong(from: NodeId, sentAt: number, report: SpeedReport | undefined): void;
+  /** Bulk data fills a link of this node, which makes its round trips longer. */
+  backlog(): void;
 }
 
 export type IdentifyOutcome =

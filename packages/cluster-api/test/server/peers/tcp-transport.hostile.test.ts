@@ -147,7 +147,7 @@ describe('a client that is not a peer', () => {
       /^HTTP\/1.1 401 Unauthorized\r\n(.*\r\n)*x-metad-challenge: /,
     );
     expect(await upgrade('websocket')).toMatch(
-      /^HTTP\/1.1 426 Upgrade Required\r\n(.*\r\n)*Upgrade: metad-peer\/3, metad-peer\/2/,
+      /^HTTP\/1.1 426 Upgrade Required\r\n(.*\r\n)*Upgrade: metad-peer\/4, metad-peer\/3, metad-peer\/2/,
     );
     expect(await upgrade('metad-peer/999')).toMatch(
       /upgrade the older one, if necessary to a release between them first\n$/,
@@ -229,9 +229,14 @@ test('a half-closed connection is closed', async () => {
   expect(peer.eventsOf('linkClosed')[0]?.reason).toBe('the peer closed the connection');
 });
 
+// frame-stream.test.ts has the same limit for a protocol with fragments.
 test('the queue for a peer that does not read is bounded: more messages are dropped and reported', async () => {
   const maxQueuedBytes = 200_000;
-  const peer = await TestPeer.start({ node: 1, limits: { maxQueuedBytes } });
+  const peer = await TestPeer.start({
+    node: 1,
+    limits: { maxQueuedBytes },
+    protocols: { oldest: 3, newest: 3 },
+  });
   let socket: Socket | null = null;
   // The last one: the first only asks for a challenge.
   peer.server.on('connection', (connected) => {

@@ -15,6 +15,7 @@ import { readMessage, writeMessage } from './message-codec.ts';
 import { readPeerQueryOutcome, writePeerQueryOutcome } from './peer-query-call.ts';
 import { readList } from './record-codec.ts';
 import { readSnapshotFrame, type SnapshotFrame, writeSnapshotFrame } from './snapshot-frame.ts';
+import { readSpeedReport, type SpeedReport, writeSpeedReport } from './speed-report.ts';
 import {
   readSigningRequest,
   readTokenOutcome,
@@ -72,7 +73,10 @@ export type PeerFrame =
    */
   | { readonly type: 'ping'; readonly sentAt: number | null }
   /** The answer to a ping, with its `sentAt` and the wall clock, both in whole milliseconds. */
-  | { readonly type: 'pong'; readonly sentAt: number; readonly time: number };
+  | { readonly type: 'pong'; readonly sentAt: number; readonly time: number; readonly speed?: SpeedReport }
+  /** The next bytes of the sender's bulk frames, which the receiver confirms with `fragmentReceived`: see bulk-queue.ts. */
+  | { readonly type: 'fragment'; readonly isBacklogged: boolean; readonly bytes: Uint8Array }
+  | { readonly type: 'fragmentReceived' };
 
 /** Encodes a frame with its length prefix. */
 export function encodeFrame(frame: PeerFrame): Buffer {
@@ -82,17 +86,21 @@ export function encodeFrame(frame: PeerFrame): Buffer {
 }
 
 /**
- * Encodes a frame in several parts, to be sent one after the other. The bytes of a snapshot chunk are a part of their
- * own, and are not copied. Copying a whole snapshot would keep the garbage collector busy.
+ * Encodes a frame in several parts, to be sent one after the other. The bytes of a snapshot chunk or a fragment are
+ * a part of their own, and are not copied. Copying a whole snapshot would keep the garbage collector busy.
  */
 export function encodeFrameParts(frame: PeerFrame): readonly Uint8Array[] {
-  if (frame.type !== 'snapshot' || frame.frame.type !== 'chunk') return [encodeFrame(frame)];
-  const { bytes } = frame.frame;
-  // Short chunks have another msgpack header, and cost little to copy.
-  if (bytes.byteLength <= MAX_UINT16) return [encodeFrame(frame)];
-  // Encode the frame with an empty chunk, which is its last value. Then put the header of the real chunk in its place,
-  // and correct both lengths.
-  const empty = encodeFrame({ type: 'snapshot', frame: { ...frame.frame, bytes: NO_BYTES } });
+  // Short values have another msgpack header, and cost little to copy.
+  if (frame.type === 'fragment' && frame.bytes.byteLength > MAX_UINT16)
+    return withLastValue({ ...frame, bytes: NO_BYTES }, frame.bytes);
+  if (frame.type === 'snapshot' && frame.frame.type === 'chunk' && frame.frame.bytes.byteLength > MAX_UINT16)
+    return withLastValue({ ...frame, frame: { ...frame.frame, bytes: NO_BYTES } }, frame.frame.bytes);
+  return [encodeFrame(frame)];
+}
+
+/** Encodes a frame whose last value is empty, puts the header of `bytes` in its place, and corrects both lengths. */
+function withLastValue(frame: PeerFrame, bytes: Uint8Array): readonly Uint8Array[] {
+  const empty = encodeFrame(frame);
   const head = Buffer.concat([empty.subarray(0, -EMPTY_BIN_BYTES), BIN32_HEADER]);
   head.writeUInt32BE(bytes.byteLength, head.length - 4);
   head.writeUInt32BE(head.length - FRAME_HEADER_BYTES + bytes.byteLength, 0);
@@ -132,6 +140,8 @@ const STATUS_ANSWER = 11;
 const PEER_QUERY_CALL = 12;
 const PEER_QUERY_ANSWER = 13;
 const COMPARISON = 14;
+const FRAGMENT = 15;
+const FRAGMENT_RECEIVED = 16;
 
 function writeFrame(frame: PeerFrame): unknown[] {
   switch (frame.type) {
@@ -156,7 +166,11 @@ function writeFrame(frame: PeerFrame): unknown[] {
     case 'ping':
       return frame.sentAt === null ? [PING] : [PING, frame.sentAt];
     case 'pong':
-      return [PONG, frame.sentAt, frame.time];
+      return [PONG, frame.sentAt, frame.time, ...(frame.speed ? [writeSpeedReport(frame.speed)] : [])];
+    case 'fragment':
+      return [FRAGMENT, frame.isBacklogged, frame.bytes];
+    case 'fragmentReceived':
+      return [FRAGMENT_RECEIVED];
     case 'snapshot':
       return [SNAPSHOT, writeSnapshotFrame(frame.frame)];
     case 'digests':
@@ -195,6 +209,11 @@ function readFrame(reader: WireReader): PeerFrame {
   if (kind === PING && fields === 2) return { type: 'ping', sentAt: reader.integer() };
   if (kind === PONG && fields === 3)
     return { type: 'pong', sentAt: reader.integer(), time: reader.integer() };
+  if (kind === PONG && fields === 4)
+    return { type: 'pong', sentAt: reader.integer(), time: reader.integer(), speed: readSpeedReport(reader) };
+  if (kind === FRAGMENT && fields === 3)
+    return { type: 'fragment', isBacklogged: reader.boolean(), bytes: reader.view() };
+  if (kind === FRAGMENT_RECEIVED && fields === 1) return { type: 'fragmentReceived' };
   if (kind === SNAPSHOT && fields === 2) return { type: 'snapshot', frame: readSnapshotFrame(reader) };
   if (kind === DIGESTS && fields === 2) {
     return { type: 'digests', marks: readList(reader, () => readDigestMark(reader)) };

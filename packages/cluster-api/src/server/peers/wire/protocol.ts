@@ -14,7 +14,10 @@ export interface ProtocolRange {
  * addition that is never sent to older releases, because it depends on a feature level: the number that says which
  * commands a release understands.
  */
-export const PEER_PROTOCOL_VERSION = 3;
+export const PEER_PROTOCOL_VERSION = 4;
+
+/** The first version with fragments (bulk-queue.ts), and with a speed report in pongs. */
+export const FRAGMENTS_PROTOCOL = 4;
 
 /**
  * The versions that this release supports. To introduce a new one: raise PEER_PROTOCOL_VERSION, keep `oldest` as it

@@ -135,8 +135,25 @@ test('the wire format changes only together with its version', () => {
   for (const frame of SAMPLES) hash.update(encodeFrame(frame));
   // Nodes with the same version must understand each other. If this hash changes, raise PEER_PROTOCOL_VERSION.
   expect({ [PEER_PROTOCOL_VERSION]: hash.digest('hex') }).toEqual({
-    3: 'fad20c084a39c2fbf47d4a9189d1c041a5db6d17b650310f0d9968392c766606',
+    4: 'fad20c084a39c2fbf47d4a9189d1c041a5db6d17b650310f0d9968392c766606',
   });
+});
+
+test.for<[PeerFrame, string]>([
+  [{ type: 'fragment', isBacklogged: true, bytes: new Uint8Array([7]) }, '930fc3c40107'],
+  [{ type: 'fragmentReceived' }, '9110'],
+  [
+    {
+      type: 'pong',
+      sentAt: 1,
+      time: 2,
+      speed: { delays: { disk: 3, network: 4, process: 5 }, isSlow: true, canLead: false },
+    },
+    '9406010295030405c3c2',
+  ],
+])('the frames that version 4 has added keep their bytes, case %#', ([frame, hex]) => {
+  expect(encodeFrame(frame).subarray(4).toString('hex')).toBe(hex);
+  expect(decodeFrame(Buffer.from(hex, 'hex'))).toEqual(frame);
 });
 
 test('the frames for invited learners keep their bytes', () => {

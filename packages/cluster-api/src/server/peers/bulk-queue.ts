@@ -1,0 +1,118 @@
+// A heartbeat that is written to a socket waits behind everything that the kernel and the network have buffered. So bulk
+// frames, such as entries and snapshot chunks, wait in this queue instead. They leave it in fragments, and the peer
+// confirms each fragment. Heartbeats are written between two fragments, and wait only behind the unconfirmed ones.
+
+/** Up to this many bytes of bulk frames are written as they are between two fragments. It is also the smallest fragment size. */
+export const SMALL_FRAME_BYTES = 8 * 1024;
+const MAX_FRAGMENT_BYTES = 128 * 1024;
+/** The window limits the unconfirmed bytes. At 2 Mbit/s, its minimum delays a heartbeat by 65 ms. */
+const MIN_WINDOW_BYTES = 2 * SMALL_FRAME_BYTES;
+const MAX_WINDOW_BYTES = 16 * 1024 * 1024;
+/** The window grows until it makes the round trip longer by this time, or by half if that is more. */
+const TARGET_DELAY_MS = 50;
+/** A window that has been mostly unused for this long is reset, because the link may have become narrower. */
+const IDLE_MS = 1000;
+
+export interface BulkQueueOptions {
+  readonly now: () => number;
+  /** The peer's limit for a frame. */
+  readonly maxFrameBytes: number;
+  readonly write: (bytes: Uint8Array) => void;
+  /** `isBacklogged`: the window is full after this fragment, and more data waits. */
+  readonly writeFragment: (bytes: Uint8Array, isBacklogged: boolean) => void;
+}
+
+interface SentFragment {
+  /** Includes the small frames since the previous fragment. */
+  readonly bytes: number;
+  readonly sentAt: number;
+  /** Whether so little was in flight that the round trip of this fragment shows the link's own delay. */
+  readonly measuresLink: boolean;
+}
+
+/** Sends the bulk frames of one link in order, as fast as the link allows without building up a long delay. */
+export class BulkQueue {
+  readonly #options: BulkQueueOptions;
+  readonly #waiting: Uint8Array[] = [];
+  readonly #unconfirmed: SentFragment[] = [];
+  #waitingBytes = 0;
+  #unconfirmedBytes = 0;
+  #bytesSinceFragment = 0;
+  #windowBytes = MIN_WINDOW_BYTES;
+  #windowUsedAt = 0;
+  /** The round trip without a queue. */
+  #baseMs = Number.POSITIVE_INFINITY;
+
+  constructor(options: BulkQueueOptions) {
+    this.#options = options;
+  }
+
+  get waitingBytes(): number {
+    return this.#waitingBytes;
+  }
+
+  /** Takes one encoded frame, in parts that must not change afterwards. */
+  push(parts: readonly Uint8Array[]): void {
+    const bytes = parts.reduce((sum, part) => sum + part.length, 0);
+    if (this.#waitingBytes === 0 && this.#bytesSinceFragment + bytes <= SMALL_FRAME_BYTES) {
+      this.#bytesSinceFragment += bytes;
+      for (const part of parts) this.#options.write(part);
+      return;
+    }
+    if (this.#options.now() - this.#windowUsedAt > IDLE_MS) this.#windowBytes = MIN_WINDOW_BYTES;
+    this.#waiting.push(...parts);
+    this.#waitingBytes += bytes;
+    this.#sendUpTo(this.#windowBytes);
+  }
+
+  /** Takes the peer's confirmation of the oldest fragment. Returns false if there is no such fragment. */
+  confirm(): boolean {
+    const fragment = this.#unconfirmed.shift();
+    if (fragment === undefined) return false;
+    this.#adjustWindow(fragment);
+    this.#unconfirmedBytes -= fragment.bytes;
+    this.#sendUpTo(this.#windowBytes);
+    return true;
+  }
+
+  /** Writes all waiting data regardless of the window, because the link is closing. */
+  flush(): void {
+    this.#sendUpTo(Number.POSITIVE_INFINITY);
+  }
+
+  /** Within one round trip, the window doubles or is halved. */
+  #adjustWindow({ bytes, sentAt, measuresLink }: SentFragment): void {
+    const now = this.#options.now();
+    const roundTripMs = now - sentAt;
+    this.#baseMs = measuresLink ? roundTripMs : Math.min(this.#baseMs, roundTripMs);
+    if (2 * this.#unconfirmedBytes >= this.#windowBytes) this.#windowUsedAt = now;
+    if (roundTripMs > this.#baseMs + Math.max(TARGET_DELAY_MS, this.#baseMs / 2))
+      this.#windowBytes = Math.max(this.#windowBytes - bytes / 2, MIN_WINDOW_BYTES);
+    else if (this.#waitingBytes > 0)
+      this.#windowBytes = Math.min(this.#windowBytes + bytes, MAX_WINDOW_BYTES);
+  }
+
+  #sendUpTo(windowBytes: number): void {
+    const { now, maxFrameBytes, writeFragment } = this.#options;
+    const maxBytes = Math.floor(
+      Math.min(Math.max(windowBytes / 4, SMALL_FRAME_BYTES), MAX_FRAGMENT_BYTES, maxFrameBytes / 2),
+    );
+    while (this.#unconfirmedBytes < windowBytes) {
+      const [part] = this.#waiting;
+      if (part === undefined) return;
+      const fragment = part.subarray(0, maxBytes);
+      if (fragment.length === part.length) this.#waiting.shift();
+      else this.#waiting[0] = part.subarray(maxBytes);
+      const bytes = this.#bytesSinceFragment + fragment.length;
+      this.#unconfirmed.push({
+        bytes,
+        sentAt: now(),
+        measuresLink: this.#unconfirmedBytes < MIN_WINDOW_BYTES,
+      });
+      this.#bytesSinceFragment = 0;
+      this.#waitingBytes -= fragment.length;
+      this.#unconfirmedBytes += bytes;
+      writeFragment(fragment, this.#waitingBytes > 0 && this.#unconfirmedBytes >= windowBytes);
+    }
+  }
+}
