@@ -62,6 +62,14 @@ export interface ClusterStatus {
   readonly stale?: boolean | null;
   /** Why the node can't sync its log. Null: it can. */
   readonly sync_fault?: string | null;
+  /** The node's recent fsync time, its round trip to a quorum, and the pauses of its process. */
+  readonly delays_ms?: { readonly disk: number; readonly network: number; readonly process: number } | null;
+  /** If the node is slow: its main delay, and the same delay on the fastest other voter. */
+  readonly slow?: {
+    readonly cause: 'disk' | 'network' | 'process';
+    readonly delay_ms: number;
+    readonly fastest_ms: number;
+  } | null;
   /** The size of the state, and its limit while this node leads (0 = no limit). */
   readonly state_bytes?: number | null;
   readonly max_state_bytes?: number | null;

@@ -322,6 +322,7 @@ function nodeConfig(settings: Settings, derived: Derived): NodeConfig {
     insecure: settings.insecure,
     console: settings.console,
     compareIntervalMs: settings.compare_interval,
+    avoidSlowLeader: settings.avoid_slow_leader,
     autoRepair: settings.auto_repair,
     accessLog: settings.access_log,
     allowedOrigins: settings.allowed_origins ?? [],

@@ -101,6 +101,8 @@ export interface NodeConfig {
   readonly compareIntervalMs?: number;
   /** Whether this node replaces its state when that is damaged. Default: it does. */
   readonly autoRepair?: boolean;
+  /** Whether this node avoids leading while it is slow. Default: yes. */
+  readonly avoidSlowLeader?: boolean;
   /** Whether each request to the metadata port is logged. Default: no. */
   readonly accessLog?: boolean;
 

@@ -252,6 +252,12 @@ export const SETTINGS = z.object({
     '1s',
     'Time without a heartbeat until a new leader is elected. At least 5 heartbeat intervals, the same on every node',
   ),
+  avoid_slow_leader: timing(
+    flag(),
+    null,
+    'true',
+    'While this node is much slower than another voter, it transfers the leadership and delays its campaigns. With --avoid_slow_leader=false, it only reports that it is slow',
+  ),
   leader_wait: timing(
     duration({ min: 0, max: 10 * MINUTE }),
     '<time>',

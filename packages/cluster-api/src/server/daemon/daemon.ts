@@ -135,6 +135,7 @@ export class Daemon {
     parts.moved.start(node, router);
     parts.diskWatch.start();
     parts.syncProbe.start();
+    parts.slownessWatch.start();
     store.startCheckpoints();
     parts.snapshots.start();
     parts.digests.start();
@@ -231,6 +232,7 @@ export class Daemon {
     parts.clocks.stop();
     parts.diskWatch.stop();
     parts.syncProbe.stop();
+    parts.slownessWatch.stop();
     parts.deletedFiles.stop();
     this.#ports.drain();
     if (node.state.leader === node.id) await node.transferLeadership(null);

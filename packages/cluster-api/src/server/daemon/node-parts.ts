@@ -30,6 +30,8 @@ import { lostCommitMessage, quarantineMessage } from '../node/membership/data-di
 import { OwnIdentity } from '../node/membership/identity.ts';
 import { LearnerMembership } from '../node/membership/learner-membership.ts';
 import { ConsensusMetrics } from '../node/metrics/consensus-metrics.ts';
+import { DelayMeter } from '../node/slowness/delay-meter.ts';
+import { SlownessWatch } from '../node/slowness/slowness-watch.ts';
 import { DeletedFiles } from '../node/snapshots/deleted-files.ts';
 import { Snapshots } from '../node/snapshots/snapshots.ts';
 import { PeerEventLog } from '../peers/events.ts';
@@ -75,6 +77,7 @@ export class NodeParts {
   readonly transport: TcpTransport;
   readonly diskWatch: DiskWatch;
   readonly syncProbe: SyncProbe;
+  readonly slownessWatch: SlownessWatch;
   readonly peerDisks: RememberedDisks;
   readonly node: Node;
   readonly learners: InvitedLearners;
@@ -90,6 +93,7 @@ export class NodeParts {
   readonly clusterApi: ClusterApi;
   readonly quarantine: Quarantine;
   readonly #options: NodePartsOptions;
+  readonly #delayMeter = new DelayMeter(SYSTEM_RUNTIME);
   readonly #gate: PeerGate;
   readonly #supportedLevels: SupportedLevels;
   /**
@@ -149,6 +153,7 @@ export class NodeParts {
     this.syncProbe = new SyncProbe({
       dataDir: config.dataDir,
       lastIndex: () => store.log.lastLog.index,
+      onSync: () => this.#delayMeter.startSync(),
       logger,
     });
     this.peerDisks = new RememberedDisks({
@@ -157,6 +162,7 @@ export class NodeParts {
       onFault: (error) => this.node.fail(error),
     });
     this.node = this.#createNode();
+    this.slownessWatch = this.#createSlownessWatch();
     this.learners = this.#createLearners();
     const ownMembership = this.#createOwnMembership();
     this.transport = ownMembership?.transport ?? this.#createTransport();
@@ -205,6 +211,7 @@ export class NodeParts {
       membershipPatienceTicks: Math.ceil(MEMBERSHIP_TIMEOUT_MS / config.heartbeatIntervalMs),
       leaderCalls: { executeForwarded: (call) => this.leaderCalls.executeForwarded(call) },
       signToken: http.signToken,
+      speed: this.slownessWatch,
       snapshot: (frame, channel) => this.snapshots.receive(frame, channel),
       comparison: (frame, from) => this.dataChecks.receive(frame, from),
       onEvent: (event) => this.#gate.note(event),
@@ -276,11 +283,27 @@ export class NodeParts {
       },
       survives: (error, source) => this.dataChecks.survives(error, source),
       disk: this.diskWatch,
+      onSync: () => this.#delayMeter.startSync(),
     });
     node.onApplied(({ stateFile }) => {
       if (stateFile !== undefined) this.#reopenState();
     });
     return node;
+  }
+
+  #createSlownessWatch(): SlownessWatch {
+    const { config, logger } = this.#options;
+    return new SlownessWatch({
+      runtime: SYSTEM_RUNTIME,
+      node: this.node,
+      meter: this.#delayMeter,
+      ping: (voter) => this.transport.ping(voter),
+      isDiskShort: () => this.reserve.space.isShort,
+      avoidsSlowLeader: config.avoidSlowLeader !== false,
+      tickMs: config.heartbeatIntervalMs,
+      metrics: this.metrics,
+      logger,
+    });
   }
 
   #reopenState(): void {
@@ -328,6 +351,7 @@ export class NodeParts {
       transport: this.transport,
       checks: this.dataChecks,
       settings: config.snapshots,
+      syncMs: () => this.#delayMeter.delays.disk,
       maxStateBytes: config.limits.maxStateBytes,
       tickMs: config.heartbeatIntervalMs,
       logger,
@@ -438,6 +462,8 @@ export class NodeParts {
       disk: this.reserve,
       memberDisks: this.diskWatch.disks,
       syncProbe: this.syncProbe,
+      delayMeter: this.#delayMeter,
+      slownessWatch: this.slownessWatch,
       strays: this.#gate.otherClusterNodes,
       learners: this.learners,
       replicated: this.#replicatedState,

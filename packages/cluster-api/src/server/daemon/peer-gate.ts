@@ -17,7 +17,7 @@ import type { Snapshots } from '../node/snapshots/snapshots.ts';
 import type { LinkDirection, PeerEvent, PeerEventLog } from '../peers/events.ts';
 import type { Admission, PeerIdentity, SupportedLevels } from '../peers/handshake/peer-identity.ts';
 import { OtherClusterNodes } from '../peers/other-cluster-nodes.ts';
-import type { PeerHandlers, PeerTransport } from '../peers/transport.ts';
+import type { PeerHandlers, PeerTransport, SpeedHandlers } from '../peers/transport.ts';
 import type { Quarantine } from './quarantine.ts';
 
 interface PeerGateParts {
@@ -31,6 +31,7 @@ interface PeerGateParts {
   readonly dataChecks: Pick<DataChecks, 'receive' | 'drift'>;
   readonly clocks: Pick<ClockCheck, 'receive'>;
   readonly diskWatch: Pick<DiskWatch, 'disks'>;
+  readonly slownessWatch: SpeedHandlers;
   readonly quarantine: Quarantine;
   readonly metrics: Pick<ConsensusMetrics, 'peerLinks'>;
   readonly peerLog: Pick<PeerEventLog, 'write'>;
@@ -58,7 +59,7 @@ export class PeerGate {
   /** A random id of this process; see `PeerIdentity.run`. */
   readonly #run = randomUUID();
 
-  /** The fields of `parts` need not exist before the transport starts. */
+  /** `handlers` needs `parts.slownessWatch`. The other fields need not exist before the transport starts. */
   constructor(parts: PeerGateParts, options: PeerGateOptions) {
     this.#parts = parts;
     this.#options = options;
@@ -110,6 +111,7 @@ export class PeerGate {
       comparison: (frame, { node }) => parts.dataChecks.receive(frame, node),
       clock: (reading, { node }) => parts.clocks.receive(reading, node),
       disk: (writableBytes, { node }) => parts.diskWatch.disks.note(node, writableBytes),
+      speed: parts.slownessWatch,
       notMember: (without) => parts.node.peerEvents.notMember(without),
       otherCluster: (peer) => parts.node.peerEvents.otherCluster(peer),
       unreachable: (peer) => parts.node.peerEvents.unreachable(peer),

@@ -113,6 +113,7 @@ const EXAMPLES: Readonly<Record<SettingName, Example>> = {
   last_state_after: { words: ['--last_state_after', '7s'] },
   compare_interval: { words: ['--compare_interval', '7m'] },
   auto_repair: { words: ['--auto_repair=false'] },
+  avoid_slow_leader: { words: ['--avoid_slow_leader=false'] },
   drain_time: { words: ['--drain_time', '7s'] },
   catch_up_wait: { words: ['--catch_up_wait', '7s'], metad: { catchUpTimeoutMs: 7000 } },
   wait_timeout: { words: ['--wait_timeout', '7s'], metad: { waitTimeoutSeconds: 7 } },

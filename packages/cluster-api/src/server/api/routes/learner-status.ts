@@ -32,6 +32,8 @@ const REPORTED = z.object({
   config_invalid: shape.config_invalid.optional(),
   stale: shape.stale,
   sync_fault: TEXT.nullable(),
+  delays_ms: shape.delays_ms.optional(),
+  slow: shape.slow.optional(),
   clock_skew_ms: shape.clock_skew_ms,
   comparison_overdue: shape.comparison_overdue.optional(),
   damage: TEXT.nullable().optional(),

@@ -12,6 +12,8 @@ import type { DiskReserve } from '../../node/disk/disk-reserve.ts';
 import type { MemberDisks } from '../../node/disk/disk-watch.ts';
 import type { SyncProbe } from '../../node/disk/sync-probe.ts';
 import type { InvitedLearners } from '../../node/learners/invited-learners.ts';
+import type { DelayMeter } from '../../node/slowness/delay-meter.ts';
+import type { SlownessWatch } from '../../node/slowness/slowness-watch.ts';
 import type { Snapshots } from '../../node/snapshots/snapshots.ts';
 import type { OtherClusterNodes } from '../../peers/other-cluster-nodes.ts';
 import type { PeerTransport } from '../../peers/transport.ts';
@@ -38,6 +40,8 @@ export interface StatusParts {
   readonly disk: Pick<DiskReserve, 'space'>;
   readonly memberDisks: Pick<MemberDisks, 'writableBytes'>;
   readonly syncProbe: Pick<SyncProbe, 'fault'>;
+  readonly delayMeter: Pick<DelayMeter, 'delays'>;
+  readonly slownessWatch: Pick<SlownessWatch, 'slowness'>;
   /** Nodes of other clusters that have lately taken this node for one of their members. */
   readonly strays: Pick<OtherClusterNodes, 'list'>;
   /** The cluster's time; null if it is not known yet. */
@@ -139,6 +143,7 @@ function optionalLogIdJson(logId: LogId | undefined): NodeStatus['last_applied']
 /** The fields for `metadctl check health`. */
 function healthOf(membership: Membership, parts: StatusParts) {
   const { node, learners } = parts;
+  const { slowness } = parts.slownessWatch;
   const config = parts.currentConfig();
   const clusterTime = parts.now();
   const time = clusterTime ?? Date.now();
@@ -157,6 +162,8 @@ function healthOf(membership: Membership, parts: StatusParts) {
     // same limit.
     stale: !node.state.caughtUp || node.proofAgeMs > staleAfterMs(config),
     sync_fault: parts.syncProbe.fault,
+    delays_ms: parts.delayMeter.delays,
+    slow: slowness && { cause: slowness.cause, delay_ms: slowness.delayMs, fastest_ms: slowness.fastestMs },
     state_bytes: parts.store.state.bytes,
     max_state_bytes: config.limits.maxStateBytes,
     clock_skew_ms: clusterTime === null ? null : Date.now() - clusterTime,

@@ -151,6 +151,13 @@ const TYPED = {
   max_state_bytes: COUNT.describe('The limit of the state while this node leads (0 = no limit)'),
   stale: z.boolean().describe('Whether the node lacks a recent proof that it has all committed writes'),
   sync_fault: z.string().nullable().describe("Why the node can't sync its log"),
+  delays_ms: z
+    .object({ disk: COUNT, network: COUNT, process: COUNT })
+    .describe("The node's recent fsync time, its round trip to a quorum, and the pauses of its process"),
+  slow: z
+    .object({ cause: z.enum(['disk', 'network', 'process']), delay_ms: COUNT, fastest_ms: COUNT })
+    .nullable()
+    .describe('If the node is slow: its main delay, and the same delay on the fastest other voter'),
   clock_skew_ms: z.number().nullable().describe("How far the node's clock is ahead of the cluster's time"),
   stuck_threads: z.array(z.string()).describe("Threads of the node that don't respond"),
   dropped_log_lines: COUNT.describe('Log lines that the node has dropped since its start'),

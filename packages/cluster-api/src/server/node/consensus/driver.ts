@@ -95,6 +95,12 @@ export class Driver {
     this.#persist(this.#turn);
   }
 
+  /** Keeps a node with a slow disk in contact with its peers: see `Raft.takeMessagesDuringSync`. */
+  sendDuringSync(): void {
+    if (this.#turn !== null && this.#blocked === null)
+      this.#outgoing.send(this.#options.raft.takeMessagesDuringSync());
+  }
+
   /** Why the disk has no free space for the next step. null: nothing waits for free space. */
   get lackOfSpace(): string | null {
     return (this.#blocked ?? this.#blockedLarge)?.reason ?? null;

@@ -348,15 +348,16 @@ export class Node {
    */
   async transferLeadership(
     to: NodeId | null,
+    extraTicks = 0,
   ): Promise<'transferred' | 'notLeader' | 'noTarget' | 'timedOut' | 'stopping'> {
-    const result = this.#loop.enter(() => this.#raft.transferLeadership(to));
+    const result = this.#loop.enter(() => this.#raft.transferLeadership(to, extraTicks));
     if (result === undefined) return 'stopping';
     if (result.type !== 'started') return result.type;
     // The core gives up after this time.
     const { electionTimeoutTicks } = this.#options.raft;
     const hasNewLeader = await this.until(
       ({ leader }) => leader !== null && leader !== this.id,
-      electionTimeoutTicks,
+      electionTimeoutTicks + extraTicks,
     );
     return hasNewLeader ? 'transferred' : 'timedOut';
   }
@@ -420,6 +421,7 @@ export class Node {
       this.#loop.schedule();
       break;
     }
+    this.#driver.sendDuringSync();
     this.#observe();
   }
 

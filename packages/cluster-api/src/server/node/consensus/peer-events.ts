@@ -46,6 +46,11 @@ export class PeerEvents {
     this.#loop.enter(() => this.#state.learnOtherCluster(peer));
   }
 
+  /** See `Raft.reportSlowNodes`. */
+  slowNodes(nodes: ReadonlySet<NodeId>): void {
+    this.#raft.reportSlowNodes(nodes);
+  }
+
   /** The peer may have missed messages. */
   unreachable(peer: NodeId): void {
     this.#loop.enter(() => this.#raft.reportUnreachable(peer));

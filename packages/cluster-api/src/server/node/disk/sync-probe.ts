@@ -7,6 +7,8 @@ export interface SyncProbeOptions {
   readonly dataDir: string;
   /** The last index of the log. While it grows, the log's own syncs evidently work, and no probe is needed. */
   readonly lastIndex: () => number;
+  /** Called when an fsync starts. Its result is called when the fsync ends. */
+  readonly onSync: () => () => void;
   readonly logger: Logger;
 }
 
@@ -17,7 +19,7 @@ const INTERVAL_MS = 1_000;
  */
 const HANGING_INTERVALS = 4;
 
-/** Syncs the log while nothing is written. Otherwise only the next write would show that the disk hangs. */
+/** Syncs the log while nothing is written. Otherwise only the next write would show that the disk is slow or hangs. */
 export class SyncProbe {
   readonly #options: SyncProbeOptions;
   #ticker: NodeJS.Timeout | null = null;
@@ -61,7 +63,11 @@ export class SyncProbe {
     this.#intervals = 0;
     try {
       const handle = await open(join(this.#options.dataDir, 'log.db-wal'), 'r+');
-      await handle.datasync().finally(() => handle.close());
+      const onSynced = this.#options.onSync();
+      await handle
+        .datasync()
+        .finally(onSynced)
+        .finally(() => handle.close());
       this.#report(null);
     } catch (error) {
       this.#report(`an fsync of the log fails (${reasonOf(error)})`);

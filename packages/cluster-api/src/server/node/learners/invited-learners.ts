@@ -24,7 +24,7 @@ import type { VoterLists } from './voter-lists.ts';
 export const NODE_KEY_FILE = 'node-key';
 
 export interface InvitedLearnersOptions
-  extends Pick<RightsOptions, 'leaderCalls' | 'signToken' | 'snapshot' | 'comparison'> {
+  extends Pick<RightsOptions, 'leaderCalls' | 'signToken' | 'snapshot' | 'comparison' | 'speed'> {
   readonly node: Node;
   readonly state: ReplicatedState;
   readonly voterLists: VoterLists;

@@ -3,7 +3,7 @@ import type { ReportCommand } from '@metad/kv-store/internal';
 import { isStoredReport, readReporter, type SigningRequest } from '@metad/metad-api/internal';
 import { EMPTY_MEMBERSHIP, type Message, type NodeId } from '@metad/raft-core';
 import type { LinkHandlers } from '../../peers/link.ts';
-import type { PeerHandlers } from '../../peers/transport.ts';
+import type { PeerHandlers, SpeedHandlers } from '../../peers/transport.ts';
 import type { Call, CallOutcome } from '../../peers/wire/call.ts';
 import type { ComparisonFrame } from '../../peers/wire/comparison-frame.ts';
 import { isSnapshotRequest } from '../../peers/wire/snapshot-frame.ts';
@@ -24,6 +24,7 @@ export interface RightsOptions {
   readonly admissions: Pick<Admissions, 'release'>;
   readonly leaderCalls: Pick<LeaderCalls, 'executeForwarded'>;
   readonly signToken: (request: SigningRequest) => Promise<TokenOutcome>;
+  readonly speed: SpeedHandlers;
   readonly snapshot: PeerHandlers['snapshot'];
   readonly comparison: (frame: ComparisonFrame, from: NodeId) => void;
 }
@@ -43,6 +44,12 @@ const MAX_READS_PER_SECOND = 10_000;
  * The link has checked the sender and the receiver of each message.
  */
 export class LearnerRights implements LinkHandlers {
+  /** The learner gets this voter's speed report. The learner's own report is ignored. */
+  readonly speed: SpeedHandlers = {
+    report: () => this.#options.speed.report(),
+    pong: () => undefined,
+    backlog: () => this.#options.speed.backlog(),
+  };
   readonly #learner: NodeId;
   readonly #options: RightsOptions;
   /**

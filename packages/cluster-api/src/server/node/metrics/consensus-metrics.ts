@@ -31,6 +31,20 @@ export class ConsensusMetrics extends MetricRegistry {
     'metad_raft_leader_changes_total',
     'How often this node has followed a new leader.',
   );
+  readonly slow = this.gauge(
+    'metad_slow',
+    '1 while this node is much slower than the fastest voter, by the main cause: disk, network, process.',
+    ['cause'],
+  );
+  readonly delaySeconds = this.gauge(
+    'metad_delay_seconds',
+    'Recent delays of this node: an fsync (disk), the round trip to a quorum (network), and pauses (process).',
+    ['cause'],
+  );
+  readonly slowLeaderTransfers = this.counter(
+    'metad_slow_leader_transfers_total',
+    'How often this node has started to transfer the leadership because it was slow.',
+  );
   readonly peerLinks = this.counter(
     'metad_peer_link_events_total',
     'Peer connections opened, closed and refused.',

@@ -19,6 +19,8 @@ export interface LogCompactionOptions {
   readonly compact: (upTo: LogIndex) => Promise<void>;
   /** Whether the disk has so little free space that data which can be created again should be deleted. */
   readonly isTight: () => boolean;
+  /** How long an fsync currently takes. */
+  readonly syncMs?: (() => number) | undefined;
   readonly onFault: (error: unknown) => void;
   readonly logger: Logger;
 }
@@ -31,6 +33,8 @@ const PURGE_PAUSE_MS = 5;
 
 /** When nobody writes, a write-ahead log of at least this length is checkpointed. Then no later write has to do it. */
 const QUIET_WAL_PAGES = 250;
+/** A checkpoint blocks the thread for several fsyncs. On a slower disk than this, it is postponed for as long as possible. */
+const MAX_QUIET_SYNC_MS = 50;
 
 /** The log may always have this size, even if the disk is nearly full. */
 const TIGHT_LOG_BYTES = 1024 * 1024;
@@ -63,10 +67,11 @@ export class LogCompaction {
   /** Called with each tick. */
   tick(): void {
     if (this.#stopped) return;
-    const { store, isTight } = this.#options;
+    const { store, isTight, syncMs } = this.#options;
     this.#runOrFail(() => {
       const { index } = store.log.lastLog;
-      if (index === this.#lastIndexAtTick || isTight()) store.log.checkpointBeyond(QUIET_WAL_PAGES);
+      const isGoodMoment = index === this.#lastIndexAtTick && (syncMs?.() ?? 0) <= MAX_QUIET_SYNC_MS;
+      if (isGoodMoment || isTight()) store.log.checkpointBeyond(QUIET_WAL_PAGES);
       this.#lastIndexAtTick = index;
       if (isTight()) this.#freeDiskSpace();
       const { entries, bytes } = store.log.size();

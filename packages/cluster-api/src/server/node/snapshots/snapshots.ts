@@ -29,6 +29,8 @@ export interface SnapshotsOptions {
   readonly maxStateBytes: number;
   readonly limits?: Partial<SnapshotLimits>;
   readonly tickMs: number;
+  /** How long an fsync currently takes. */
+  readonly syncMs?: () => number;
   readonly logger: Logger;
   readonly metrics: ConsensusMetrics;
 }
@@ -87,6 +89,7 @@ export class Snapshots {
       neededForSnapshots: () => earlier(this.#sender.needed, this.rewrites.needed),
       compact: (upTo) => node.compactLog(upTo),
       isTight: () => disk.space.isTight,
+      syncMs: options.syncMs,
       onFault,
       logger,
     });

@@ -170,6 +170,8 @@ describe('metrics', () => {
           snapshots: { rewrites: { progress: null } } as never,
           dataChecks: { status: () => NO_COMPARISON } as never,
           syncProbe: { fault: null },
+          delayMeter: { delays: { disk: 0, network: 0, process: 0 } },
+          slownessWatch: { slowness: null },
           strays: { list: () => [] },
           learners: { describe: () => ({}), links: { refused: { list: () => [] } } as never },
           now: () => null,

@@ -1,0 +1,87 @@
+import type { Delays } from '../../peers/wire/speed-report.ts';
+import type { Runtime } from '../../process/runtime.ts';
+
+/** The interval of `tick`. A tick that comes later shows a pause of the thread. */
+export const METER_TICK_MS = 100;
+/** Each delay is the median of this many samples, so a single stall does not change it. */
+const SAMPLES = 7;
+
+/** Measures the delays of this node. A pause of the thread is not charged to the disk or the network. */
+export class DelayMeter {
+  delays: Delays = { disk: 0, network: 0, process: 0 };
+  readonly #runtime: Pick<Runtime, 'now'>;
+  readonly #samples: Delays[] = [];
+  /** The syncs in progress, oldest first. Their times are those of `#runningTime`. */
+  readonly #syncs = new Set<{ readonly startedAt: number }>();
+  #lastSyncsMs: readonly [number, number] = [0, 0];
+  #tickedAt: number;
+  #sampledAt: number;
+  #pausedMs = 0;
+  #lastPauseMs = 0;
+  /** The sum of the squares of the pauses since the last sample. */
+  #squaredPauses = 0;
+
+  constructor(runtime: Pick<Runtime, 'now'>) {
+    this.#runtime = runtime;
+    this.#tickedAt = runtime.now();
+    this.#sampledAt = this.#tickedAt;
+  }
+
+  get msSinceSample(): number {
+    return this.#runtime.now() - this.#sampledAt;
+  }
+
+  tick(): void {
+    this.#lastPauseMs = this.#overdueMs();
+    this.#pausedMs += this.#lastPauseMs;
+    this.#squaredPauses += this.#lastPauseMs ** 2;
+    this.#tickedAt = this.#runtime.now();
+  }
+
+  /** Call this when an fsync of the log starts, and call the result when the fsync ends. */
+  startSync(): () => void {
+    const sync = { startedAt: this.#runningTime() };
+    this.#syncs.add(sync);
+    return () => {
+      this.#syncs.delete(sync);
+      this.#lastSyncsMs = [this.#lastSyncsMs[1], this.#runningTime() - sync.startedAt];
+    };
+  }
+
+  /** Returns the round trip of a ping whose pong has just been read, without the pause that has delayed the reading. */
+  roundTripMs(sentAt: number): number {
+    const pausedMs = this.#overdueMs() + (sentAt + 1 < this.#tickedAt ? this.#lastPauseMs : 0);
+    return Math.max(0, this.#runtime.now() - sentAt - pausedMs);
+  }
+
+  /** Takes a sample, and updates `delays`. */
+  sample(network: number): void {
+    const [oldest] = this.#syncs;
+    const runningMs = oldest === undefined ? 0 : this.#runningTime() - oldest.startedAt;
+    // An idle node syncs rarely, so a single slow sync would otherwise appear in many samples.
+    const disk = Math.max(Math.min(...this.#lastSyncsMs), runningMs);
+    const process = this.#squaredPauses / this.msSinceSample;
+    this.#squaredPauses = 0;
+    this.#sampledAt = this.#runtime.now();
+    if (this.#samples.push({ disk, network, process }) > SAMPLES) this.#samples.shift();
+    this.delays = {
+      disk: this.#median('disk'),
+      network: this.#median('network'),
+      process: this.#median('process'),
+    };
+  }
+
+  #median(cause: keyof Delays): number {
+    const sorted = Float64Array.from(this.#samples, (sample) => sample[cause]).sort();
+    return Math.max(0, Math.round(sorted[(sorted.length - 1) >> 1] ?? 0));
+  }
+
+  #overdueMs(): number {
+    return Math.max(0, this.#runtime.now() - this.#tickedAt - METER_TICK_MS);
+  }
+
+  /** A clock that stands still while the thread is paused. */
+  #runningTime(): number {
+    return this.#runtime.now() - this.#pausedMs - this.#overdueMs();
+  }
+}

@@ -1,0 +1,211 @@
+import { type LogIndex, majority, type NodeId, type RaftStatus } from '@metad/raft-core';
+import type { Logger } from 'pino';
+import type { SpeedHandlers } from '../../peers/transport.ts';
+import type { SpeedReport } from '../../peers/wire/speed-report.ts';
+import type { Runtime, Timer } from '../../process/runtime.ts';
+import type { Node } from '../consensus/node.ts';
+import type { ConsensusMetrics } from '../metrics/consensus-metrics.ts';
+import {
+  CAUSES,
+  decideTransfer,
+  explain,
+  fastestOf,
+  isOnlyDistant,
+  NOT_SLOW,
+  nextVerdict,
+  type Slowness,
+  type TransferAttempt,
+  totalMs,
+  type VoterReport,
+} from './decisions.ts';
+import { type DelayMeter, METER_TICK_MS } from './delay-meter.ts';
+
+export interface SlownessWatchOptions {
+  readonly runtime: Runtime;
+  readonly node: Pick<Node, 'id' | 'state' | 'status' | 'isStopped' | 'peerEvents' | 'transferLeadership'>;
+  readonly meter: DelayMeter;
+  readonly ping: (voter: NodeId) => void;
+  readonly isDiskShort: () => boolean;
+  /** The setting `avoid_slow_leader`. Without it, slowness is only reported. */
+  readonly avoidsSlowLeader: boolean;
+  readonly tickMs: number;
+  readonly metrics: Pick<ConsensusMetrics, 'slow' | 'delaySeconds' | 'slowLeaderTransfers'>;
+  readonly logger: Logger;
+}
+
+interface Pong {
+  readonly receivedAt: number;
+  readonly roundTripMs: number;
+  readonly report: SpeedReport | undefined;
+}
+
+const CHECK_INTERVAL_MS = 500;
+/** Longer than the links' own ping interval, because a learner sends no other pings. */
+const MAX_PONG_AGE_MS = 3_000;
+/**
+ * While bulk data fills one of this node's links, its round trips may grow by this much without being held against it. A
+ * leader sends more than a follower, so the next leader would have the same delay.
+ */
+const BACKLOG_ALLOWANCE_MS = 500;
+/** A link is considered full for this long after the last sign of a backlog. */
+const BACKLOG_MS = 1_000;
+/** A voter keeps up with the log if it has the entries that the leader had this many checks ago. */
+const MAX_LAG_CHECKS = 8;
+
+/**
+ * Compares this node's delays with those that the voters report in their pongs. Each node decides only whether it is slow
+ * itself. A slow node delays its campaigns, and a slow leader transfers the leadership.
+ */
+export class SlownessWatch implements SpeedHandlers {
+  /** Why this node is slow, for the operator. Null if it is not slow, or is only far from the other voters. */
+  slowness: Slowness | null = null;
+  readonly #options: SlownessWatchOptions;
+  readonly #pongs = new Map<NodeId, Pong>();
+  /** The last synced index at each of the latest checks, oldest first. */
+  readonly #syncedIndexes: LogIndex[] = [];
+  #verdict = NOT_SLOW;
+  #report: SpeedReport | undefined;
+  #backlogAt = Number.NEGATIVE_INFINITY;
+  #leadership = { term: 0, since: 0 };
+  #lastAttempt: TransferAttempt | null = null;
+  #ticker: Timer | null = null;
+
+  constructor(options: SlownessWatchOptions) {
+    this.#options = options;
+    this.#updateMetrics();
+  }
+
+  start(): void {
+    const { runtime, meter, node } = this.#options;
+    this.#ticker = runtime.every(METER_TICK_MS, () => {
+      meter.tick();
+      if (node.isStopped) this.stop();
+      else if (meter.msSinceSample > CHECK_INTERVAL_MS - METER_TICK_MS / 2) this.#check();
+    });
+  }
+
+  stop(): void {
+    this.#ticker?.cancel();
+    this.#report = undefined;
+  }
+
+  report(): SpeedReport | undefined {
+    return this.#report;
+  }
+
+  pong(from: NodeId, sentAt: number, report: SpeedReport | undefined): void {
+    const { runtime, meter } = this.#options;
+    const measuredMs = meter.roundTripMs(sentAt);
+    const allowanceMs = sentAt - this.#backlogAt < BACKLOG_MS ? BACKLOG_ALLOWANCE_MS : 0;
+    const lastMs = this.#pongs.get(from)?.roundTripMs ?? 0;
+    const roundTripMs = Math.max(Math.min(lastMs, measuredMs), measuredMs - allowanceMs);
+    this.#pongs.set(from, { receivedAt: runtime.now(), roundTripMs, report });
+  }
+
+  backlog(): void {
+    this.#backlogAt = this.#options.runtime.now();
+  }
+
+  #check(): void {
+    const { node, meter, ping, isDiskShort, avoidsSlowLeader } = this.#options;
+    const status = node.status();
+    const voters = status.membership.membership.configs.at(-1) ?? [];
+    const isVoter = voters.includes(node.id);
+    if (isVoter) for (const voter of voters) if (voter !== node.id) ping(voter);
+    const reports = this.#currentReports(voters);
+    const networkMs = isVoter ? this.#quorumRoundTripMs(voters) : undefined;
+    meter.sample(networkMs ?? (isVoter ? meter.delays.network : 0));
+    this.#judge(fastestOf(reports));
+    const canLead = node.state.caughtUp && !isDiskShort();
+    const own = { delays: meter.delays, isSlow: this.#verdict.isSlow, canLead };
+    // A node that does not reach a quorum is neither a standard of comparison nor a possible leader.
+    this.#report = networkMs === undefined ? undefined : own;
+    if (this.#syncedIndexes.push(status.persisted) > MAX_LAG_CHECKS) this.#syncedIndexes.shift();
+    if (!avoidsSlowLeader) return;
+    const slow = [...reports, { ...own, node: node.id }].filter(({ isSlow }) => isSlow);
+    node.peerEvents.slowNodes(new Set(slow.map((report) => report.node)));
+    if (node.state.role === 'leader' && status.transferTo === null)
+      this.#considerTransfer(status, own, reports);
+  }
+
+  /** Discards old pongs and those of learners, and returns the reports in the remaining pongs. */
+  #currentReports(voters: readonly NodeId[]): VoterReport[] {
+    const oldest = this.#options.runtime.now() - MAX_PONG_AGE_MS;
+    for (const [node, { receivedAt }] of this.#pongs)
+      if (receivedAt < oldest || !voters.includes(node)) this.#pongs.delete(node);
+    return [...this.#pongs].flatMap(([node, { report }]) => (report ? [{ ...report, node }] : []));
+  }
+
+  /** Returns undefined if too few voters respond. The round trip of this voter to itself is 0. */
+  #quorumRoundTripMs(voters: readonly NodeId[]): number | undefined {
+    const roundTrips = [0, ...Array.from(this.#pongs.values(), ({ roundTripMs }) => roundTripMs)];
+    return roundTrips.sort((a, b) => a - b)[majority(voters.length) - 1];
+  }
+
+  #judge(fastest: VoterReport | undefined): void {
+    const { meter, logger } = this.#options;
+    const last = this.slowness;
+    this.#verdict = nextVerdict(this.#verdict, meter.delays, fastest?.delays);
+    // While a recovery is being confirmed, the last explanation stays.
+    if (this.#verdict.contradictingChecks === 0) {
+      const slowness = this.#verdict.isSlow && fastest ? explain(meter.delays, fastest.delays) : null;
+      this.slowness = slowness === null || isOnlyDistant(slowness) ? null : slowness;
+    }
+    if (last === null && this.slowness !== null)
+      logger.warn(
+        this.slowness,
+        `this node is slow: ${describe(this.slowness)}; see docs/operations/slow-nodes.md`,
+      );
+    if (last !== null && this.slowness === null) logger.info('this node is no longer slower than the voters');
+    this.#updateMetrics();
+  }
+
+  #considerTransfer({ term, peers }: RaftStatus, own: SpeedReport, reports: readonly VoterReport[]): void {
+    const { runtime, node, tickMs, metrics, logger } = this.#options;
+    const now = runtime.now();
+    if (term !== this.#leadership.term) this.#leadership = { term, since: now };
+    const keepsUp = (voter: VoterReport) => {
+      const peer = peers.get(voter.node);
+      return peer?.state === 'replicate' && peer.matched >= (this.#syncedIndexes[0] ?? 0);
+    };
+    const decision = decideTransfer({
+      now,
+      leadingSince: this.#leadership.since,
+      lastAttempt: this.#lastAttempt,
+      own,
+      voters: reports.filter(keepsUp),
+    });
+    if (decision === null) return;
+    const { to, attempt } = decision;
+    this.#lastAttempt = attempt;
+    const slowness = explain(own.delays, to.delays);
+    metrics.slowLeaderTransfers.inc();
+    logger.warn(
+      { to: to.node, ...slowness },
+      `transferring the leadership to node ${to.node} because this node is slow: ${describe(slowness)}`,
+    );
+    void node.transferLeadership(to.node, Math.ceil((2 * totalMs(own.delays)) / tickMs)).then((outcome) => {
+      if (outcome !== 'timedOut') return;
+      logger.warn(
+        `node ${to.node} did not take over the leadership in time; if this node is still a slow leader in ${attempt.pauseMs / 1000} s, it will try again`,
+      );
+    });
+  }
+
+  #updateMetrics(): void {
+    const { metrics, meter } = this.#options;
+    for (const cause of CAUSES) {
+      metrics.slow.set({ cause }, Number(this.slowness?.cause === cause));
+      metrics.delaySeconds.set({ cause }, meter.delays[cause] / 1000);
+    }
+  }
+}
+
+function describe({ cause, delayMs, fastestMs }: Slowness): string {
+  const measurement = {
+    disk: `an fsync of its log takes ${delayMs} ms`,
+    network: `its round trip to a quorum takes ${delayMs} ms`,
+    process: `pauses of its process add ${delayMs} ms`,
+  }[cause];
+  return `${measurement}, compared with ${fastestMs} ms on the fastest voter`;
+}
