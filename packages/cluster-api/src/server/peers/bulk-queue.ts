@@ -8,10 +8,15 @@ const MAX_FRAGMENT_BYTES = 128 * 1024;
 /** The window limits the unconfirmed bytes. At 2 Mbit/s, its minimum delays a heartbeat by 65 ms. */
 const MIN_WINDOW_BYTES = 2 * SMALL_FRAME_BYTES;
 const MAX_WINDOW_BYTES = 16 * 1024 * 1024;
-/** The window grows until it makes the round trip longer by this time, or by half if that is more. */
+/** The window grows until it makes the round trip longer by this time, or by a quarter if that is more. */
 const TARGET_DELAY_MS = 50;
 /** A window that has been mostly unused for this long is reset, because the link may have become narrower. */
 const IDLE_MS = 1000;
+/**
+ * Once in each period, a link uses the smallest window until it has measured its round trip without a queue. All links of
+ * a node do so at the same time. They may share one line, and each would take the queue of the others for distance.
+ */
+const PERIOD_MS = 5000;
 
 export interface BulkQueueOptions {
   readonly now: () => number;
@@ -25,9 +30,9 @@ export interface BulkQueueOptions {
 interface SentFragment {
   /** Includes the small frames since the previous fragment. */
   readonly bytes: number;
+  /** The unconfirmed bytes right after this fragment was sent. */
+  readonly bytesInFlight: number;
   readonly sentAt: number;
-  /** Whether so little was in flight that the round trip of this fragment shows the link's own delay. */
-  readonly measuresLink: boolean;
 }
 
 /** Sends the bulk frames of one link in order, as fast as the link allows without building up a long delay. */
@@ -42,6 +47,7 @@ export class BulkQueue {
   #windowUsedAt = 0;
   /** The round trip without a queue. */
   #baseMs = Number.POSITIVE_INFINITY;
+  #measuredPeriod = -1;
 
   constructor(options: BulkQueueOptions) {
     this.#options = options;
@@ -62,7 +68,7 @@ export class BulkQueue {
     if (this.#options.now() - this.#windowUsedAt > IDLE_MS) this.#windowBytes = MIN_WINDOW_BYTES;
     this.#waiting.push(...parts);
     this.#waitingBytes += bytes;
-    this.#sendUpTo(this.#windowBytes);
+    this.#send();
   }
 
   /** Takes the peer's confirmation of the oldest fragment. Returns false if there is no such fragment. */
@@ -71,7 +77,7 @@ export class BulkQueue {
     if (fragment === undefined) return false;
     this.#adjustWindow(fragment);
     this.#unconfirmedBytes -= fragment.bytes;
-    this.#sendUpTo(this.#windowBytes);
+    this.#send();
     return true;
   }
 
@@ -80,39 +86,49 @@ export class BulkQueue {
     this.#sendUpTo(Number.POSITIVE_INFINITY);
   }
 
-  /** Within one round trip, the window doubles or is halved. */
-  #adjustWindow({ bytes, sentAt, measuresLink }: SentFragment): void {
+  /** The window doubles in each round trip until a queue appears. It is then scaled to give the target delay. */
+  #adjustWindow({ bytesInFlight, sentAt }: SentFragment): void {
     const now = this.#options.now();
     const roundTripMs = now - sentAt;
-    this.#baseMs = measuresLink ? roundTripMs : Math.min(this.#baseMs, roundTripMs);
-    if (2 * this.#unconfirmedBytes >= this.#windowBytes) this.#windowUsedAt = now;
-    if (roundTripMs > this.#baseMs + Math.max(TARGET_DELAY_MS, this.#baseMs / 2))
-      this.#windowBytes = Math.max(this.#windowBytes - bytes / 2, MIN_WINDOW_BYTES);
-    else if (this.#waitingBytes > 0)
-      this.#windowBytes = Math.min(this.#windowBytes + bytes, MAX_WINDOW_BYTES);
+    const isNewPeriod = periodOf(sentAt) > this.#measuredPeriod;
+    this.#measuredPeriod = periodOf(sentAt);
+    this.#baseMs = isNewPeriod ? roundTripMs : Math.min(this.#baseMs, roundTripMs);
+    if (this.#waitingBytes > 0 || 2 * this.#unconfirmedBytes >= this.#windowBytes) this.#windowUsedAt = now;
+    const targetDelayMs = Math.max(TARGET_DELAY_MS, this.#baseMs / 4);
+    const hasQueue = roundTripMs > this.#baseMs + targetDelayMs / 4;
+    const factor = hasQueue ? (this.#baseMs + targetDelayMs) / roundTripMs : 2;
+    const fittingBytes = Math.min(factor * bytesInFlight, MAX_WINDOW_BYTES);
+    // If the fragment was on time, it may have been sent with less in flight than the link can carry.
+    this.#windowBytes = Math.max(fittingBytes, factor < 1 ? MIN_WINDOW_BYTES : this.#windowBytes);
+  }
+
+  #send(): void {
+    const isMeasured = periodOf(this.#options.now()) === this.#measuredPeriod;
+    this.#sendUpTo(isMeasured ? this.#windowBytes : MIN_WINDOW_BYTES);
   }
 
   #sendUpTo(windowBytes: number): void {
     const { now, maxFrameBytes, writeFragment } = this.#options;
     const maxBytes = Math.floor(
-      Math.min(Math.max(windowBytes / 4, SMALL_FRAME_BYTES), MAX_FRAGMENT_BYTES, maxFrameBytes / 2),
+      Math.min(Math.max(windowBytes / 8, SMALL_FRAME_BYTES), MAX_FRAGMENT_BYTES, maxFrameBytes / 2),
     );
-    while (this.#unconfirmedBytes < windowBytes) {
+    const isFull = () => this.#unconfirmedBytes + maxBytes > windowBytes;
+    while (!isFull()) {
       const [part] = this.#waiting;
       if (part === undefined) return;
       const fragment = part.subarray(0, maxBytes);
       if (fragment.length === part.length) this.#waiting.shift();
       else this.#waiting[0] = part.subarray(maxBytes);
       const bytes = this.#bytesSinceFragment + fragment.length;
-      this.#unconfirmed.push({
-        bytes,
-        sentAt: now(),
-        measuresLink: this.#unconfirmedBytes < MIN_WINDOW_BYTES,
-      });
+      this.#unconfirmed.push({ bytes, bytesInFlight: this.#unconfirmedBytes + bytes, sentAt: now() });
       this.#bytesSinceFragment = 0;
       this.#waitingBytes -= fragment.length;
       this.#unconfirmedBytes += bytes;
-      writeFragment(fragment, this.#waitingBytes > 0 && this.#unconfirmedBytes >= windowBytes);
+      writeFragment(fragment, this.#waitingBytes > 0 && isFull());
     }
   }
+}
+
+function periodOf(time: number): number {
+  return Math.floor(time / PERIOD_MS);
 }

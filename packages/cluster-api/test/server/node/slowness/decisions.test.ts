@@ -1,0 +1,84 @@
+import { nodeId } from '@metad/raft-core';
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import {
+  decideTransfer,
+  explain,
+  isOnlyDistant,
+  type LeaderSituation,
+  NOT_SLOW,
+  nextVerdict,
+  type TransferAttempt,
+} from '../../../../src/server/node/slowness/decisions.ts';
+
+const disk = (ms: number) => ({ disk: ms, network: 0, process: 0 });
+const voter = (id: number, ms: number, more = {}) => ({
+  node: nodeId(id),
+  delays: disk(ms),
+  isSlow: false,
+  canLead: true,
+  ...more,
+});
+const times = (count: number, ms: number): number[] => Array(count).fill(ms);
+const isSlowAfter = (own: number[], fastest: number) =>
+  own.reduce((verdict, ms) => nextVerdict(verdict, disk(ms), disk(fastest)), NOT_SLOW).isSlow;
+
+const SLOW_LEADER: LeaderSituation = {
+  now: 60_000,
+  leadingSince: 0,
+  lastAttempt: null,
+  own: voter(1, 200, { isSlow: true }),
+  voters: [voter(2, 9), voter(3, 2)],
+};
+
+test.for([
+  ['a lasting delay', times(7, 200), 2, true],
+  ['repeated short stalls', [...times(6, 900), 2, ...times(6, 900)], 2, false],
+  ['a large factor of few milliseconds', times(50, 45), 1, false],
+  ['a small factor of many milliseconds', times(50, 700), 200, false],
+  ['a delay that falls just below the limit', [...times(7, 60), ...times(50, 40)], 2, true],
+  ['a short recovery', [...times(7, 200), ...times(6, 2)], 2, true],
+  ['a lasting recovery', [...times(7, 200), ...times(7, 2)], 2, false],
+] as const)('the verdict after %s', ([, own, fastest, isSlow]) => {
+  expect(isSlowAfter([...own], fastest)).toBe(isSlow);
+});
+
+test('two nodes are never both slow compared with each other', () => {
+  fc.assert(
+    fc.property(
+      fc.nat(3000),
+      fc.nat(3000),
+      (a, b) => !(isSlowAfter(times(9, a), b) && isSlowAfter(times(9, b), a)),
+    ),
+  );
+});
+
+test('the cause is the delay that differs most, and a usual distance is not a fault', () => {
+  const fastest = { disk: 400, network: 2, process: 0 };
+  const distant = explain({ ...fastest, network: 300 }, fastest);
+  expect(distant).toEqual({ cause: 'network', delayMs: 300, fastestMs: 2 });
+  expect([distant, { ...distant, delayMs: 400 }].map(isOnlyDistant)).toEqual([true, false]);
+});
+
+test.for<[string, Partial<LeaderSituation>, number | undefined]>([
+  ['chooses the fastest voter', {}, 3],
+  ['skips a voter that cannot lead', { voters: [voter(2, 9), voter(3, 2, { canLead: false })] }, 2],
+  ['stays if the voter has only just recovered', { voters: [voter(2, 2, { isSlow: true })] }, undefined],
+  ['stays if the voter is not much faster', { voters: [voter(2, 60)] }, undefined],
+  ['stays until its slowness is confirmed', { own: voter(1, 200) }, undefined],
+  ['stays right after its election', { leadingSince: 56_000 }, undefined],
+])('a slow leader %s', ([, changes, to]) => {
+  expect(decideTransfer({ ...SLOW_LEADER, ...changes })?.to.node).toBe(to);
+});
+
+test('the pause between attempts doubles up to eight minutes, and is reset after a calm time', () => {
+  const seconds: number[] = [];
+  let lastAttempt: TransferAttempt | null = null;
+  for (let second = 10; second < 1500; second += 1) {
+    const decision = decideTransfer({ ...SLOW_LEADER, now: second * 1000, lastAttempt });
+    if (decision !== null) seconds.push(second);
+    lastAttempt = decision?.attempt ?? lastAttempt;
+  }
+  expect(seconds).toEqual([10, 40, 100, 220, 460, 940, 1420]);
+  expect(decideTransfer({ ...SLOW_LEADER, now: 3_000_000, lastAttempt })?.attempt.pauseMs).toBe(30_000);
+});
