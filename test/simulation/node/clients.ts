@@ -33,17 +33,21 @@ export class Clients {
     return [...this.#open].filter(({ running }) => running.process.isAlive).map(({ what }) => what);
   }
 
+  get nextWriteName(): string {
+    return `w${this.history.length}`;
+  }
+
   stop(): void {
     this.#isStopped = true;
   }
 
   /** Resolves to whether the write is done. */
-  async write(client: number, machine: Machine): Promise<boolean> {
+  async write(client: number, machine: Machine, paddingBytes = 0): Promise<boolean> {
     const { world, checks, damageChecks } = this.#cluster;
     if (machine.running === null) return false;
     const at = this.history.length;
     const write: Write = {
-      name: `w${at}`,
+      name: this.nextWriteName,
       type: world.random.chance(0.1) ? 'delete' : 'put',
       key: this.#drawKey(),
       since: this.#drawCondition(machine.running),
@@ -53,7 +57,7 @@ export class Clients {
     this.history.push({ ...operation, outcome: { type: 'unknown' } });
     const outcome = await this.call(`c${client}`, machine, `${type} ${key} ${name}`, {
       type: 'propose',
-      command: encodeWrite(write),
+      command: encodeWrite(write, paddingBytes),
     });
     world.coverage.met(`write ${outcome.type}`);
     if (outcome.type === 'refused') {

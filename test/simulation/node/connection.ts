@@ -1,6 +1,12 @@
 import type { Message } from '@metad/raft-core';
+import { MAX_FRAME_BYTES } from '../../../packages/cluster-api/src/server/config/wire-limits.ts';
+import { BulkQueue } from '../../../packages/cluster-api/src/server/peers/bulk-queue.ts';
 import type { PeerIdentity } from '../../../packages/cluster-api/src/server/peers/handshake/peer-identity.ts';
-import type { SnapshotChannel } from '../../../packages/cluster-api/src/server/peers/transport.ts';
+import { batchesOf, isBulk } from '../../../packages/cluster-api/src/server/peers/pacing.ts';
+import type {
+  SnapshotChannel,
+  SpeedHandlers,
+} from '../../../packages/cluster-api/src/server/peers/transport.ts';
 import type { Call, CallOutcome } from '../../../packages/cluster-api/src/server/peers/wire/call.ts';
 import type { ComparisonFrame } from '../../../packages/cluster-api/src/server/peers/wire/comparison-frame.ts';
 import {
@@ -8,6 +14,7 @@ import {
   decodeFrame,
   encodeFrame,
   FRAME_HEADER_BYTES,
+  FrameParser,
   type PeerFrame,
 } from '../../../packages/cluster-api/src/server/peers/wire/frame.ts';
 import type { SnapshotFrame } from '../../../packages/cluster-api/src/server/peers/wire/snapshot-frame.ts';
@@ -23,6 +30,7 @@ export interface ConnectionHandlers {
   disk(writableBytes: number, from: PeerIdentity): void;
   digests(marks: readonly DigestMark[], from: PeerIdentity): void;
   comparison(frame: ComparisonFrame, from: PeerIdentity): void;
+  readonly speed: SpeedHandlers;
   closed(connection: Connection): void;
 }
 
@@ -31,7 +39,8 @@ const MAX_SILENT_PINGS = 2;
 
 /**
  * One end of a TCP connection on the simulated network. Frames arrive once and in order. After a lost frame nothing
- * arrives any more, until one end gives up the connection.
+ * arrives any more, until one end gives up the connection. On a narrow uplink, frames have their real size, and bulk
+ * frames pass through the production `BulkQueue`.
  */
 export class Connection implements SnapshotChannel {
   readonly peer: PeerIdentity;
@@ -41,6 +50,17 @@ export class Connection implements SnapshotChannel {
   readonly #calls = new Map<number, (outcome: CallOutcome) => void>();
   /** The frames that wait for an earlier one, or for `open`, by their serial. */
   readonly #arrived = new Map<number, PeerFrame>();
+  readonly #fragmentParser = new FrameParser(MAX_FRAME_BYTES);
+  readonly #bulk = new BulkQueue({
+    now: () => this.#process.now(),
+    maxFrameBytes: MAX_FRAME_BYTES,
+    write: (bytes) => this.#transmit(decodeFrame(bytes.subarray(FRAME_HEADER_BYTES))),
+    writeFragment: (bytes, isBacklogged) => {
+      if (isBacklogged) this.#handlers?.speed.backlog();
+      this.#transmit({ type: 'fragment', isBacklogged, bytes });
+    },
+  });
+  #lastCallId = 0;
   #other: Connection = this;
   #handlers: ConnectionHandlers | null = null;
   #isClosed = false;
@@ -89,17 +109,29 @@ export class Connection implements SnapshotChannel {
     return Promise.resolve();
   }
 
+  sendMessages(all: readonly Message[]): void {
+    for (const messages of batchesOf(all, MAX_FRAME_BYTES)) this.write({ type: 'messages', messages });
+  }
+
   write(frame: PeerFrame): void {
     if (this.#isClosed || !this.#process.isAlive) return;
     if (frame.type === 'messages')
       for (const one of frame.messages) this.#process.note(() => describeMessage(one));
+    if (this.#process.uplink.isNarrow && isBulk(frame)) this.#bulk.push([encodeFrame(frame)]);
+    else this.#transmit(frame);
+  }
+
+  #transmit(frame: PeerFrame): void {
+    const { uplink, world } = this.#process;
     const serial = this.#sent++;
-    this.#process.world.network.send(this.#route, () => this.#other.#arrive(serial, frame));
+    uplink.carry(world.queue, uplink.isNarrow ? encodeFrame(frame).length : 0, () =>
+      world.network.send(this.#route, () => this.#other.#arrive(serial, frame)),
+    );
   }
 
   call(call: Call, timeoutMs: number): Promise<CallOutcome> {
     const { random, troubles, queue } = this.#process.world;
-    const id = this.#sent;
+    const id = ++this.#lastCallId;
     this.write(overWire({ type: 'call', id, call }));
     if (random.chance(troubles.resetDuringCall))
       queue.after(random.below(10), () => (random.chance(0.5) ? this : this.#other).reset());
@@ -167,6 +199,21 @@ export class Connection implements SnapshotChannel {
     else if (frame.type === 'comparison') handlers.comparison(frame.frame, this.peer);
     else if (frame.type === 'answer') this.#settle(frame.id, frame.outcome);
     else if (frame.type === 'call') void this.#answer(frame.id, handlers.call(frame.call));
+    else this.#handleLinkFrame(frame, handlers);
+  }
+
+  #handleLinkFrame(frame: PeerFrame, handlers: ConnectionHandlers): void {
+    if (frame.type === 'ping' && frame.sentAt !== null) {
+      const speed = handlers.speed.report();
+      this.write({ type: 'pong', sentAt: frame.sentAt, time: 0, ...(speed && { speed }) });
+    } else if (frame.type === 'pong') handlers.speed.pong(this.peer.node, frame.sentAt, frame.speed);
+    else if (frame.type === 'fragmentReceived') this.#bulk.confirm();
+    else if (frame.type === 'fragment') {
+      this.write({ type: 'fragmentReceived' });
+      if (frame.isBacklogged) handlers.speed.backlog();
+      for (const body of this.#fragmentParser.push(Buffer.from(frame.bytes)))
+        this.#handle(decodeFrame(body), handlers);
+    }
   }
 
   async #answer(id: number, answer: Promise<CallOutcome>): Promise<void> {

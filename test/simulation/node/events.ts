@@ -57,6 +57,7 @@ export const NODE_EVENTS = [
   'learner removed',
   'voters changed',
   'leadership transferred',
+  'slow leader transfers',
   // Comparisons and repairs
   'comparison: equal',
   'comparison: alone',
@@ -84,5 +85,10 @@ export const NODE_EVENTS = [
   'lasting: half connected',
   'lasting: disk full',
   'lasting: disk hangs',
+  // The cluster has made progress despite this slowness.
+  'lasting: slow disks in the quorum',
+  'lasting: narrow links',
+  'lasting: slow leader',
+  'lasting: equally slow disks',
 ] as const;
 export type NodeEvent = (typeof NODE_EVENTS)[number];

@@ -36,9 +36,9 @@ export class VirtualLog {
   async sync(): Promise<void> {
     const { process, disk, health } = this.#options;
     const { changes } = disk;
-    const { random, profile } = process.world;
+    const { random, maxSyncMs } = process.world;
     this.runningSyncs += 1;
-    await process.sleep(random.below(profile.maxSyncMs + 1));
+    await process.sleep(random.below(maxSyncMs + 1));
     if (health.slownessMs > 0) process.met('slow sync');
     for (let waited = 0; waited < health.slownessMs; waited += TICK) await process.sleep(TICK);
     this.runningSyncs -= 1;

@@ -13,6 +13,8 @@ import { DiskWatch, MemberDisks } from '../../../packages/cluster-api/src/server
 import { Admissions } from '../../../packages/cluster-api/src/server/node/learners/admissions.ts';
 import { admitPeer } from '../../../packages/cluster-api/src/server/node/membership/admit-peer.ts';
 import type { ConsensusMetrics } from '../../../packages/cluster-api/src/server/node/metrics/consensus-metrics.ts';
+import { DelayMeter } from '../../../packages/cluster-api/src/server/node/slowness/delay-meter.ts';
+import { SlownessWatch } from '../../../packages/cluster-api/src/server/node/slowness/slowness-watch.ts';
 import { SnapshotBuilds } from '../../../packages/cluster-api/src/server/node/snapshots/builds.ts';
 import { LogCompaction } from '../../../packages/cluster-api/src/server/node/snapshots/log-compaction.ts';
 import { SnapshotReceiving } from '../../../packages/cluster-api/src/server/node/snapshots/receiving.ts';
@@ -63,6 +65,7 @@ export interface PartsOptions {
 export class Parts {
   readonly transport: VirtualTransport;
   readonly node: Node;
+  readonly slowness: SlownessWatch;
   readonly router: CallRouter;
   readonly dataChecks: DataChecks;
   readonly #options: PartsOptions & { readonly metrics: ConsensusMetrics; readonly tickMs: number };
@@ -78,6 +81,7 @@ export class Parts {
     this.#options = { ...options, metrics: NO_METRICS, tickMs: TICK };
     this.transport = this.#createTransport();
     this.#diskWatch = this.#createDiskWatch();
+    const meter = new DelayMeter(options.runtime);
     const node = new Node({
       ...this.#options,
       raft: { ...profile.raft, id, instance, random: options.runtime.random },
@@ -87,12 +91,14 @@ export class Parts {
       lastStateTicks: 0,
       maxInflightProposals: profile.maxOpenCalls,
       disk: this.#diskWatch,
+      onSync: () => meter.startSync(),
       survives: (error, source) => {
         options.onError(error);
         return this.dataChecks.survives(error, source);
       },
     });
     this.node = node;
+    this.slowness = this.#createSlownessWatch(meter);
     this.dataChecks = this.#createDataChecks();
     const shared = {
       ...this.#options,
@@ -139,6 +145,7 @@ export class Parts {
     this.dataChecks.start();
     this.node.start();
     this.#diskWatch.start();
+    this.slowness.start();
     this.#compaction.start();
     this.#options.runtime.every(TICK, () => {
       if (this.node.state.damage === null) this.#compaction.tick();
@@ -184,6 +191,7 @@ export class Parts {
       self: identity.node,
       locate,
       onSend,
+      speed: () => this.slowness,
       handlers: {
         identity: () => ({
           ...identity,
@@ -209,6 +217,25 @@ export class Parts {
           this.node.peerEvents.down(peer);
         },
       },
+    });
+  }
+
+  #createSlownessWatch(meter: DelayMeter): SlownessWatch {
+    const { runtime, health } = this.#options;
+    // Stands in for `SyncProbe`, which measures the disk while nothing is written.
+    runtime.every(10 * TICK, () => {
+      if (Number.isFinite(health.slownessMs)) runtime.after(health.slownessMs, meter.startSync());
+    });
+    const slowLeaderTransfers = { inc: () => runtime.met('slow leader transfers') };
+    return new SlownessWatch({
+      ...this.#options,
+      node: this.node,
+      meter,
+      ping: (voter) =>
+        this.transport.snapshotChannel(voter)?.write({ type: 'ping', sentAt: Math.floor(runtime.now()) }),
+      isDiskShort: () => this.#space.isShort,
+      avoidsSlowLeader: true,
+      metrics: { slow: METER, delaySeconds: METER, slowLeaderTransfers } as ConsensusMetrics,
     });
   }
 
@@ -291,7 +318,7 @@ export class Parts {
       voterListKeeper: { announcing: (_added, change) => change() },
       clusterId: () => identity.cluster,
       quota: new StateQuota({ runtime, maxBytes: PLENTY_BYTES, usedBytes: () => store.state.bytes }),
-      maxEntryBytes: 1024,
+      maxEntryBytes: 2 ** 21,
       maxUndoBytes: 0,
       votersShortOfSpace: (bytes) => this.#diskWatch.disks.neededVotersShortOfSpace(bytes),
       identifyTimeoutMs: IDENTIFY_TICKS * TICK,

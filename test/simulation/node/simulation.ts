@@ -14,6 +14,7 @@ import { Nemesis } from './nemesis.ts';
 import { Operator } from './operator.ts';
 import { drawProfile, type NodeProfile } from './profile.ts';
 import { expectProgressOfMajority, expectRecovery } from './progress.ts';
+import { expectProgressDespiteSlowness } from './slow-drills.ts';
 import { World } from './world.ts';
 
 export interface NodeSimulationOptions {
@@ -31,7 +32,7 @@ export interface NodeSimulationResult extends Omit<SimulationResult, 'coverage'>
 
 /**
  * Runs a cluster of the production code (`Parts`) in virtual time: with the random faults of its seed, then with lasting
- * faults of a minority, then without faults.
+ * faults of a minority, then without faults, and finally with permanent slowness.
  */
 export async function simulate({
   seed,
@@ -65,6 +66,7 @@ async function play(world: World): Promise<void> {
   for (const disturbance of disturbances) disturbance.stop();
   await expectProgressOfMajority(cluster, clients);
   await expectRecovery(cluster, clients);
+  await expectProgressDespiteSlowness(cluster, clients);
   checkHistory(clients.history);
 }
 

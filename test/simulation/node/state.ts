@@ -76,7 +76,7 @@ export interface Write {
 }
 
 /** Makes a real command. It has no idempotency key, which would hide a write that is appended twice. */
-export function encodeWrite({ name, type, key, since }: Write): Uint8Array {
+export function encodeWrite({ name, type, key, since }: Write, paddingBytes = 0): Uint8Array {
   const path = `/${key}`;
   return encodeCommand(
     writeOf(
@@ -84,6 +84,9 @@ export function encodeWrite({ name, type, key, since }: Write): Uint8Array {
         type === 'put'
           ? { type: 'merge', tree: 'data', leaves: [[path, name]] }
           : { type: 'deleteValue', tree: 'data', path },
+        ...(paddingBytes > 0
+          ? [{ type: 'merge', tree: 'data', leaves: [['/padding', 'x'.repeat(paddingBytes)]] } as const]
+          : []),
       ],
       {
         author: name,

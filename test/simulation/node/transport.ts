@@ -8,6 +8,7 @@ import type {
   IdentifyOutcome,
   PeerHandlers,
   PeerTransport,
+  SpeedHandlers,
 } from '../../../packages/cluster-api/src/server/peers/transport.ts';
 import type { Call, CallOutcome } from '../../../packages/cluster-api/src/server/peers/wire/call.ts';
 import type { ComparisonFrame } from '../../../packages/cluster-api/src/server/peers/wire/comparison-frame.ts';
@@ -39,6 +40,7 @@ export interface TransportOptions {
   > & { down(peer: NodeId): void };
   /** Finds the machine at an address, and the transport of its process, if one runs. */
   readonly locate: (addr: string) => { readonly id: NodeId; readonly transport: VirtualTransport | null };
+  readonly speed: () => SpeedHandlers;
   readonly onSend: (message: Message) => void;
 }
 
@@ -87,7 +89,7 @@ export class VirtualTransport implements Omit<PeerTransport, 'stop'> {
     for (const [to, batch] of Map.groupBy(messages, ({ to }) => to)) {
       const connection = this.snapshotChannel(to);
       if (connection === null) queueMicrotask(() => handlers.unreachable(to));
-      else connection.write({ type: 'messages', messages: batch });
+      else connection.sendMessages(batch);
       process.mayCrash('a send');
     }
   }
@@ -198,6 +200,7 @@ export class VirtualTransport implements Omit<PeerTransport, 'stop'> {
       snapshot: handlers.snapshot,
       digests: (marks, from) => handlers.digests(marks, from),
       disk: handlers.disk,
+      speed: this.#options.speed(),
       comparison: handlers.comparison,
       closed: () => {
         connections.delete(peer.node);

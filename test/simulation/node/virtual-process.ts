@@ -1,5 +1,6 @@
 import type { Runtime, Timer } from '../../../packages/cluster-api/src/server/process/runtime.ts';
 import type { NodeEvent } from './events.ts';
+import { Uplink } from './uplink.ts';
 import type { World } from './world.ts';
 
 /** The cluster's time at the start of a run. */
@@ -14,6 +15,7 @@ const EPOCH_MS = 1_800_000_000_000;
 export class VirtualProcess implements Runtime {
   readonly world: World;
   readonly random: () => number;
+  readonly uplink = new Uplink();
   isAlive = true;
   /** The factor by which the intervals of this process are too long. */
   clockRate = 1;

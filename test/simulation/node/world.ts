@@ -16,12 +16,14 @@ export class World {
   readonly network: Network;
   readonly trace: Trace;
   troubles: Troubles;
+  maxSyncMs: number;
   #failure: unknown = null;
 
   constructor(random: Random, profile: NodeProfile, isTraced: boolean) {
     this.random = random;
     this.profile = profile;
     this.troubles = profile.troubles;
+    this.maxSyncMs = profile.maxSyncMs;
     this.trace = new Trace(this.queue, { enabled: isTraced });
     this.network = new Network(this.queue, random, this.coverage);
     this.network.quality = profile.network;

@@ -1,0 +1,43 @@
+import type { NodeMutant } from './mutant.ts';
+
+const CORE = '../../../../raft-core/src';
+
+/** Each removes one defense against slow disks, links or processes. */
+export const SLOWNESS_MUTANTS: readonly NodeMutant[] = [
+  {
+    name: 'late-votes-ignored',
+    story: 'A candidate discards its election at the timeout, before a slow voter has synced its vote.',
+    file: `${CORE}/candidate.ts`,
+    edits: [{ from: 'openElection: openElectionOf(state),', to: 'openElection: null,' }],
+  },
+  {
+    name: 'timeout-during-own-vote',
+    story: 'A node starts the next election while its disk still syncs the vote of the last one.',
+    file: `${CORE}/follower.ts`,
+    edits: [{ from: 'if (isSyncingVote(state)) return;', to: '' }],
+  },
+  {
+    name: 'silent-during-slow-sync',
+    story: 'Heartbeats and their responses wait for each sync, so no leader lasts.',
+    file: 'consensus/node.ts',
+    edits: [{ from: 'this.#driver.sendDuringSync();', to: '' }],
+  },
+  {
+    name: 'heartbeats-behind-bulk',
+    story: 'Entries are written to the link at once, and heartbeats wait behind them.',
+    file: '../peers/pacing.ts',
+    edits: [{ from: 'return isBulkMessage(frame.messages[0]);', to: 'return false;' }],
+  },
+  {
+    name: 'slow-leader-stays',
+    story: 'A slow leader never transfers the leadership.',
+    file: 'slowness/slowness-watch.ts',
+    edits: [{ from: 'if (decision === null) return;', to: 'return;' }],
+  },
+  {
+    name: 'slow-node-campaigns-first',
+    story: 'A slow voter starts an election as early as the healthy ones.',
+    file: 'consensus/peer-events.ts',
+    edits: [{ from: 'this.#raft.reportSlowNodes(nodes);', to: '' }],
+  },
+];
