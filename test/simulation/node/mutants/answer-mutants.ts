@@ -44,7 +44,7 @@ export const ANSWER_MUTANTS: readonly NodeMutant[] = [
         to: 'barriers.confirm(id, index, store.state.applied.index + Number(this.isApplyingLarge))',
       },
     ],
-    seed: 8,
+    seed: 14,
   },
   {
     name: 'serves-before-catching-up',
@@ -132,13 +132,13 @@ export const ANSWER_MUTANTS: readonly NodeMutant[] = [
         to: 'const stopped = superseded();',
       },
     ],
-    seed: 3,
+    seed: 8,
   },
   {
     name: 'refusal-after-snapshot',
     story: 'A write whose entry has arrived inside a snapshot is refused.',
     file: 'consensus/proposals.ts',
     edits: [{ from: 'pending.resolve(unknown(SKIPPED));', to: 'pending.resolve(superseded());' }],
-    seed: 15,
+    seed: 11,
   },
 ];

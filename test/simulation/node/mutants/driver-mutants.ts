@@ -99,7 +99,7 @@ export const DRIVER_MUTANTS: readonly NodeMutant[] = [
         to: '() => resume(() => this.#finish(this.#turn ?? turn)),',
       },
     ],
-    seed: 174,
+    seed: 31,
   },
   {
     name: 'snapshot-within-turn',
@@ -154,6 +154,6 @@ export const DRIVER_MUTANTS: readonly NodeMutant[] = [
     story: "The leader refuses writes while any voter's disk is full, although a majority has space.",
     file: 'disk/disk-watch.ts',
     edits: [{ from: '2 * config.filter(fits).length > config.length', to: 'config.every(fits)' }],
-    seed: 19,
+    seed: 358,
   },
 ];

@@ -43,7 +43,7 @@ export const FORWARDING_MUTANTS: readonly NodeMutant[] = [
           call = { ...call, ticket };`,
       },
     ],
-    seed: 4,
+    seed: 13,
   },
   {
     name: 'refusal-of-one-copy',
@@ -70,7 +70,7 @@ export const FORWARDING_MUTANTS: readonly NodeMutant[] = [
     story: 'A write counts as lost, although a snapshot may have hidden its entry.',
     file: 'consensus/forwarded-writes.ts',
     edits: [{ from: ' && !write.mayBeSkipped) write.end(lost);', to: ') write.end(lost);' }],
-    seed: 70,
+    seed: 39,
   },
   {
     name: 'same-tags-after-restart',

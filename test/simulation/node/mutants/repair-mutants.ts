@@ -7,7 +7,7 @@ export const REPAIR_MUTANTS: readonly NodeMutant[] = [
     story: 'A damaged leader and its unconfirmed copy outvote the only intact voter.',
     file: 'comparisons/verdict.ts',
     edits: [{ from: ' && (report.copyOf === null || report.copyOf === against)', to: '' }],
-    seed: 13,
+    seed: 15,
   },
   {
     name: 'note-after-install',
@@ -21,7 +21,7 @@ export const REPAIR_MUTANTS: readonly NodeMutant[] = [
       'A copy of one node is noted as a copy of the next before that is installed. After a crash it testifies against the wrong node.',
     file: 'comparisons/data-checks.ts',
     edits: [{ from: 'before === null || before === from', to: 'true' }],
-    seed: 15,
+    seed: 27,
   },
   {
     name: 'dispute-confirms-snapshot',
@@ -30,14 +30,14 @@ export const REPAIR_MUTANTS: readonly NodeMutant[] = [
     edits: [
       { from: "own === 'agrees' ? (round?.verdict.agreeing ?? []) : []", to: 'round ? [node.id] : []' },
     ],
-    seed: 13,
+    seed: 10,
   },
   {
     name: 'hash-after-apply',
     story: 'Applying goes on before the thread has begun to read, so the nodes hash different versions.',
     file: 'comparisons/comparisons.ts',
     edits: [{ from: 'return pinned;', to: 'return Promise.resolve();' }],
-    seed: 18,
+    seed: 7,
   },
   {
     name: 'missed-comparison-awaited',
@@ -45,7 +45,7 @@ export const REPAIR_MUTANTS: readonly NodeMutant[] = [
       'A node says nothing about a comparison that it has skipped. The next one waits for it, and so does a snapshot.',
     file: 'comparisons/comparisons.ts',
     edits: [{ from: 'this.#reportIfMissed();', to: '' }],
-    seed: 83,
+    seed: 372,
   },
   {
     name: 'repair-bypasses-log',
@@ -61,7 +61,7 @@ export const REPAIR_MUTANTS: readonly NodeMutant[] = [
           });`,
       },
     ],
-    seed: 17,
+    seed: 44,
   },
   {
     name: 'suspended-node-serves',
@@ -82,14 +82,14 @@ export const REPAIR_MUTANTS: readonly NodeMutant[] = [
     story: 'A node that leads only to hand over its log acts on the rows of its placeholder.',
     file: 'consensus/node.ts',
     edits: [{ from: "this.#storage.isSuspended && position.role === 'leader'", to: 'false' }],
-    seed: 18,
+    seed: 45,
   },
   {
     name: 'drift-ignored',
     story: 'Versions that differ at one index start no comparison, so conditional writes go on to differ.',
     file: 'comparisons/drift-check.ts',
     edits: [{ from: 'own === theirs', to: 'true' }],
-    seed: 97,
+    seed: 115,
   },
   {
     name: 'no-renewal',
