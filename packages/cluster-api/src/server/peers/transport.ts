@@ -121,7 +121,7 @@ export interface SnapshotChannel {
   send(frame: SnapshotFrame): void;
   /**
    * Resolves once the connection has little queued data, or is closed. A sender waits for this before each chunk, so
-   * that Raft messages do not queue behind a snapshot.
+   * that other bulk frames do not queue behind a snapshot.
    */
   quiet(): Promise<void>;
   /** Closes the connection, because the peer violates the protocol. */

@@ -6,7 +6,7 @@ export interface SnapshotLimits {
   readonly maxLearnerTransfers: number;
   /** A transfer that advances by less than `chunksAhead` chunks in this time goes on, but no longer makes others wait. */
   readonly slowMs: number;
-  /** Size of a chunk, which is also the smallest window. A heartbeat waits behind at most one window of data. */
+  /** Size of a chunk, which is also the smallest window. */
   readonly chunkBytes: number;
   /** Number of chunks that are read in advance, so that several can be sent in one turn of the event loop. */
   readonly chunksAhead: number;

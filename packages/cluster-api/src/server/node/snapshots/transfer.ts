@@ -211,8 +211,8 @@ export class ReadAhead {
 }
 
 /**
- * Limits how much of a snapshot is sent and not confirmed. The next heartbeat waits behind this data. So the window
- * is kept to what the peer receives and writes in a short time, however slow its network or disk is.
+ * Limits how much of a snapshot is sent and not confirmed. On a link without fragments (bulk-queue.ts), the next
+ * heartbeat waits behind this data. So the window is kept to what the peer receives and writes in a short time.
  */
 export class SendWindow {
   readonly #limits: Pick<SnapshotLimits, 'chunkBytes' | 'maxWindowBytes' | 'confirmMs'>;
