@@ -18,11 +18,12 @@ import { beginReads, canBeginReads, dropForwardedReads, forwardReads, readIndex 
 import type { HardState, Ready } from './ready.ts';
 import { hasAppendsDue, resetLearner, sendAppends } from './replication.ts';
 import { adoptTerm, becomeFollower, followerState } from './role.ts';
-import { SyncTimer, takeMessagesDuringSync } from './slow-sync.ts';
+import { takeMessagesDuringSync } from './slow-sync.ts';
 import { knownLeader, type Outbox, type RaftState, resetElectionTimer } from './state.ts';
 import { placeOf, type RaftPlace, type RaftStatus, statusOf } from './status.ts';
 import { step } from './step.ts';
 import { loseLeader } from './succession.ts';
+import { SyncTimer } from './sync-timer.ts';
 import { startLeaving, startTransfer, type TransferResult } from './transfer.ts';
 
 /**

@@ -9,39 +9,6 @@ import type { RaftState } from './state.ts';
  * once the sync has taken twice as long as those recent syncs, because the disk may hang by now.
  */
 
-/** Few enough that a node has forgotten a long stall by the time that it has caught up and won an election. */
-const REMEMBERED_SYNCS = 4;
-/** A single tick can fall into any sync, however short. */
-const MIN_SLOW_TICKS = 2;
-
-/** Measures this node's syncs in ticks. */
-export class SyncTimer {
-  readonly #recentTicks: number[] = [];
-  /** The age of the current sync, or null if there is none. */
-  #ticks: number | null = null;
-
-  start(): void {
-    this.#ticks = 0;
-  }
-
-  tick(): void {
-    if (this.#ticks !== null) this.#ticks += 1;
-  }
-
-  finish(): void {
-    if (this.#ticks === null) return;
-    if (this.#recentTicks.push(this.#ticks) > REMEMBERED_SYNCS) this.#recentTicks.shift();
-    this.#ticks = null;
-  }
-
-  /** Whether a sync is in progress on a disk that is known to be slow, and is not overdue. */
-  get isSlowAsUsual(): boolean {
-    if (this.#ticks === null) return false;
-    const usualTicks = Math.max(...this.#recentTicks);
-    return usualTicks >= MIN_SLOW_TICKS && this.#ticks <= 2 * usualTicks;
-  }
-}
-
 /** These messages promise nothing about the sender's disk, except that it has the current term. */
 const NEED_ONLY_THE_TERM: ReadonlySet<Message['type']> = new Set([
   'heartbeat',

@@ -7,7 +7,7 @@ import type { MembershipLog } from './membership-log.ts';
 import type { Message, ReadId, Round } from './message.ts';
 import type { Progress } from './progress.ts';
 import type { HardState } from './ready.ts';
-import type { SyncTimer } from './slow-sync.ts';
+import type { SyncTimer } from './sync-timer.ts';
 
 /** The whole state of one node. Only functions of this package change it, one input at a time. */
 export interface RaftState {
