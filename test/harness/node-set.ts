@@ -93,6 +93,13 @@ export class NodeSet {
     this.#environments.set(id, environment);
   }
 
+  /** Adds a library and its variables to the environment of later starts of a node. */
+  preload(id: number, library: string, variables: NodeJS.ProcessEnv): void {
+    const earlier = this.#environments.get(id);
+    const LD_PRELOAD = `${earlier?.LD_PRELOAD ?? ''} ${library}`.trim();
+    this.setEnvironment(id, { ...earlier, ...variables, LD_PRELOAD });
+  }
+
   /**
    * Forms a cluster of nodes 1 to `size`, and waits until all are ready. Nodes that were added before keep
    * their flags.

@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import net from 'node:net';
 import type { Cluster } from '../../harness/cluster.ts';
+import { Link, LinkQueue } from './slow-link.ts';
 
 /** The header that names the sender, in the HTTP upgrade request that starts a peer connection. */
 const CALLER = /^x-metad-node: *(\d+)\r$/im;
@@ -8,7 +9,7 @@ const HEAD_END = '\r\n\r\n';
 const MAX_HEAD_BYTES = 64 * 1024;
 
 /**
- * Proxies between the nodes. Each direction between two nodes can be blocked or delayed. A blocked proxy holds data
+ * Proxies between the nodes. Each direction between two nodes can be blocked, delayed or narrowed. A blocked proxy holds data
  * back, like a network that loses packets, but closes no connection. Connections can also be reset or refused.
  */
 export class PeerNetwork {
@@ -21,11 +22,14 @@ export class PeerNetwork {
   readonly #blocked = new Set<string>();
   readonly #refused = new Set<string>();
   readonly #lags = new Map<number, number>();
+  readonly #delays = new Map<number, number>();
+  readonly #bandwidths = new Map<number, number>();
+  readonly #links = new Map<string, Link>();
   readonly #aliases = new Map<number, number>();
 
   /** Listens on `port` as the public address of node `id`, and forwards to its real port `target`. */
   async route(id: number, port: number, target: number): Promise<void> {
-    const server = net.createServer((socket) => this.#accept(id, socket, target));
+    const server = net.createServer({ noDelay: true }, (socket) => this.#accept(id, socket, target));
     this.#proxies.set(id, { server, port });
     await this.openProxy(id);
   }
@@ -61,6 +65,18 @@ export class PeerNetwork {
     this.#update();
   }
 
+  /** Delays all data to and from a node, so a round trip takes twice this time. */
+  delay(id: number, ms: number): void {
+    this.#delays.set(id, ms);
+    this.#update();
+  }
+
+  /** Limits the bandwidth between a node and each other node, in each direction. */
+  narrow(id: number, bitsPerSecond: number): void {
+    this.#bandwidths.set(id, bitsPerSecond);
+    this.#update();
+  }
+
   /** Blocks everything between the groups, in both directions. */
   part(...groups: readonly (readonly number[])[]): void {
     for (const group of groups) {
@@ -82,11 +98,13 @@ export class PeerNetwork {
     this.reset(one, other);
   }
 
-  /** Ends all blocks, lags and refusals, and delivers the data that was held back. */
+  /** Ends all faults of the links, and delivers the data that was held back. */
   heal(): void {
     this.#refused.clear();
     this.#blocked.clear();
     this.#lags.clear();
+    this.#delays.clear();
+    this.#bandwidths.clear();
     this.#update();
   }
 
@@ -102,9 +120,21 @@ export class PeerNetwork {
 
   #update(): void {
     for (const pipe of this.#pipes) {
-      pipe.setLag(this.#lags.get(pipe.to) ?? 0);
+      const ends = [pipe.from, pipe.to];
+      pipe.link.delayMs = Math.max(
+        this.#lags.get(pipe.to) ?? 0,
+        ...ends.map((id) => this.#delays.get(id) ?? 0),
+      );
+      pipe.link.bitsPerSecond = Math.min(...ends.flatMap((id) => this.#bandwidths.get(id) ?? []));
+      pipe.queue.advance();
       pipe.setOpen(!this.#blocked.has(`${pipe.from}-${pipe.to}`));
     }
+  }
+
+  #way(from: number, to: number): Way {
+    const link = this.#links.get(`${from}-${to}`) ?? new Link();
+    this.#links.set(`${from}-${to}`, link);
+    return { from, to, link };
   }
 
   /** The request's headers tell which node connects. */
@@ -121,24 +151,27 @@ export class PeerNetwork {
       if (this.#refused.has(`${from}-${to}`)) {
         this.refusals += 1;
         caller.resetAndDestroy();
-      } else this.#join({ from, to }, caller, net.connect(target, '127.0.0.1'), head);
+      } else this.#join(from, to, caller, net.connect(target, '127.0.0.1').setNoDelay(), head);
     };
     caller.on('data', collect);
   }
 
-  #join({ from, to }: Way, caller: net.Socket, target: net.Socket, head: Buffer): void {
+  #join(from: number, to: number, caller: net.Socket, target: net.Socket, head: Buffer): void {
     this.#keep(target, to);
     const pipes = [
-      new Pipe({ from, to }, caller, target, head),
-      new Pipe({ from: to, to: from }, target, caller, Buffer.alloc(0)),
-    ];
+      new Pipe(this.#way(from, to), caller, target, head),
+      new Pipe(this.#way(to, from), target, caller, Buffer.alloc(0)),
+    ] as const;
     const end = (): void => {
-      for (const pipe of pipes) this.#pipes.delete(pipe);
+      for (const pipe of pipes) {
+        this.#pipes.delete(pipe);
+        pipe.queue.clear();
+      }
       caller.destroy();
       target.destroy();
     };
-    caller.on('close', end);
-    target.on('close', end);
+    caller.on('close', () => pipes[0].queue.end(end));
+    target.on('close', () => pipes[1].queue.end(end));
     for (const pipe of pipes) this.#pipes.add(pipe);
     this.#update();
   }
@@ -154,29 +187,37 @@ export class PeerNetwork {
 interface Way {
   readonly from: number;
   readonly to: number;
+  readonly link: Link;
 }
 
 /** One direction of a connection. */
 class Pipe {
   readonly from: number;
   readonly to: number;
+  readonly link: Link;
+  readonly queue: LinkQueue;
   readonly #source: net.Socket;
   readonly #sink: net.Socket;
   #head: Buffer;
-  #lagMs = 0;
-  readonly #delayed: { readonly chunk: Buffer; readonly sentAt: number }[] = [];
-  #timer: NodeJS.Timeout | undefined;
 
   constructor(way: Way, source: net.Socket, sink: net.Socket, head: Buffer) {
     this.from = way.from;
     this.to = way.to;
+    this.link = way.link;
+    this.queue = new LinkQueue(
+      () => this.link,
+      (packet) => {
+        if (sink.write(packet)) this.#flow();
+        else source.pause();
+      },
+    );
     this.#source = source;
     this.#sink = sink;
     this.#head = head;
     source.pause();
     source.on('data', (chunk: Buffer) => {
-      this.#delayed.push({ chunk, sentAt: performance.now() });
-      this.#deliver();
+      this.queue.push(chunk);
+      if (this.queue.isFull) source.pause();
     });
     sink.on('drain', () => this.#flow());
   }
@@ -189,24 +230,6 @@ class Pipe {
     else this.#source.pause();
   }
 
-  setLag(ms: number): void {
-    this.#lagMs = ms;
-    this.#deliver();
-  }
-
-  #deliver(): void {
-    clearTimeout(this.#timer);
-    for (let next = this.#delayed[0]; next !== undefined; next = this.#delayed[0]) {
-      const leftMs = next.sentAt + this.#lagMs - performance.now();
-      if (leftMs > 0) {
-        this.#timer = setTimeout(() => this.#deliver(), leftMs).unref();
-        return;
-      }
-      this.#delayed.shift();
-      if (!this.#sink.write(next.chunk)) this.#source.pause();
-    }
-  }
-
   reset(): void {
     if (!this.#source.destroyed) this.#source.resetAndDestroy();
   }
@@ -215,7 +238,7 @@ class Pipe {
     if (!this.#open) return;
     if (this.#head.length > 0) this.#sink.write(this.#head);
     this.#head = Buffer.alloc(0);
-    this.#source.resume();
+    if (!this.queue.isFull) this.#source.resume();
   }
 }
 

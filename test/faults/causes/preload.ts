@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 const CACHE = fileURLToPath(new URL('../../../node_modules/.cache/', import.meta.url));
 
 /** A library that changes system calls of a process. */
-export type Preload = 'failing-disk' | 'jumping-clock';
+export type Preload = 'failing-disk' | 'jumping-clock' | 'slow-disk';
 
 /** The path for LD_PRELOAD, or the reason why there is none. The test must then be skipped. */
 export type Compiled = { readonly library: string } | { readonly missing: string };

@@ -12,7 +12,7 @@ export class WallClocks {
     this.#folder = cluster.scratch('clocks');
     for (const id of ids) {
       this.set(id, 0);
-      cluster.setEnvironment(id, { LD_PRELOAD: library, FAULT_CLOCK: this.#file(id) });
+      cluster.preload(id, library, { FAULT_CLOCK: this.#file(id) });
     }
   }
 
