@@ -41,6 +41,7 @@ export {
 } from './apply/settings/rejoin-records.ts';
 export * from './commands/admin.ts';
 export type { ChangeKind, ConditionKind } from './commands/command.ts';
+export { idempotencyKeyOf } from './commands/command-codec.ts';
 export { isAdminCommand, isRegistryCommand, mayGrowState } from './commands/command-table.ts';
 export {
   ASSIGNMENTS_LEVEL,

@@ -61,6 +61,10 @@ export class VirtualState {
     return false;
   }
 
+  findRepeat(): null {
+    return null;
+  }
+
   /** Any entry may count as large, as during a real preview. */
   applyUpToLarge(entries: readonly Entry[]): AppliedEntries {
     const { process } = this.#options;

@@ -142,6 +142,15 @@ export class CommandApplier {
     return this.#requests.has(idempotencyKey, timeOfWrite(now, before));
   }
 
+  /** Returns the result of a write proposed at `now` if a request with its key was applied, and otherwise null. */
+  findRepeat(write: WriteCommand, now: number, before: Position): WriteResult | null {
+    const earlier = write.idempotencyKey === '' ? null : this.#requests.find(write, timeOfWrite(now, before));
+    if (earlier === null) return null;
+    return earlier.hasSameContent
+      ? { type: 'repeated', version: earlier.version }
+      : { type: 'keyReused', version: before.version };
+  }
+
   apply(command: Command, before: Position): Effect {
     switch (command.type) {
       case 'write':
@@ -166,7 +175,7 @@ export class CommandApplier {
     return planRegistration(write, {
       featureLevel: before.featureLevel,
       settings: this.#settings,
-      isRefused: () => this.#findRefusal(write, time, before) !== null,
+      isRefused: () => this.#findRefusal(write, before) !== null,
       editHosts: () => this.#editHosts(version(before.version + 1), time, before),
     });
   }
@@ -242,7 +251,7 @@ export class CommandApplier {
 
   #write(write: WriteCommand, before: Position): Effect {
     const time = timeOfWrite(write.time, before);
-    const refusal = this.#findRefusal(write, time, before);
+    const refusal = this.#findRefusal(write, before);
     if (refusal !== null) return { ...withoutChange(refusal), updates: { time } };
     const effect = this.#applyAlone(write, time, before) ?? this.#applyOperations(write, time, before);
     // A refused request is not remembered, as it may succeed later.
@@ -256,13 +265,9 @@ export class CommandApplier {
    * Checks the idempotency key, then the preconditions. Returns the result that ends the write there; null if it may go
    * on.
    */
-  #findRefusal(write: WriteCommand, time: number, before: Position): WriteResult | null {
-    const earlier = write.idempotencyKey === '' ? null : this.#requests.find(write, time);
-    if (earlier !== null) {
-      return earlier.hasSameContent
-        ? { type: 'repeated', version: earlier.version }
-        : { type: 'keyReused', version: before.version };
-    }
+  #findRefusal(write: WriteCommand, before: Position): WriteResult | null {
+    const repeat = this.findRepeat(write, write.time, before);
+    if (repeat !== null) return repeat;
     if (write.preconditions.length === 0) return null;
     const failing = this.#preconditions.firstFailing(write.preconditions, before);
     if (failing === null) return null;

@@ -31,7 +31,7 @@ import { readRegistryFields, registryFields } from './registry-codec.ts';
 import type { TreeName } from './state-content.ts';
 import { TAGGED_FORMAT, untagged } from './tag.ts';
 import { type Version, version } from './version.ts';
-import { WireError } from './wire-reader.ts';
+import { WireError, WireReader } from './wire-reader.ts';
 import { levelOfFormat, levelOfOperations, levelOfWrite } from './write-level.ts';
 
 export { CommandFormatError };
@@ -130,6 +130,16 @@ function decodeUntagged(bytes: Uint8Array): Command {
   if (levelOfOperations(write.operations) > Math.max(level, HOSTS_LEVEL))
     throw new CommandFormatError(`a write of format ${format} has a newer command`);
   return write;
+}
+
+/** Reads the idempotency key without decoding the operations; '' if there is none. Expects valid bytes without a tag. */
+export function idempotencyKeyOf(command: Uint8Array): string {
+  const format = command[0];
+  if (format === undefined || levelOfFormat(format) === undefined) return '';
+  const reader = new WireReader(command, fieldsOffset(format));
+  reader.array();
+  reader.string(); // the author
+  return reader.string();
 }
 
 function unpack(bytes: Uint8Array, start: number, maxDepth: number): unknown {

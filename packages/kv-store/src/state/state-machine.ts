@@ -254,6 +254,11 @@ export class StateMachine {
     return this.#error.run(() => this.#commands.hasRequest(idempotencyKey, now, this.#position));
   }
 
+  /** Returns the result of a write proposed at `now` if a request with its key was applied, and otherwise null. */
+  findRepeat(write: WriteCommand, now: number): WriteResult | null {
+    return this.#error.run(() => this.#commands.findRepeat(write, now, this.#position));
+  }
+
   /**
    * Applies entries in one transaction. The first one must follow `applied`. Throws a StoreError that names the entry
    * if this release can't read its command or does not know its feature level: a node that skipped it would differ from

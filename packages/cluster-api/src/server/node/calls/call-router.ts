@@ -1,16 +1,16 @@
 import type { NodeId, RaftStatus } from '@metad/raft-core';
 import type { Call, CallOutcome } from '../../peers/wire/call.ts';
-import type { Runtime } from '../../process/runtime.ts';
+import { isLargeCommand } from '../consensus/large-commands.ts';
 import type { Node } from '../consensus/node.ts';
 import { DAMAGED, REMOVED } from '../consensus/node-state.ts';
 import type { ConsensusMetrics } from '../metrics/consensus-metrics.ts';
 import { Forwarder, type ForwarderOptions } from './forwarder.ts';
+import type { LargeWrites } from './large-writes.ts';
 import type { LeaderCalls } from './leader-calls.ts';
 
 export interface CallRouterOptions extends ForwarderOptions {
-  readonly runtime: Runtime;
-  readonly node: ForwarderOptions['node'] & Pick<Node, 'id' | 'isStopped' | 'state'>;
-  readonly leaderCalls: Pick<LeaderCalls, 'execute'>;
+  readonly node: ForwarderOptions['node'] & Pick<Node, 'id' | 'isStopped' | 'state' | 'defersTimeouts'>;
+  readonly leaderCalls: Pick<LeaderCalls, 'execute'> & { readonly largeWrites: Pick<LargeWrites, 'execute'> };
   readonly metrics: ConsensusMetrics;
   /** Maximum number of open calls, including those that wait for a leader. More are refused as `overloaded`. */
   readonly maxOpenCalls: number;
@@ -57,7 +57,26 @@ export class CallRouter {
     this.#isClosed = true;
   }
 
-  async execute(call: Call): Promise<CallOutcome> {
+  execute(call: Call): Promise<CallOutcome> {
+    const isLarge = call.type === 'propose' && isLargeCommand(call.command);
+    return isLarge && !this.#isClosed ? this.#executeLarge(call) : this.#attempt(call);
+  }
+
+  /** The client of a large write waits for the usual time, but the attempt stays open for longer. */
+  async #executeLarge(call: Extract<Call, { type: 'propose' }>): Promise<CallOutcome> {
+    const { node, leaderCalls, proposeTimeoutMs, tickMs } = this.#options;
+    let hasOutcome = false;
+    const timeout = async () => {
+      // One more tick, so that a refusal for lack of a leader comes first.
+      await node.until(() => hasOutcome, Math.ceil(proposeTimeoutMs / tickMs) + 1);
+      while (!hasOutcome && node.defersTimeouts) await node.until(() => hasOutcome, 1);
+    };
+    const outcome = await leaderCalls.largeWrites.execute(call.command, () => this.#attempt(call), timeout());
+    hasOutcome = true;
+    return outcome;
+  }
+
+  async #attempt(call: Call): Promise<CallOutcome> {
     if (this.#isClosed) return { type: 'refused', error: { type: 'stopping' } };
     const bytes = call.type === 'propose' ? call.command.byteLength : 0;
     if (!this.#hasCapacityFor(bytes)) return { type: 'refused', error: { type: 'overloaded' } };

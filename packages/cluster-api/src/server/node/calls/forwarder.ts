@@ -1,10 +1,13 @@
 import type { NodeId } from '@metad/raft-core';
 import type { PeerTransport } from '../../peers/transport.ts';
 import type { Call, CallError, CallOutcome } from '../../peers/wire/call.ts';
-import type { ForwardedWrite } from '../consensus/forwarded-writes.ts';
+import type { Runtime } from '../../process/runtime.ts';
+import { type ForwardedWrite, TOO_LATE } from '../consensus/forwarded-writes.ts';
+import { isLargeCommand, LARGE_TIMEOUT_FACTOR } from '../consensus/large-commands.ts';
 import type { Node } from '../consensus/node.ts';
 
 export interface ForwarderOptions {
+  readonly runtime: Runtime;
   readonly node: Pick<Node, 'until' | 'appliedHere' | 'onState' | 'watchForwarded'>;
   readonly transport: Pick<PeerTransport, 'call'>;
   readonly tickMs: number;
@@ -39,15 +42,17 @@ export class Forwarder {
   }
 
   forward(call: Call, leader: NodeId, timeoutMs: number): Promise<CallOutcome> {
-    const { node, transport, tickMs } = this.#options;
-    const send = (sent: Call) => transport.call(leader, sent, timeoutMs);
+    const { runtime, node, transport, tickMs } = this.#options;
+    const isLarge = call.type === 'propose' && isLargeCommand(call.command);
+    const openMs = isLarge ? timeoutMs * LARGE_TIMEOUT_FACTOR : timeoutMs;
+    const send = (sent: Call) => transport.call(leader, sent, openMs);
     if (call.type !== 'propose') return send(call).then((answer) => this.#onceApplied(answer));
-    const write = node.watchForwarded(Math.ceil(timeoutMs / tickMs));
+    const write = node.watchForwarded(Math.ceil(openMs / tickMs));
     if (write === null)
       return this.#untilReplaced(leader, send(call)).then((answer) => this.#onceApplied(answer));
-    void this.#sendUntilSettled(write, () =>
-      send({ type: 'propose', command: call.command, ticket: write.ticket }),
-    );
+    const sendCopy = () => send({ type: 'propose', command: call.command, ticket: write.ticket });
+    if (isLarge) void this.#sendLarge(write, sendCopy, runtime.now() + timeoutMs, Math.ceil(openMs / tickMs));
+    else void this.#sendUntilSettled(write, sendCopy);
     return write.outcome;
   }
 
@@ -62,6 +67,26 @@ export class Forwarder {
       isDefinite = holdsForAllCopies(answer);
     }
     if (write.isOpen()) write.end(this.#onceApplied(answer));
+  }
+
+  /** A large write stays open after its client has given up at `deadline`, but no copy is sent after that time. */
+  #sendLarge(
+    write: ForwardedWrite,
+    send: () => Promise<CallOutcome>,
+    deadline: number,
+    ticks: number,
+  ): Promise<void> {
+    const { runtime, node } = this.#options;
+    return this.#sendUntilSettled(write, async () => {
+      if (runtime.now() > deadline) {
+        write.end({ type: 'unknown', message: TOO_LATE });
+        return write.outcome;
+      }
+      const answer = await send();
+      // The entry may reach this node long after a quorum has it.
+      if (answer.type === 'done') await node.until(({ applied }) => applied >= answer.logId.index, ticks);
+      return answer;
+    });
   }
 
   async #onceApplied(answer: CallOutcome): Promise<CallOutcome> {
@@ -98,6 +123,6 @@ export class Forwarder {
  */
 const OF_ONE_COPY: ReadonlySet<CallError['type']> = new Set(['forwardToLeader', 'noLink', 'overloaded']);
 
-function holdsForAllCopies(answer: CallOutcome): boolean {
+export function holdsForAllCopies(answer: CallOutcome): boolean {
   return answer.type === 'done' || (answer.type === 'refused' && !OF_ONE_COPY.has(answer.error.type));
 }

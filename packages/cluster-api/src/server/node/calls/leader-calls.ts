@@ -6,9 +6,11 @@ import {
   stampWrite,
   type WriteCommand,
 } from '@metad/kv-store';
-import { tagOf } from '@metad/kv-store/internal';
+import { idempotencyKeyOf, tagOf } from '@metad/kv-store/internal';
 import { assert, EMPTY_MEMBERSHIP, type NodeId } from '@metad/raft-core';
 import type { Call, CallError, CallOutcome } from '../../peers/wire/call.ts';
+import { isLargeCommand } from '../consensus/large-commands.ts';
+import { LargeWrites } from './large-writes.ts';
 import { MemberCalls, type MemberCallsOptions } from './member-calls.ts';
 import { refuse } from './problem.ts';
 import { isExemptFromQuota, type StateQuota } from './state-quota.ts';
@@ -37,6 +39,8 @@ type Proposal = Extract<Call, { type: 'propose' }>;
  * call has no effect, now or later. If in doubt, return `unknown`.
  */
 export class LeaderCalls {
+  /** Shared with `CallRouter`, so that the leader recognizes a retry that arrives through another node. */
+  readonly largeWrites: LargeWrites;
   readonly #options: LeaderCallsOptions;
   readonly #members: MemberCalls;
   readonly #tickets = new UsedTickets();
@@ -45,6 +49,7 @@ export class LeaderCalls {
 
   constructor(options: LeaderCallsOptions) {
     this.#options = options;
+    this.largeWrites = new LargeWrites(options);
     this.#members = new MemberCalls(options);
   }
 
@@ -79,7 +84,11 @@ export class LeaderCalls {
     // A ticket lets the sender repeat a write safely. It is valid in one term only, and is carried out once.
     if (state.leader !== id || state.term !== ticket.term)
       return refuse({ type: 'forwardToLeader', leader: state.leader });
-    return this.#tickets.once(ticket, () => this.#propose(call).then(withoutMembership));
+    const propose = () => this.#propose(call).then(withoutMembership);
+    return this.#tickets.once(
+      ticket,
+      isLargeCommand(call.command) ? () => this.largeWrites.execute(call.command, propose) : propose,
+    );
   }
 
   /**
@@ -167,7 +176,7 @@ export class LeaderCalls {
   async #proposeOnlyIfRepeat(call: Proposal, error: CallError): Promise<CallOutcome> {
     const { node, now } = this.#options;
     const refusal: CallOutcome = { type: 'refused', error };
-    const key = keyOf(decodeCommand(call.command));
+    const key = idempotencyKeyOf(call.command);
     if (key === '') return refusal;
     if (node.hasRequest(key, now() ?? 0)) return this.#stampAndPropose(call);
     // The first request may be in the log and not applied yet.
@@ -188,11 +197,6 @@ const LEVEL_TOO_LOW =
 /** Nobody reads the membership in the answer to a write, and with many learners it would be most of that answer. */
 function withoutMembership(outcome: CallOutcome): CallOutcome {
   return outcome.type === 'done' ? { ...outcome, membership: EMPTY_MEMBERSHIP } : outcome;
-}
-
-/** The idempotency key, or '' if the command has none. */
-function keyOf(command: Command): string {
-  return command.type === 'write' ? command.idempotencyKey : '';
 }
 
 /** null if this release can't read the command. */

@@ -11,7 +11,14 @@ export interface NodeStore extends Pick<Store, 'initialState' | 'write' | 'compa
   readonly log: LogReader & Pick<LogStore, 'sync' | 'syncNow'>;
   readonly state: Pick<
     StateMachine,
-    'applied' | 'version' | 'membership' | 'featureLevel' | 'hasRequest' | 'applyUpToLarge' | 'applyLarge'
+    | 'applied'
+    | 'version'
+    | 'membership'
+    | 'featureLevel'
+    | 'hasRequest'
+    | 'findRepeat'
+    | 'applyUpToLarge'
+    | 'applyLarge'
   >;
 }
 

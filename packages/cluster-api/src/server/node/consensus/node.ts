@@ -1,8 +1,15 @@
-import { type AppliedBatch, FIRST_COMMANDS, type Version } from '@metad/kv-store';
+import {
+  type AppliedBatch,
+  decodeCommand,
+  FIRST_COMMANDS,
+  type Version,
+  type WriteResult,
+} from '@metad/kv-store';
 import type { BarrierOutcome } from '@metad/metad-api';
 import {
   FirstElection,
   type InstallSnapshot,
+  type LogId,
   type LogIndex,
   type Membership,
   type MembershipChange,
@@ -148,6 +155,22 @@ export class Node {
   /** Whether a write with this idempotency key was applied, so that a repeat at `now` would change nothing. */
   hasRequest(idempotencyKey: string, now: number): boolean {
     return this.#options.store.state.hasRequest(idempotencyKey, now);
+  }
+
+  /** Returns the result of such a repeat, as of the last applied entry. Null if the command's key was not applied. */
+  findRepeat(command: Uint8Array, now: number): { result: WriteResult; logId: LogId } | null {
+    const { state } = this.#options.store;
+    const write = decodeCommand(command);
+    const result = write.type === 'write' ? state.findRepeat(write, now) : null;
+    return result && { result, logId: state.applied };
+  }
+
+  /**
+   * While a large entry is being applied, calls wait for this node and not for a quorum. They don't expire, unless that
+   * entry waits for free space on the disk.
+   */
+  get defersTimeouts(): boolean {
+    return !this.isStopped && this.#driver.isApplyingLarge && this.#driver.lackOfSpace === null;
   }
 
   /** A batch that says "anything may have changed", so that every long poll and stream reads again. */
@@ -401,9 +424,7 @@ export class Node {
       this.#driver.retry();
       this.#raft.tick();
       if (this.#firstElection.isDue(this.#raft.place())) this.#raft.campaign();
-      // While a large entry is being applied, calls wait for this node and not for a quorum. They don't expire,
-      // unless that entry waits for free space on the disk.
-      if (!this.#driver.isApplyingLarge || this.#driver.lackOfSpace !== null) {
+      if (!this.defersTimeouts) {
         this.#proposals.expire(this.#tick);
         this.#barriers.tick(this.#tick);
       }

@@ -57,8 +57,6 @@ export class Proposals {
       if (replaced) {
         // The entry is overwritten in this log, but another node may still have it and commit it.
         replaced.resolve(unknown('this node lost the leadership before a quorum confirmed the entry'));
-        // Inserted again, so that the map stays ordered by deadline.
-        this.#entries.delete(options.logId.index);
       }
       this.#entries.set(options.logId.index, pending);
     });
@@ -132,7 +130,7 @@ export class Proposals {
   expire(tick: number): void {
     this.#forwarded.expire(tick);
     for (const [index, pending] of this.#entries) {
-      if (pending.deadlineTick > tick) break; // the map is ordered by deadline
+      if (pending.deadlineTick > tick) continue;
       this.#entries.delete(index);
       pending.resolve(unknown(TOO_LATE));
     }

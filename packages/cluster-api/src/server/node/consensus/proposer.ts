@@ -2,6 +2,7 @@ import { TAGS_LEVEL, withTag } from '@metad/kv-store/internal';
 import type { MembershipChange, MembershipResult, ProposeResult, Raft, Term } from '@metad/raft-core';
 import type { CallOutcome, Ticket } from '../../peers/wire/call.ts';
 import type { ForwardedWrite } from './forwarded-writes.ts';
+import { isLargeCommand, LARGE_TIMEOUT_FACTOR } from './large-commands.ts';
 import type { NodeOptions } from './node-options.ts';
 import { type Proposals, refusalOf } from './proposals.ts';
 import type { TurnLoop } from './turn-loop.ts';
@@ -38,7 +39,8 @@ export class Proposer {
       if (result.type === 'appended') metrics.writeTrace.proposed(command, result.logId);
       return result;
     };
-    const outcome = this.#append(append, 'entry', patienceTicks);
+    const ticks = isLargeCommand(command) ? patienceTicks * LARGE_TIMEOUT_FACTOR : patienceTicks;
+    const outcome = this.#append(append, 'entry', ticks);
     void outcome.then(({ type }) => {
       if (type === 'done') metrics.commitSeconds.observe((runtime.now() - started) / 1000);
     });

@@ -74,6 +74,7 @@ function router(
       announce = (leader) => listener({ ...node.state, term: 2, leader }, node.state);
     },
     watchForwarded: () => null,
+    defersTimeouts: false,
     until: () => {
       now += 1;
       return Promise.resolve(false);
@@ -86,7 +87,7 @@ function router(
   return new CallRouter({
     runtime: SYSTEM_RUNTIME,
     node,
-    leaderCalls: { execute: () => answer(nodeId(1)) },
+    leaderCalls: { largeWrites: { execute: (_, send) => send() }, execute: () => answer(nodeId(1)) },
     transport: { call: (to) => answer(to) },
     metrics: new ConsensusMetrics('test'),
     tickMs: 1,
@@ -202,10 +203,14 @@ test('calls are counted when they end, and a failed call is not open any more', 
       },
       onState: () => undefined,
       watchForwarded: () => null,
+      defersTimeouts: false,
       until: () => Promise.resolve(false),
       appliedHere: () => Promise.resolve(true),
     },
-    leaderCalls: { execute: () => outcomes.shift() ?? Promise.resolve(unknown) },
+    leaderCalls: {
+      largeWrites: { execute: (_, send) => send() },
+      execute: () => outcomes.shift() ?? Promise.resolve(unknown),
+    },
     transport: { call: () => Promise.resolve(unknown) },
     metrics,
     tickMs: 1,

@@ -6,8 +6,10 @@ import { Random } from '@metad/raft-core/simulation';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { isLong, seeds } from '../../../../../../test/effort.ts';
 import { CallRouter } from '../../../../src/server/node/calls/call-router.ts';
+import { MAX_WAITING } from '../../../../src/server/node/calls/large-writes.ts';
 import { LeaderCalls } from '../../../../src/server/node/calls/leader-calls.ts';
 import { StateQuota } from '../../../../src/server/node/calls/state-quota.ts';
+import { LARGE_COMMAND_BYTES } from '../../../../src/server/node/consensus/large-commands.ts';
 import { ConsensusMetrics } from '../../../../src/server/node/metrics/consensus-metrics.ts';
 import type { Call, CallOutcome } from '../../../../src/server/peers/wire/call.ts';
 import { SYSTEM_RUNTIME } from '../../../../src/server/process/runtime.ts';
@@ -40,7 +42,7 @@ function callsOf({ node, store }: Member): LeaderCalls {
     node,
     transport: { identify: () => Promise.resolve({ type: 'failed', reason: 'not used' }) },
     clusterId: () => 'test',
-    maxEntryBytes: 1000,
+    maxEntryBytes: 2 ** 20,
     quota: new StateQuota({ runtime: SYSTEM_RUNTIME, maxBytes: 2 ** 30, usedBytes: () => usedBytes }),
     maxUndoBytes: 1000,
     votersShortOfSpace: () => [],
@@ -261,5 +263,138 @@ describe('the outcome of a forwarded write is unknown, and it is not sent to the
     await cluster.stop(follower.id);
     expect(await outcome).toMatchObject({ type: 'unknown' });
     expect(sentTo).toEqual([leader.id]);
+  });
+});
+
+describe('retries of a large write', () => {
+  function large(letter = 'x', idempotencyKey = 'key'): Call {
+    const write = writeOf(
+      [{ type: 'merge', tree: 'data', leaves: [['/a', letter.repeat(LARGE_COMMAND_BYTES)]] }],
+      {
+        idempotencyKey,
+        preconditions: [{ type: 'absent', tree: 'data', path: '/a' }],
+      },
+    );
+    return { type: 'propose', command: encodeCommand(write) };
+  }
+
+  /** Lets heartbeats reach the members, but no entries. Returns a function that ends the fault. */
+  function holdEntries(...members: Member[]): () => void {
+    const spies = members.map(({ node }) => {
+      const receive = node.receive.bind(node);
+      return vi
+        .spyOn(node, 'receive')
+        .mockImplementation((messages) =>
+          receive(messages.filter((one) => !('entries' in one && one.entries.length > 0))),
+        );
+    });
+    return () => {
+      for (const spy of spies) spy.mockRestore();
+    };
+  }
+
+  async function retry(router: CallRouter, call: () => Call = large) {
+    for (;;) {
+      const outcome = await router.execute(call());
+      if (outcome.type !== 'unknown') return resultOf(outcome);
+    }
+  }
+
+  const TIMEOUT_MS = 300;
+  const UNKNOWN = { type: 'unknown' };
+  const countingLink = () => vi.fn<Link>((deliver) => deliver());
+  const formImpatient = () => form(TAGS_LEVEL, { patienceTicks: 40 });
+
+  test.each([
+    [['leader', 'leader', 'leader', 'leader'], 0],
+    [['follower', 'follower', 'follower', 'follower'], 1],
+    [['follower', 'leader', 'other', 'follower', 'other'], 2],
+  ] as const)('at %j append one entry, and forward %i copies', async (names, copies) => {
+    const members = await formImpatient();
+    const link = countingLink();
+    const routers = names.map((name) => routerOf(members[name], link, TIMEOUT_MS));
+    const release = holdEntries(members.follower, members.other);
+    for (const router of routers) expect(await router.execute(large())).toMatchObject(UNKNOWN);
+    release();
+    for (const router of routers) {
+      expect(await retry(router)).toBe('repeated');
+      expect(await retry(router, () => large('y'))).toBe('keyReused');
+    }
+    expect(link).toHaveBeenCalledTimes(copies);
+    expect(await writesInLog(members.leader)).toBe(1);
+  });
+
+  test('are not forwarded while the committed entry is still on its way to this node', async () => {
+    const { follower } = await formImpatient();
+    const link = countingLink();
+    const router = routerOf(follower, link, TIMEOUT_MS);
+    const release = holdEntries(follower);
+    for (let i = 0; i < 5; i += 1) expect(await router.execute(large())).toMatchObject(UNKNOWN);
+    release();
+    expect(await retry(router)).toBe('repeated');
+    expect(link).toHaveBeenCalledOnce();
+  });
+
+  test.each([
+    ['the same body get the failed precondition of the first attempt, once', 'x', 'preconditionFailed'],
+    ['another body do not get the failed precondition of the first attempt', 'y', 'applied'],
+  ])('with %s', async (_, letter, result) => {
+    const { leader, follower, other } = await form();
+    const patient = routerOf(leader, countingLink());
+    await patient.execute(create('/a'));
+    const release = holdEntries(follower, other);
+    expect(await routerOf(leader, countingLink(), TIMEOUT_MS).execute(large())).toMatchObject(UNKNOWN);
+    release();
+    await leader.node.propose(encodeCommand(writeOf([{ type: 'delete', tree: 'data', paths: ['/a'] }])));
+    expect(resultOf(await patient.execute(large(letter)))).toBe(result);
+    expect(resultOf(await patient.execute(large(letter)))).toBe(
+      result === 'applied' ? 'repeated' : 'applied',
+    );
+  });
+
+  test('are sent if the link has lost the first attempt', async () => {
+    const { follower } = await form();
+    const lost = Promise.withResolvers<CallOutcome>();
+    const link = vi.fn<Link>(() => lost.promise);
+    expect(await routerOf(follower, link, TIMEOUT_MS).execute(large())).toMatchObject(UNKNOWN);
+    const outcome = routerOf(follower, countingLink()).execute(large());
+    lost.resolve(BROKEN);
+    expect(resultOf(await outcome)).toBe('applied');
+    expect(link).toHaveBeenCalledOnce();
+  });
+
+  test('are sent if a change of the leader has lost the first attempt', async () => {
+    const { leader, follower, other } = await form();
+    expect(await routerOf(follower, () => NEVER, TIMEOUT_MS).execute(large())).toMatchObject(UNKNOWN);
+    const outcome = routerOf(follower, countingLink()).execute(large());
+    await leader.node.transferLeadership(other.id);
+    expect(resultOf(await outcome)).toBe('applied');
+  });
+
+  test('are refused if too many wait at once', async () => {
+    const router = routerOf((await form()).leader, countingLink());
+    const outcomes = await Promise.all(
+      Array.from({ length: MAX_WAITING + 1 }, () => router.execute(large())),
+    );
+    expect(outcomes.map(resultOf)).toEqual([
+      'applied',
+      ...Array(MAX_WAITING - 1).fill('repeated'),
+      { type: 'refused', error: { type: 'overloaded' } },
+    ]);
+  });
+
+  test('are separate writes if they have no key', async () => {
+    const router = routerOf((await form()).follower, countingLink());
+    const outcomes = await Promise.all([router.execute(large('x', '')), router.execute(large('x', ''))]);
+    expect(outcomes.map(resultOf)).toEqual(['applied', 'preconditionFailed']);
+  });
+
+  test('do not delay the timeout of a small write', async () => {
+    const { leader, follower, other } = await formImpatient();
+    const router = routerOf(leader, countingLink(), TIMEOUT_MS);
+    holdEntries(follower, other);
+    await router.execute(large());
+    expect(await router.execute(create('/b'))).toMatchObject(UNKNOWN);
+    expect(leader.node.inFlight).toBe(1);
   });
 });
