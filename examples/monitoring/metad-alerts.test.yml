@@ -563,3 +563,34 @@ tests:
         eval_time: 20m
         exp_samples:
           - { labels: '{instance="a"}', value: 1 }
+
+  - name: a node that stays slow is reported with the cause
+    interval: 1m
+    input_series:
+      - { series: 'metad_slow{job="metad", instance="a", cause="network"}', values: "1x20" }
+      - { series: 'metad_slow{job="metad", instance="a", cause="disk"}', values: "0x20" }
+      - { series: 'metad_slow{job="metad", instance="briefly", cause="disk"}', values: "0x18 1 1" }
+    promql_expr_test:
+      - expr: count by (instance, cause) (ALERTS{alertname="MetadNodeSlow", alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{instance="a", cause="network"}', value: 1 }
+
+  - name: a slow disk raises one alert, even without a faster voter
+    interval: 1m
+    input_series:
+      - { series: 'metad_slow{job="metad", instance="reported", cause="disk"}', values: "1x20" }
+      - { series: 'metad_log_sync_seconds_bucket{job="metad", instance="slow", le="0.5"}', values: "0+0x20" }
+      - { series: 'metad_log_sync_seconds_bucket{job="metad", instance="slow", le="1"}', values: "0+10x20" }
+      - { series: 'metad_log_sync_seconds_bucket{job="metad", instance="slow", le="+Inf"}', values: "0+10x20" }
+      - { series: 'metad_log_sync_seconds_bucket{job="metad", instance="reported", le="0.5"}', values: "0+0x20" }
+      - { series: 'metad_log_sync_seconds_bucket{job="metad", instance="reported", le="1"}', values: "0+10x20" }
+      - { series: 'metad_log_sync_seconds_bucket{job="metad", instance="reported", le="+Inf"}', values: "0+10x20" }
+      - { series: 'metad_log_sync_seconds_bucket{job="metad", instance="stalls", le="0.5"}', values: "0+9x20" }
+      - { series: 'metad_log_sync_seconds_bucket{job="metad", instance="stalls", le="1"}', values: "0+10x20" }
+      - { series: 'metad_log_sync_seconds_bucket{job="metad", instance="stalls", le="+Inf"}', values: "0+10x20" }
+    promql_expr_test:
+      - expr: count by (instance) (ALERTS{alertname="MetadDiskSlow", alertstate="firing"})
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{instance="slow"}', value: 1 }

@@ -289,14 +289,35 @@ groups:
           action: Raise the limit of open files (LimitNOFILE), or add a node that serves reads.
           page: docs/operations/limits.md#clients
 
+      - alert: MetadNodeSlow
+        expr: metad_slow == 1
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has a slow {{ $labels.cause }}, so its clients wait longer"
+          action: Run metadctl check health, which shows the delay and what to check on that machine.
+          page: docs/operations/incidents.md#a-slow-node
+
+      - alert: MetadDiskSlow
+        # MetadNodeSlow compares nodes, so it misses a single node, and disks that are all slow.
+        expr: >-
+          histogram_quantile(0.5, rate(metad_log_sync_seconds_bucket[5m])) >= 0.5
+          unless on (job, instance) metad_slow{cause="disk"} == 1
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "A typical fsync on {{ $labels.instance }} takes {{ $value | humanizeDuration }}, which delays writes"
+          action: Check the disk for errors, throttling and I/O of other programs. If all nodes are affected, check their shared storage.
+          page: docs/operations/incidents.md#a-slow-node
+
       - alert: MetadWritesSlow
         expr: histogram_quantile(0.99, sum by (job, le) (rate(metad_commit_seconds_bucket[5m]))) > 0.5
         for: 10m
         labels: { severity: warning }
         annotations:
           summary: "Every hundredth write to {{ $labels.job }} takes longer than {{ $value | humanizeDuration }}"
-          action: Look for a slow disk or a slow network. The dashboard shows the time of each node's disk.
-          page: docs/operations/limits.md#slow-and-failing-disks
+          action: Run metadctl check health to find a slow node. The dashboard shows the delays of each node.
+          page: docs/operations/incidents.md#a-slow-node
 
       - alert: MetadLogLinesDropped
         expr: increase(metad_log_lines_dropped_total[15m]) > 0

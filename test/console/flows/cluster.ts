@@ -1,4 +1,4 @@
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { waitUntil } from '../../harness/wait-until.ts';
 import type { Stage } from '../stage.ts';
 
@@ -30,6 +30,24 @@ export function clusterFlows(stage: Stage): void {
       'Waits · node 1 1',
     ]);
     await stream.body?.cancel();
+  });
+
+  test('shows which node is slow, and why', async () => {
+    const { tab } = stage;
+    onTestFinished(() => tab.page.unrouteAll({ behavior: 'ignoreErrors' }));
+    await tab.page.route(/\/v1\/cluster/, async (route) => {
+      const response = await route.fetch();
+      const slow = { cause: 'disk', delay_ms: 800, fastest_ms: 2 };
+      const json = JSON.parse(await response.text(), (_, value) =>
+        value?.id === 2 && 'slow' in value ? { ...value, slow } : value,
+      );
+      await route.fulfill({ response, json });
+    });
+    await tab.go('#/cluster');
+    await tab.sees('slow disk (800 ms)');
+    await tab.sees('node 2 has a slow disk: an fsync takes 800 ms');
+    await tab.page.getByRole('img', { name: /node 2: slow disk/ }).waitFor();
+    await tab.expectAccessible();
   });
 
   test('has room in the side bar for the version after a restore', async () => {

@@ -9,6 +9,7 @@ import {
   type MemberCheck,
   STUCK,
 } from './member-checks.ts';
+import { slownessOf } from './slow-nodes.ts';
 import { formatSpan, printable } from './text.ts';
 
 // The health of invited learners: read replicas that have joined by an invitation. A cluster may have hundreds, and
@@ -81,6 +82,11 @@ const LEARNER_CHECKS: readonly LearnerCheck[] = [
     remedy: 'check the program that reads their logs, such as journald',
   },
   EXPIRING,
+  {
+    name: 'slow',
+    has: (learner) => slownessOf(learner) !== null,
+    remedy: 'find the cause in metadctl status. See "A slow node" in docs/operations/incidents.md',
+  },
 ];
 
 /** Returns the first check that finds a problem in this learner. */

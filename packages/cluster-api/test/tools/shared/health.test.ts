@@ -1,5 +1,6 @@
 import type { ClusterStatus, ComparedNode, Comparison, Silence } from '@metad/metad-api/client';
 import { expect, test } from 'vitest';
+import { isHealthy } from '../../../src/tools/metadctl/maintenance/known-cluster.ts';
 import { viewOf } from '../../../src/tools/shared/cluster-view.ts';
 import { testCluster, warningsOf } from '../../../src/tools/shared/health.ts';
 
@@ -555,3 +556,51 @@ test.for<[string, Situation, Said]>([
     { leader: /node 1 leads, but .*no cluster token => set cluster_token_file/ },
   ],
 ])('%s', ([, situation, expected]) => expectSaid(situation, expected));
+
+const slow = (cause: string) => ({ slow: { cause, delay_ms: 800, fastest_ms: 2 } }) as Report;
+const fsync = (disk: number): Report => ({ slow: null, delays_ms: { disk, network: 0, process: 0 } });
+
+test.each<[string, Situation, RegExp]>([
+  [
+    'a leader',
+    reporting(1, slow('disk')),
+    /^node 1 has a slow disk: an fsync takes 800 ms, compared with 2 ms .* on all nodes => run metadctl transfer-leader/,
+  ],
+  [
+    'a follower',
+    reporting(2, slow('network')),
+    /^node 2 has a slow network: .* the quorum needs this node => check the network of node 2/,
+  ],
+  [
+    'a learner',
+    reporting(4, slow('process')),
+    /^node 4 has a slow process: .* wait longer => check the machine of node 4 for CPU/,
+  ],
+  [
+    'a leader without a faster voter',
+    reporting(1, fsync(500)),
+    /takes 500 ms\. Because .* => check the disk of node 1/,
+  ],
+])('slowness of %s is only a warning', (_, situation, text) =>
+  expectSaid(situation, { 'warning slow': text }),
+);
+
+test.each<[string, Situation]>([
+  ['an fsync below the limit', { all: fsync(499) }],
+  ['a learner that is no slower than the voters', reporting(4, fsync(500))],
+  ['a disk that hangs', reporting(2, { ...slow('disk'), ...HANGS })],
+  ['nodes that report no delays', { all: { release: '0.8.0' } }],
+  ['delays that are relayed as null', { all: { slow: null, delays_ms: null } }],
+  ['an unknown cause', reporting(2, slow('memory'))],
+])('there is no warning of slowness for %s', (_, situation) => {
+  expect(said(situation)).not.toHaveProperty('warning slow');
+});
+
+test('the metadctl cluster commands do not wait for slow nodes to recover', () => {
+  const situation = { all: { ...fsync(800), ...slow('disk') } };
+  const view = viewOf(
+    statusOf(1, situation),
+    IDS.slice(1).map((id) => statusOf(id, situation)),
+  );
+  expect(IDS.filter((id) => isHealthy(view, id))).toEqual(IDS);
+});

@@ -20,6 +20,7 @@ import {
   summarizeInvited,
 } from '../../shared/invited-learner-checks.ts';
 import { backupPlacesOf, lastBackupOf } from '../../shared/last-backup.ts';
+import { slowNoteOf } from '../../shared/slow-nodes.ts';
 import { formatBytes, formatSpan, printable } from '../../shared/text.ts';
 import { Badge, Card, Facts, PageHead, Table } from '../parts/layout.tsx';
 import { Empty, Loaded } from '../parts/notice.tsx';
@@ -237,12 +238,19 @@ function comparisonTile(view: ClusterView): string[] {
 function MemberRow({ member, view }: { readonly member: Member; readonly view: ClusterView }) {
   const { id, role, address, status, lag } = member;
   const links = Object.values(status?.links ?? {});
+  const slowNote = slowNoteOf(member);
   const missingStatus = isInvited(member) ? describeMissingStatus(member, view) : null;
   return (
     <tr>
       <th scope="row">{id}</th>
       <td>
         <Badge tone={toneOf(member, view)}>{role}</Badge>
+        {slowNote !== null && (
+          <>
+            {' '}
+            <Badge tone="warn">{slowNote}</Badge>
+          </>
+        )}
         {member.damage !== null && (
           <>
             {' '}

@@ -1,6 +1,7 @@
 import { type ClusterView, hasCaughtUp, isInvited, isStuck, type Member } from '../../shared/cluster-view.ts';
 import { isUnwell } from '../../shared/invited-learner-checks.ts';
 import { isServing } from '../../shared/member-checks.ts';
+import { slownessOf } from '../../shared/slow-nodes.ts';
 import { formatBytes } from '../../shared/text.ts';
 import type { Tone } from '../parts/layout.tsx';
 
@@ -30,6 +31,7 @@ export function toneOf(member: Member, view: ClusterView): Tone {
     member.isStale ||
     status.sync_fault ||
     status.disk_short ||
+    slownessOf(member) !== null ||
     role === 'candidate' ||
     (lag !== null && !hasCaughtUp(member))
   )
@@ -118,11 +120,13 @@ function linkClass(a: Member, b: Member): string {
 }
 
 /**
- * Returns the note for a member that is absent or does not answer, or else null. `noLink` gets no note: it only means
- * that the console's node has no link with this invited learner, and so could not ask it.
+ * Returns the note for a member that is absent, is slow or does not answer, or else null. `noLink` gets no note: it only
+ * means that the console's node has no link with this invited learner, and so could not ask it.
  */
 function noteOf(member: Member): string | null {
   if (isInvited(member) && member.isAbsent) return 'absent';
+  const slow = slownessOf(member);
+  if (slow !== null) return `slow ${slow.cause}`;
   return member.noAnswer === null || member.noAnswer.cause === 'noLink' ? null : 'no answer';
 }
 

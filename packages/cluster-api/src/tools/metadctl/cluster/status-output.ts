@@ -3,6 +3,7 @@ import {
   describeTolerance,
   isInvited,
   isStuck,
+  listNodes,
   type Member,
 } from '../../shared/cluster-view.ts';
 import { ageOf, COMPARISON_LEVEL, lastComparisonOf, summarizeComparison } from '../../shared/comparisons.ts';
@@ -14,6 +15,7 @@ import {
 } from '../../shared/invited-learner-checks.ts';
 import { backupPlacesOf, describeBackup, describePlace, lastBackupOf } from '../../shared/last-backup.ts';
 import { isServing } from '../../shared/member-checks.ts';
+import { slowNoteOf, slownessOf } from '../../shared/slow-nodes.ts';
 import { formatBytes, printable } from '../../shared/text.ts';
 import { formatDocument, formatTable, type OutputForm } from '../framework/output.ts';
 
@@ -65,10 +67,14 @@ function tableOf(
   const shown = showsAll ? invited : chooseRows(view, (one) => isUnwell(one, view) || isErasing(one));
   const rows = [...members, ...shown].map((member) => rowOf(member, view, lastEraseVersion));
   const omittedCount = invited.length - shown.length;
+  const slow = members.filter((member) => slownessOf(member) !== null);
   const backup = lastBackupOf(view);
   return [
     formatTable([HEADINGS, ...rows]).replace(/ +$/gm, ''),
     ...(omittedCount > 0 ? [`${summarizeInvited(view)}; --all shows the ${omittedCount} without a row`] : []),
+    ...(slow.length > 0
+      ? [`requests that depend on ${listNodes(slow)} are delayed; metadctl check health shows what to do`]
+      : []),
     ...(isChanging ? ['a change of the voters is in progress'] : []),
     ...(view.asked.feature_level < COMPARISON_LEVEL ? [] : [`last comparison: ${describeComparison(view)}`]),
     ...(backup === null ? [] : [`last backup: ${describeBackup(backup)}`]),
@@ -95,6 +101,8 @@ function documentOf(member: Member, lastEraseVersion: number) {
     applied: status?.last_applied?.index ?? null,
     lag,
     stale: status && isStale,
+    slow: slownessOf(member),
+    delays_ms: status?.delays_ms ?? null,
     damage: member.damage,
     last_repair: status?.last_repair ?? null,
     feature_level: status?.feature_level ?? null,
@@ -137,6 +145,7 @@ function rowOf(member: Member, view: ClusterView, lastEraseVersion: number): str
       '-',
       absence ?? '',
     ];
+  const slowNote = slowNoteOf(member);
   const { version, last_applied, feature_level: level, max_feature_level: max } = status;
   return [
     ...start,
@@ -152,6 +161,7 @@ function rowOf(member: Member, view: ClusterView, lastEraseVersion: number): str
       ...(status.dropped_log_lines ? [`${status.dropped_log_lines} log lines dropped`] : []),
       ...(isStale && isServing(member) && !isStuck({ status }) ? ['stale'] : []),
       ...(status.sync_fault ? [printable(status.sync_fault)] : []),
+      ...(slowNote === null ? [] : [slowNote]),
       ...(status.disk_short ? ['disk nearly full'] : []),
       ...((status.cleared_version ?? 0) < lastEraseVersion
         ? [`erase not finished${status.rewrite ? `: ${printable(status.rewrite)}` : ''}`]

@@ -1,9 +1,11 @@
 import type { Command } from 'commander';
 import { SETTINGS } from '../../../server/for-tools.ts';
+import { slowNoteOf } from '../../shared/slow-nodes.ts';
 import { CommandError } from '../framework/command-error.ts';
 import { flagParser } from '../framework/flag-parser.ts';
 import { manageCommand, type ProgramOptions, withClient } from '../framework/manage-command.ts';
 import { waitUntil } from '../framework/progress.ts';
+import { readCluster } from './read-cluster.ts';
 
 /** Longer than an election. */
 const PATIENCE_MS = 30_000;
@@ -13,11 +15,11 @@ export function transferLeaderCommand(options: ProgramOptions): Command {
   return manageCommand('transfer-leader', 'Make another voter the leader.')
     .argument(
       '[id]',
-      'The next leader. Default: the voter with the most complete log',
+      'The next leader. Default: the voter with the most complete log, preferably not a slow one',
       flagParser(SETTINGS.shape.id),
     )
     .action((id: number | undefined, _: unknown, command: Command) =>
-      withClient(command, options, async ({ client, signal, print }) => {
+      withClient(command, options, async ({ client, signal, print, warn }) => {
         const { current_leader: last } = await client.cluster.status({ signal });
         await client.cluster.transferLeader(id ?? null, { signal }).catch((error: unknown) => {
           // The wait below shows whether it has happened.
@@ -34,6 +36,14 @@ export function transferLeaderCommand(options: ProgramOptions): Command {
           },
         );
         print(`node ${next} leads`);
+        // The transfer has succeeded, so a failure to read the members must not fail the command.
+        const view = await readCluster(client.cluster, { signal }).catch(() => null);
+        const leader = view?.members.find((member) => member.id === next);
+        const slowNote = leader?.status?.slow && slowNoteOf(leader);
+        if (slowNote)
+          warn(
+            `node ${next} has a ${slowNote}, so it will transfer the leadership to a faster voter, unless avoid_slow_leader is false`,
+          );
       }),
     );
 }
