@@ -35,7 +35,7 @@ export function clusterFlows(stage: Stage): void {
   test('shows which node is slow, and why', async () => {
     const { tab } = stage;
     onTestFinished(() => tab.page.unrouteAll({ behavior: 'ignoreErrors' }));
-    await tab.page.route(/\/v1\/cluster/, async (route) => {
+    await tab.page.route(/\/v1\/cluster\/members/, async (route) => {
       const response = await route.fetch();
       const slow = { cause: 'disk', delay_ms: 800, fastest_ms: 2 };
       const json = JSON.parse(await response.text(), (_, value) =>

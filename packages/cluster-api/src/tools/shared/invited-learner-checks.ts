@@ -81,12 +81,12 @@ const LEARNER_CHECKS: readonly LearnerCheck[] = [
     has: ({ status }) => Boolean(status?.dropped_log_lines),
     remedy: 'check the program that reads their logs, such as journald',
   },
-  EXPIRING,
   {
     name: 'slow',
     has: (learner) => slownessOf(learner) !== null,
     remedy: 'find the cause in metadctl status. See "A slow node" in docs/operations/incidents.md',
   },
+  EXPIRING,
 ];
 
 /** Returns the first check that finds a problem in this learner. */

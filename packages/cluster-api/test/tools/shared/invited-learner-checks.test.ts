@@ -120,6 +120,7 @@ test.each<[string, Situation, isAwaited: boolean]>([
   ['far behind', { matched: 1, asked: 4 }, true],
   ['on another release than the voters', { report: { release: '9.9.9' } }, false],
   ['with files that would fail at the next start', { report: { config_invalid: true } }, false],
+  ['slow', { report: { slow: { cause: 'disk', delay_ms: 800, fastest_ms: 2 } } }, false],
   ['with a wrong clock', { report: { clock_skew_ms: -60_000 } }, false],
   ['with dropped log lines', { report: { dropped_log_lines: 3 } }, false],
 ])('a learner that is %s is one warning: %j', (name, situation, awaited) => {
