@@ -227,6 +227,45 @@ components:
             - string
             - "null"
           description: Why the node can't sync its log
+        delays_ms:
+          type: object
+          properties:
+            disk:
+              type: integer
+              minimum: 0
+            network:
+              type: integer
+              minimum: 0
+            process:
+              type: integer
+              minimum: 0
+          required:
+            - disk
+            - network
+            - process
+          description: The node's recent fsync time, its round trip to a quorum, and the pauses of its process
+        slow:
+          type:
+            - object
+            - "null"
+          properties:
+            cause:
+              type: string
+              enum:
+                - disk
+                - network
+                - process
+            delay_ms:
+              type: integer
+              minimum: 0
+            fastest_ms:
+              type: integer
+              minimum: 0
+          required:
+            - cause
+            - delay_ms
+            - fastest_ms
+          description: "If the node is slow: its main delay, and the same delay on the fastest other voter"
         clock_skew_ms:
           type:
             - number
@@ -701,6 +740,8 @@ components:
         - max_state_bytes
         - stale
         - sync_fault
+        - delays_ms
+        - slow
         - clock_skew_ms
         - stuck_threads
         - dropped_log_lines

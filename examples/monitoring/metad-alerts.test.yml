@@ -582,13 +582,31 @@ tests:
       - { series: 'metad_slow{job="metad", instance="reported", cause="disk"}', values: "1x20" }
       - { series: 'metad_log_sync_seconds_bucket{job="metad", instance="slow", le="0.5"}', values: "0+0x20" }
       - { series: 'metad_log_sync_seconds_bucket{job="metad", instance="slow", le="1"}', values: "0+10x20" }
-      - { series: 'metad_log_sync_seconds_bucket{job="metad", instance="slow", le="+Inf"}', values: "0+10x20" }
-      - { series: 'metad_log_sync_seconds_bucket{job="metad", instance="reported", le="0.5"}', values: "0+0x20" }
-      - { series: 'metad_log_sync_seconds_bucket{job="metad", instance="reported", le="1"}', values: "0+10x20" }
-      - { series: 'metad_log_sync_seconds_bucket{job="metad", instance="reported", le="+Inf"}', values: "0+10x20" }
-      - { series: 'metad_log_sync_seconds_bucket{job="metad", instance="stalls", le="0.5"}', values: "0+9x20" }
+      - {
+          series: 'metad_log_sync_seconds_bucket{job="metad", instance="slow", le="+Inf"}',
+          values: "0+10x20",
+        }
+      - {
+          series: 'metad_log_sync_seconds_bucket{job="metad", instance="reported", le="0.5"}',
+          values: "0+0x20",
+        }
+      - {
+          series: 'metad_log_sync_seconds_bucket{job="metad", instance="reported", le="1"}',
+          values: "0+10x20",
+        }
+      - {
+          series: 'metad_log_sync_seconds_bucket{job="metad", instance="reported", le="+Inf"}',
+          values: "0+10x20",
+        }
+      - {
+          series: 'metad_log_sync_seconds_bucket{job="metad", instance="stalls", le="0.5"}',
+          values: "0+9x20",
+        }
       - { series: 'metad_log_sync_seconds_bucket{job="metad", instance="stalls", le="1"}', values: "0+10x20" }
-      - { series: 'metad_log_sync_seconds_bucket{job="metad", instance="stalls", le="+Inf"}', values: "0+10x20" }
+      - {
+          series: 'metad_log_sync_seconds_bucket{job="metad", instance="stalls", le="+Inf"}',
+          values: "0+10x20",
+        }
     promql_expr_test:
       - expr: count by (instance) (ALERTS{alertname="MetadDiskSlow", alertstate="firing"})
         eval_time: 20m

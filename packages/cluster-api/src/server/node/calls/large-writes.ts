@@ -56,7 +56,7 @@ export class LargeWrites {
   ): Promise<CallOutcome> {
     const { runtime } = this.#options;
     const inTime = <T>(work: Promise<T>) =>
-      timeout ? Promise.race([work, timeout.then(() => TIMED_OUT)]) : work;
+      timeout === undefined ? work : Promise.race([work, timeout.then(() => TIMED_OUT)]);
     const key = idempotencyKeyOf(command);
     if (key === '') return inTime(send());
     for (const [other, { expiresAt }] of this.#attempts)

@@ -1,4 +1,5 @@
 import type { Command } from 'commander';
+import { reasonOf } from '../../../common/process/reason.ts';
 import { SETTINGS } from '../../../server/for-tools.ts';
 import { slowNoteOf } from '../../shared/slow-nodes.ts';
 import { CommandError } from '../framework/command-error.ts';
@@ -37,7 +38,10 @@ export function transferLeaderCommand(options: ProgramOptions): Command {
         );
         print(`node ${next} leads`);
         // The transfer has succeeded, so a failure to read the members must not fail the command.
-        const view = await readCluster(client.cluster, { signal }).catch(() => null);
+        const view = await readCluster(client.cluster, { signal }).catch((error: unknown) => {
+          warn(`could not check whether node ${next} is slow: ${reasonOf(error)}`);
+          return null;
+        });
         const leader = view?.members.find((member) => member.id === next);
         const slowNote = leader?.status?.slow && slowNoteOf(leader);
         if (slowNote)
