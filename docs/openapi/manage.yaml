@@ -20828,6 +20828,15 @@ paths:
           schema:
             type: string
             default: application/json
+        - schema:
+            type: integer
+            minimum: 1
+            maximum: 60000
+            description: Also respond with 503 while the read barriers of the node take longer than this
+          required: false
+          description: Also respond with 503 while the read barriers of the node take longer than this
+          name: max_delay_ms
+          in: query
       responses:
         "200":
           description: The node is current
@@ -20852,7 +20861,7 @@ paths:
                 required:
                   - status
         "503":
-          description: The node is stale or stopping, with the reasons
+          description: The node is stale, stopping or slower than `max_delay_ms`, with the reasons
           headers:
             X-Metad-RequestID:
               description: Names the request in the audit, error and debug log

@@ -171,6 +171,11 @@ export class GuestFleet implements Disposable {
     return this.#ask({ do: 'spread' });
   }
 
+  /** Returns the metrics of the first gateway. */
+  async metrics(): Promise<string> {
+    return (await this.#ask<{ text: string }>({ do: 'metrics' })).text;
+  }
+
   /** Gives each gateway so many VMs to report. */
   runVms(count: number): Promise<FleetReport> {
     return this.#ask({ do: 'runVms', count });

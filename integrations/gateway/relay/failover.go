@@ -43,6 +43,11 @@ func (p *Port) forward(ctx context.Context, r *request) (*response, error) {
 		tried = append(tried, n)
 		began := time.Now()
 		resp, err := p.tryNode(ctx, n, state, try)
+		if errors.Is(err, errSlow) {
+			// The slow node has not failed, so it remains the last resort.
+			tried = tried[:0]
+			continue
+		}
 		if err != nil {
 			// Time has passed, so allow another try at the nodes that failed earlier and are usable now.
 			if errors.Is(err, errEvicted) || r.isLongLived && try.deadline.IsZero() && time.Since(began) > p.relay.limits.probeTimeout {
@@ -144,16 +149,16 @@ func hashOf(text string) uint64 {
 	return binary.BigEndian.Uint64(sum[:])
 }
 
-// healthiest returns the best node that is not in `except` and not unused, or nil. With equal health, a preferred node wins,
-// or the newest of the stale ones, and then the lower rank.
+// healthiest returns the best node that is not in `except` and not unused, or nil. With equal health, a node that is not slow wins,
+// then a preferred node or the newest of the stale ones, and then the lower rank.
 func (r *Relay) healthiest(rank ranking, except []*node) (best *node, bestState *nodeState) {
 	for _, n := range r.nodes() {
 		state := n.state.Load()
 		if state.health == unused || slices.Contains(except, n) {
 			continue
 		}
-		if best == nil || cmp.Or(cmp.Compare(state.health, bestState.health), compareBools(state.isPreferred, bestState.isPreferred),
-			compareStale(state, bestState), cmp.Compare(rank(best), rank(n))) > 0 {
+		if best == nil || cmp.Or(cmp.Compare(state.health, bestState.health), compareBools(bestState.isSlow, state.isSlow),
+			compareBools(state.isPreferred, bestState.isPreferred), compareStale(state, bestState), cmp.Compare(rank(best), rank(n))) > 0 {
 			best, bestState = n, state
 		}
 	}
@@ -168,9 +173,10 @@ func compareStale(a, b *nodeState) int {
 	return cmp.Or(compareBools(a.isTrusted, b.isTrusted), cmp.Compare(a.version, b.version))
 }
 
-// hasRecoveredNode tells whether a stream should move away from the node `used`: the port would now choose another node, which
-// has become current since `after`.
-func (p *Port) hasRecoveredNode(used *node, after time.Time) bool {
+// hasBetterNode tells whether a stream should move away from the node `used`: the port would now choose another node, and
+// since `after`, either that node has recovered or `used` has become slow.
+func (p *Port) hasBetterNode(used *node, after time.Time) bool {
 	n, state := p.relay.healthiest(p.rank, nil)
-	return n != nil && n != used && state.health == current && state.since.After(after)
+	own := used.state.Load()
+	return n != nil && n != used && state.health == current && (state.since.After(after) || own.isSlow && own.since.After(after))
 }

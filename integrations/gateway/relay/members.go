@@ -208,6 +208,7 @@ func (r *Relay) start(n *node) {
 	ctx, stop := context.WithCancel(running)
 	n.stop = stop
 	r.probeLoops.Go(func() { r.tryNewConnections(ctx, n) })
+	r.probeLoops.Go(func() { r.measureRoundTrips(ctx, n) })
 	r.probeLoops.Go(func() {
 		r.probeLoop(ctx, n)
 		// Close the connections once their last requests have ended; a POST can't move to another node. Evict repeatedly,
@@ -272,13 +273,16 @@ func (r *Relay) updateStates(hasChanged bool) {
 		if reason := r.whyUnused(n); reason != "" {
 			state.health, state.problem = unused, reason
 		}
-		if state.health != before.health {
+		state.isSlow, state.delay = state.health == current && n.slowness.isSlow, n.delay()
+		if state.health != before.health || state.isSlow != before.isSlow {
 			state.since = time.Now()
 		}
 		n.state.Store(&state)
 		r.logChange(n, before, &state)
 		if state.health == unused {
 			n.evict()
+		} else if state.isSlow && !before.isSlow {
+			n.movePolls()
 		}
 	}
 }

@@ -65,6 +65,20 @@ func (r *Relay) WriteMetrics(w io.Writer) {
 	fmt.Fprintf(w, "%s %d\n", name, m.handshakes.Load())
 	name = begin("guest_connections", "gauge", "Open connections of guests.")
 	fmt.Fprintf(w, "%s %d\n", name, m.connections.Load())
+	name = begin("node_slow", "gauge", "1 while guests avoid a current node because it is much slower than others.")
+	for _, n := range r.nodes() {
+		value := 0
+		if n.state.Load().isSlow {
+			value = 1
+		}
+		fmt.Fprintf(w, "%s{node=%q} %d\n", name, n.url, value)
+	}
+	name = begin("node_delay_seconds", "gauge", "The barrier time that a node reports, plus the round trip to it.")
+	for _, n := range r.nodes() {
+		if delay := n.state.Load().delay; delay > 0 {
+			fmt.Fprintf(w, "%s{node=%q} %g\n", name, n.url, delay.Seconds())
+		}
+	}
 	name = begin("node_state", "gauge", "1 for the state that the latest probe of a node has shown.")
 	for _, n := range r.Nodes() {
 		for _, state := range healthNames {

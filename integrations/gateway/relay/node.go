@@ -20,6 +20,7 @@ import (
 var (
 	errNoGateways = errors.New("serves no gateways; upgrade it to 0.6.0 or later, and check that this is its manage port")
 	errEvicted    = errors.New("was left for a healthier node")
+	errSlow       = errors.New("was left for a faster node")
 	errSilent     = errors.New("does not answer")
 	errClosed     = errors.New("closed the connection")
 	errReset      = errors.New("broke off the request; `metadctl status` shows whether it serves")
@@ -55,6 +56,9 @@ type node struct {
 	// node.
 	evictCtx       context.Context
 	cancelEvictCtx context.CancelFunc
+	// The same for `movePolls`, which affects only the long polls that another node can continue.
+	pollCtx       context.Context
+	cancelPollCtx context.CancelFunc
 }
 
 // observations holds what the gateway knows about a node. Relay.mutex guards it.
@@ -65,6 +69,9 @@ type observations struct {
 	// The node's latest answer to a probe, and its time. A failed probe does not clear them.
 	lastStatus   *Status
 	lastStatusAt time.Time
+	// The round trip is 0 until it has been measured; see delays.go.
+	roundTrip time.Duration
+	slowness  slowness
 	// Which member this is: the one that last answered at the URL, or the one that a member list names for it.
 	identity identity
 	// Whether a member list has the URL.
@@ -97,6 +104,7 @@ func newNode(text string, tlsConfig *tls.Config, handshakes *atomic.Int64) *node
 	n.lastProbe.health, n.stop = unknown, func() {}
 	n.state.Store(&nodeState{health: unknown})
 	n.evictCtx, n.cancelEvictCtx = context.WithCancel(context.Background())
+	n.pollCtx, n.cancelPollCtx = context.WithCancel(context.Background())
 	return n
 }
 
@@ -109,6 +117,10 @@ func (n *node) exchange(ctx context.Context, r *request, l *limits, guestLimit *
 	if guestLimit != nil && r.method != http.MethodPost {
 		n.evictMutex.Lock()
 		unwatch = context.AfterFunc(n.evictCtx, func() { cancel(errEvicted) })
+		if r.isLongPoll && r.isRetryable {
+			stop := context.AfterFunc(n.pollCtx, func() { cancel(errSlow) })
+			defer stop()
+		}
 		n.evictMutex.Unlock()
 	}
 	timeout := l.responseTimeout
@@ -179,6 +191,15 @@ func normalizeError(ctx context.Context, err error) error {
 		return errReset
 	}
 	return err
+}
+
+// movePolls makes the waiting long polls choose their node again, because a slow node would deliver each change late. Unlike
+// evict, it makes no request fail.
+func (n *node) movePolls() {
+	n.evictMutex.Lock()
+	defer n.evictMutex.Unlock()
+	n.cancelPollCtx()
+	n.pollCtx, n.cancelPollCtx = context.WithCancel(context.Background())
 }
 
 // evict cancels the guests' pending requests and streams at this node, so that they fail over to another. A POST

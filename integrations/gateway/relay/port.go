@@ -150,7 +150,7 @@ func (p *Port) serve(w http.ResponseWriter, incoming *http.Request) {
 	p.relay.metrics.countResponse(response.StatusCode, "")
 	p.noteResponse(response)
 	began := time.Now()
-	if err := response.copyTo(w, p.floors, func() bool { return p.hasRecoveredNode(response.node, began) }); err != nil {
+	if err := response.copyTo(w, p.floors, func() bool { return p.hasBetterNode(response.node, began) }); err != nil {
 		// Abort the connection. After a normal end, the guest would take the partial body for the whole.
 		panic(http.ErrAbortHandler)
 	}

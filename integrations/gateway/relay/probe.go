@@ -49,9 +49,12 @@ type probeResult struct {
 type nodeState struct {
 	health  health
 	problem string
-	// When it got this health.
+	// When its health or isSlow last changed.
 	since       time.Time
 	isPreferred bool
+	// Only a current node is marked as slow. The delay is 0 if it is unknown.
+	isSlow bool
+	delay  time.Duration
 	// The cluster of its data. It is empty if only nodes of release 0.6.0 answer.
 	cluster string
 	// Whether the gateway believes the node's versions, and if so, the version at its last probe.
@@ -64,7 +67,7 @@ type NodeState struct {
 	URL string `json:"url"`
 	// One of current, draining, stale, unknown, refusing, down and unused.
 	State string `json:"state"`
-	// Why it is refusing, down or unused.
+	// Why it is refusing, down or unused, or that it is current but slow.
 	Problem string `json:"problem,omitempty"`
 }
 
@@ -86,6 +89,8 @@ type Status struct {
 	Members []member `json:"members"`
 	// A node with many gateways asks for this much more time between two probes.
 	RestMs uint16 `json:"restMs"`
+	// How long a request waits for a read barrier at the node. Nil before release 0.9.0.
+	BarrierMs *uint32 `json:"barrierMs"`
 	// How many times the node has reloaded its certificates.
 	Reloads int `json:"reloads"`
 	// Whether the node offers heartbeats on this connection.
@@ -98,7 +103,11 @@ type Status struct {
 func (r *Relay) Nodes() []NodeState {
 	return mapSlice(r.nodes(), func(n *node) NodeState {
 		state := n.state.Load()
-		return NodeState{n.url, healthNames[state.health], state.problem}
+		problem := state.problem
+		if state.isSlow {
+			problem = fmt.Sprintf("marked as slow, so guests use other nodes first; its delay is now %d ms", state.delay.Milliseconds())
+		}
+		return NodeState{n.url, healthNames[state.health], problem}
 	})
 }
 
@@ -298,6 +307,7 @@ func (r *Relay) setState(n *node, result probeResult) {
 	if n.lastProbe = result; result.status != nil {
 		n.lastStatus, n.lastStatusAt, n.identity = result.status, time.Now(), result.status.Node
 	}
+	r.observeDelay(n)
 	r.updateStates(r.learnFrom(n) || result.health != health || n.identity != ident)
 	if r.running != nil {
 		r.fetchAssignment(r.running, n)

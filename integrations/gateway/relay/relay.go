@@ -112,6 +112,8 @@ type Relay struct {
 	tlsConfig *tls.Config
 	log       *slog.Logger
 	limits    limits
+	// The clock for the verdicts on slow nodes. Tests replace it.
+	now func() time.Time
 	// How many connections of the shared pool are in use; see limits.sharedConnections.
 	sharedConnections atomic.Int64
 	metrics           *metrics
@@ -145,7 +147,7 @@ func New(config Config) (*Relay, error) {
 		return nil, err
 	}
 	r := &Relay{hasFixedNodes: config.HasFixedNodes, memoryFile: config.MemoryFile, tlsConfig: tlsConfig, runID: rand.Text(),
-		log: config.Log, limits: defaultLimits, metrics: newMetrics(), offers: make(chan *Assignment, 1)}
+		log: config.Log, limits: defaultLimits, now: time.Now, metrics: newMetrics(), offers: make(chan *Assignment, 1)}
 	r.Fingerprint = fmt.Sprintf("%x", sha256.Sum256(certificate.Leaf.RawSubjectPublicKeyInfo))
 	for block, rest := pem.Decode(config.CA); block != nil; block, rest = pem.Decode(rest) {
 		if _, err := x509.ParseCertificate(block.Bytes); err == nil && block.Type == "CERTIFICATE" {

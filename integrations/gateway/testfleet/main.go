@@ -86,6 +86,10 @@ func main() {
 			all.boot()
 		case "bootOnce":
 			answer["answers"] = all.bootOnce(next.Paths)
+		case "metrics":
+			var text strings.Builder
+			relays[0].WriteMetrics(&text)
+			answer["text"] = text.String()
 		case "spread":
 			all.spreads.Add(1)
 		case "runVms":

@@ -27,11 +27,12 @@ export function findObstacle({ program }: Example): string | null {
   return spawnSync(program, ['-v']).status === 0 ? null : `${program} is not on the PATH`;
 }
 
-/** Runs a file of examples/proxies in front of the ports `nodes`. Only its addresses, namespaces and paths are replaced. */
+/** Runs a file of examples/proxies in front of the ports `nodes`. Only its addresses, namespaces and paths are replaced, before `edit`. */
 export async function startProxy(
   { file, program }: Example,
   cluster: Cluster,
   nodes = cluster.ids.map((id) => cluster.node(id).ports.metadata),
+  edit = (text: string) => text,
 ): Promise<ExampleProxy> {
   const listeners = await cluster.ports(2);
   const [port = 0] = listeners;
@@ -54,7 +55,7 @@ export async function startProxy(
     .replace(/^http \{/m, `http { ${paths.join(' ')}`);
   const outside = text.match(/\d+(?:\.\d+){3}/g)?.find((address) => address !== '127.0.0.1');
   if (outside !== undefined) throw new Error(`${file}: ${outside} was not replaced by a loopback address`);
-  writeFileSync(join(folder, file), text);
+  writeFileSync(join(folder, file), edit(text));
 
   const child = spawn(program, [program === 'nginx' ? '-c' : '-f', join(folder, file)], {
     stdio: ['ignore', 'ignore', 'pipe'],

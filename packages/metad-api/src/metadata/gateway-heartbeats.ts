@@ -36,6 +36,12 @@ interface Condition {
   readonly heartbeats?: true;
   readonly version?: number;
   readonly restMs?: number;
+  readonly barrierMs: number | undefined;
+}
+
+/** A new barrier time costs a full status for each gateway, so it is announced only if it differs by 10 ms and a quarter. */
+function isWorthAnnouncing(barrierMs: number, announcedMs: number): boolean {
+  return Math.abs(barrierMs - announcedMs) >= Math.max(10, announcedMs / 4);
 }
 
 /**
@@ -49,6 +55,7 @@ export class GatewayHeartbeats {
   readonly #listeners = new Map<unknown, Listener>();
   /** The condition that all listeners have, as JSON without the version. */
   #announced = '';
+  #announcedBarrierMs = 0;
   #stopTimer: (() => void) | null = null;
 
   constructor(parts: HeartbeatParts) {
@@ -60,6 +67,7 @@ export class GatewayHeartbeats {
     return {
       current: !freshness.isStale && !freshness.isLastState && !freshness.isStopping,
       ...(this.#isServing && { heartbeats: true }),
+      barrierMs: freshness.barrierMs,
       ...describeNode?.(heardGateways.senders.size),
     };
   }
@@ -119,9 +127,16 @@ export class GatewayHeartbeats {
       return;
     }
     const { condition } = this;
+    const { barrierMs = 0 } = condition;
     // `restMs` grows with each new gateway. Telling all others each time would make the start of a fleet quadratic.
-    const text = JSON.stringify({ ...condition, version: undefined, restMs: condition.restMs !== undefined });
-    const hasChanged = text !== this.#announced;
+    const text = JSON.stringify({
+      ...condition,
+      version: undefined,
+      barrierMs: undefined,
+      restMs: condition.restMs !== undefined,
+    });
+    const hasChanged = text !== this.#announced || isWorthAnnouncing(barrierMs, this.#announcedBarrierMs);
+    if (hasChanged) this.#announcedBarrierMs = barrierMs;
     this.#announced = text;
     const beat = Buffer.from(`${condition.version ?? 0}\n`);
     for (const listener of hasChanged || isBeat ? this.#listeners.values() : urgent ? [urgent] : []) {

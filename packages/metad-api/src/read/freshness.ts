@@ -100,6 +100,11 @@ export class Freshness {
     return this.#staleness.isStale;
   }
 
+  /** How long a request waits for a read barrier at this node. Undefined if the node does not measure that. */
+  get barrierMs(): number | undefined {
+    return this.#staleness.barrierMs;
+  }
+
   /** Whether this node is damaged or in quarantine. */
   get isUntrusted(): boolean {
     const { damage, quarantine } = this.#replica.status();

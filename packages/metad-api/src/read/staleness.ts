@@ -1,5 +1,6 @@
 import type { Replica } from '../replica.ts';
 import type { Clock } from '../wait/deadlines.ts';
+import { BarrierTime } from './barrier-time.ts';
 
 /** The number of probes within `staleAfterMs`. Four in a row may fail, as in an election, before the node is stale. */
 const PROBES_PER_BOUND = 5;
@@ -31,6 +32,7 @@ export class Staleness {
   readonly #staleAfterMs: number;
   readonly #startedAt: number;
   readonly #stopTimer: (() => void) | undefined;
+  readonly #barrierTime: BarrierTime | undefined;
   readonly #listeners = new Set<() => void>();
   #provenAt = Number.NEGATIVE_INFINITY;
   #failedAt = Number.NEGATIVE_INFINITY;
@@ -43,13 +45,19 @@ export class Staleness {
     this.#clock = clock;
     this.#staleAfterMs = staleAfterMs ?? Number.POSITIVE_INFINITY;
     this.#startedAt = clock.now();
-    if (staleAfterMs !== undefined)
-      this.#stopTimer = clock.every(staleAfterMs / PROBES_PER_BOUND, () => this.#tick());
+    if (staleAfterMs === undefined) return;
+    this.#barrierTime = new BarrierTime(clock);
+    this.#stopTimer = clock.every(staleAfterMs / PROBES_PER_BOUND, () => this.#tick());
   }
 
   /** This node shows everything that was committed before this time of the clock. */
   get provenAt(): number {
     return this.#provenAt;
+  }
+
+  /** See {@link BarrierTime}. Undefined without probes. */
+  get barrierMs(): number | undefined {
+    return this.#barrierTime?.ms;
   }
 
   /** The age of the last proof. Catching up after the start is the first one. */
@@ -95,6 +103,7 @@ export class Staleness {
 
   stop(): void {
     this.#stopTimer?.();
+    this.#barrierTime?.stop();
   }
 
   #tick(): void {
@@ -105,10 +114,13 @@ export class Staleness {
   async #probe(): Promise<void> {
     if (this.#openProbes === MAX_OPEN_PROBES) return;
     const begunAt = this.#clock.now();
+    const notePassed = this.#barrierTime?.begin();
     this.#openProbes += 1;
     const { type } = await this.#replica.readBarrier();
     this.#openProbes -= 1;
-    if (type === 'ready') this.noteProof(begunAt);
-    else this.noteFailure(begunAt);
+    if (type === 'ready') {
+      notePassed?.();
+      this.noteProof(begunAt);
+    } else this.noteFailure(begunAt);
   }
 }

@@ -1,5 +1,6 @@
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { QUERY_HEADER } from '../../src/http/gateway-protocol.ts';
+import { Freshness } from '../../src/read/freshness.ts';
 import { GatewayCluster } from '../support/gateway-cluster.ts';
 import { settle } from '../support/test-node.ts';
 
@@ -69,4 +70,16 @@ test('a node that stops ends the stream, and offers none', async () => {
   await stream.ended;
   const { text } = await cluster.send(hypervisor, 1, { [QUERY_HEADER]: 'status' }).ended;
   expect(JSON.parse(text)).not.toHaveProperty('heartbeats');
+});
+
+test('only a substantial change of the barrier time costs a full status', async () => {
+  const { newLines } = await listen();
+  const barrierMs = vi.spyOn(Freshness.prototype, 'barrierMs', 'get');
+  onTestFinished(() => barrierMs.mockRestore());
+  const lines = [];
+  for (const ms of [9, 200, 230, 260, 2, 8]) {
+    barrierMs.mockReturnValue(ms);
+    lines.push(...(await newLines(1)));
+  }
+  expect(lines).toMatchObject([7, { barrierMs: 200 }, 7, { barrierMs: 260 }, { barrierMs: 2 }, 7]);
 });

@@ -5,7 +5,7 @@ import type { Replica } from '../../replica.ts';
 import { addRoute } from '../../routing/add-route.ts';
 import type { PortApp } from '../../routing/context.ts';
 import { respond } from '../../routing/respond.ts';
-import { needs, response } from '../../routing/schemas.ts';
+import { needs, queryOf, response, wholeNumber } from '../../routing/schemas.ts';
 import type { ManageParts } from '../base/common.ts';
 
 /** Renders the metrics of the node. */
@@ -25,6 +25,15 @@ const READY = jsonAnswer({ status: 'ready' });
 const CURRENT = jsonAnswer({ status: 'current' });
 // Not tied: the typed client has no types for `/health`, `/ready` and `/current`, which are for load balancers.
 const REASONS = z.object({ status: z.literal('notReady'), reasons: z.array(z.string()) });
+
+const CURRENT_QUERY = z.object({
+  max_delay_ms: wholeNumber(
+    { min: 1, max: 60_000 },
+    'expected a whole number of milliseconds from 1 to 60000',
+  )
+    .optional()
+    .describe('Also respond with 503 while the read barriers of the node take longer than this'),
+});
 
 /** Routes about the node itself: `/health`, `/ready`, `/current` and `/metrics`. */
 export function nodeRoutes(app: PortApp, parts: ManageParts, metrics: MetricsPage | undefined): void {
@@ -62,19 +71,25 @@ function currentRoute(app: PortApp, { replica, freshness }: ManageParts): void {
     tags: ['node'],
     summary: 'Whether the node serves metadata that are not stale',
     security: [],
+    request: { query: queryOf(CURRENT_QUERY) },
     responses: {
       200: response('The node is current', {
         'application/json': z.object({ status: z.literal('current') }),
       }),
-      503: response('The node is stale or stopping, with the reasons', {
+      503: response('The node is stale, stopping or slower than `max_delay_ms`, with the reasons', {
         'application/json': REASONS.extend({ status: z.literal('notCurrent') }),
       }),
     },
   });
   addRoute(app, route, (c) => {
-    const { isStale, isStopping } = freshness;
-    if (!isStale && !isStopping) return respond(c, CURRENT);
-    const reasons = [...(isStale ? ['this node is stale'] : []), ...reasonsAgainst(replica)];
+    const { isStale, isStopping, barrierMs = 0 } = freshness;
+    const isSlow = barrierMs > (c.req.valid('query').max_delay_ms ?? Number.POSITIVE_INFINITY);
+    if (!isStale && !isStopping && !isSlow) return respond(c, CURRENT);
+    const reasons = [
+      ...(isStale ? ['this node is stale'] : []),
+      ...(isSlow ? [`this node is slow: its read barriers take ${barrierMs} ms`] : []),
+      ...reasonsAgainst(replica),
+    ];
     return respond(c, jsonAnswer({ status: 'notCurrent', reasons }, 503));
   });
 }

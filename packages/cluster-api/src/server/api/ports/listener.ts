@@ -136,7 +136,7 @@ function requestListener(
   return (request, response) => {
     if (port.isDraining) response.shouldKeepAlive = false;
     const problem = connections.refusalOf(request.socket);
-    if (problem !== null && (problem === TLS_REQUIRED || !probes.has(request.url))) {
+    if (problem !== null && (problem === TLS_REQUIRED || !probes.has(request.url?.split('?', 1)[0]))) {
       tellProblem(request, response, problem);
       return;
     }

@@ -1,0 +1,77 @@
+package relay
+
+import (
+	"context"
+	"math/rand/v2"
+	"time"
+)
+
+// This file measures each node's delay: the barrier time that the node reports, plus the gateway's round trip to it.
+
+// A steady round trip is measured once in this many probe intervals. With the pause that a node with many gateways asks for, up to
+// 1,000 gateways together send it about 50 of these requests a second.
+const steadyRoundTripIntervals = 4
+
+// measureRoundTrips times status requests until the context ends. Heartbeats can't show a constant delay, and the kernel's
+// estimate covers only the path to the first TCP proxy.
+func (r *Relay) measureRoundTrips(ctx context.Context, n *node) {
+	var previous time.Duration
+	for wait := r.limits.probeInterval; ; {
+		select {
+		case <-ctx.Done():
+			return
+		// The wait is random, so that the requests don't fall into step with a periodic fault.
+		case <-time.After(wait*3/4 + rand.N(wait/2)):
+		}
+		r.mutex.Lock()
+		status := n.lastProbe.status
+		r.mutex.Unlock()
+		if wait = r.limits.probeInterval; status == nil || status.BarrierMs == nil || n.state.Load().health < stale {
+			continue
+		}
+		wait += min(time.Duration(status.RestMs)*time.Millisecond, r.limits.maxExtraPause)
+		began := time.Now()
+		if _, _, err := r.queryStatus(ctx, n, statusRequest(nil, nil), r.limits.slowProbeTimeout); err != nil {
+			continue
+		}
+		latest := time.Since(began)
+		r.mutex.Lock()
+		// A rise applies only once a second measurement has confirmed it.
+		n.roundTrip = min(previous, latest)
+		r.mutex.Unlock()
+		if previous > 0 && (latest-previous).Abs() < slowMargin/2 {
+			wait *= steadyRoundTripIntervals
+		}
+		previous = latest
+	}
+}
+
+// delay returns 0 if the delay is unknown, as for a node before 0.9.0. The caller must hold Relay.mutex.
+func (n *node) delay() time.Duration {
+	if status := n.lastProbe.status; status != nil && status.BarrierMs != nil && n.roundTrip > 0 {
+		return time.Duration(*status.BarrierMs)*time.Millisecond + n.roundTrip
+	}
+	return 0
+}
+
+// observeDelay updates the verdict on a node after a probe or a heartbeat. The caller must hold Relay.mutex.
+func (r *Relay) observeDelay(n *node) {
+	if n.lastProbe.status == nil || n.state.Load().health == unused {
+		return
+	}
+	var others []time.Duration
+	for _, other := range r.nodes() {
+		if state := other.state.Load(); other != n && state.health == current && state.delay > 0 {
+			others = append(others, state.delay)
+		}
+	}
+	delay, wasSlow := n.delay(), n.slowness.isSlow
+	baseline := baselineOf(delay, others)
+	n.slowness = n.slowness.after(r.now(), delay, baseline, n.lastProbe.health != current)
+	if n.slowness.isSlow && !wasSlow {
+		r.log.Warn("a node is slow, so guests use other nodes first", "node", n.url, "delay", delay.Round(time.Millisecond),
+			"round_trip", n.roundTrip.Round(time.Millisecond), "baseline", baseline.Round(time.Millisecond))
+	} else if wasSlow && !n.slowness.isSlow {
+		r.log.Info("a node is no longer slow", "node", n.url, "delay", delay.Round(time.Millisecond))
+	}
+}
