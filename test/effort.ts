@@ -25,6 +25,7 @@ export const SHORT_PASS = {
     'test/e2e/upgrades/earlier-guests.test.ts',
     'test/e2e/upgrades/earlier-releases.test.ts',
     'test/e2e/security/{certificates,change-to-tls,token-change}.test.ts',
+    'test/faults/slow-guests.test.ts',
     'test/faults/{guests,identity,kill-loop,mixed-releases,waits}.test.ts',
   ],
   /** They assert that no election happens, or that no node becomes stale, so each gets the machine for itself. */
