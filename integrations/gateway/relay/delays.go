@@ -16,6 +16,7 @@ const steadyRoundTripIntervals = 4
 // estimate covers only the path to the first TCP proxy.
 func (r *Relay) measureRoundTrips(ctx context.Context, n *node) {
 	var previous time.Duration
+	isSteady, seenRequests := false, int64(0)
 	for wait := r.limits.probeInterval; ; {
 		select {
 		case <-ctx.Done():
@@ -24,11 +25,17 @@ func (r *Relay) measureRoundTrips(ctx context.Context, n *node) {
 		case <-time.After(wait*3/4 + rand.N(wait/2)):
 		}
 		r.mutex.Lock()
-		status := n.lastProbe.status
+		status, isSlow := n.lastProbe.status, n.slowness.isSlow
 		r.mutex.Unlock()
 		if wait = r.limits.probeInterval; status == nil || status.BarrierMs == nil || n.state.Load().health < stale {
 			continue
 		}
+		// An idle gateway must cost the nodes no requests, unless it has to notice a recovery.
+		requests := r.shortRequests.Load()
+		if isSteady && !isSlow && requests == seenRequests {
+			continue
+		}
+		seenRequests = requests
 		wait += min(time.Duration(status.RestMs)*time.Millisecond, r.limits.maxExtraPause)
 		began := time.Now()
 		if _, _, err := r.queryStatus(ctx, n, statusRequest(nil, nil), r.limits.slowProbeTimeout); err != nil {
@@ -39,7 +46,7 @@ func (r *Relay) measureRoundTrips(ctx context.Context, n *node) {
 		// A rise applies only once a second measurement has confirmed it.
 		n.roundTrip = min(previous, latest)
 		r.mutex.Unlock()
-		if previous > 0 && (latest-previous).Abs() < slowMargin/2 {
+		if isSteady = previous > 0 && (latest-previous).Abs() < slowMargin/2; isSteady {
 			wait *= steadyRoundTripIntervals
 		}
 		previous = latest

@@ -63,7 +63,27 @@ func TestTheRoundTripIsPartOfTheDelay(t *testing.T) {
 		time.Sleep(100 * time.Millisecond)
 		withBarrierTime(usualBarrier)(w, r)
 	})
-	until(t, "the delay", func() bool { return g.relay.configured[0].state.Load().delay >= usualBarrier+100*time.Millisecond })
+	until(t, "the delay", func() bool {
+		c := g.send(get("/"))
+		defer c.Close()
+		c.head()
+		return g.relay.configured[0].state.Load().delay >= usualBarrier+100*time.Millisecond
+	})
+}
+
+func TestAnIdleGatewayStopsMeasuringRoundTrips(t *testing.T) {
+	n := startNode(t, "a", protocol)
+	h, r := giveHeart(n), newRelay(t, n)
+	run(t, r)
+	h.lines <- `{"name":"hv1","current":true,"barrierMs":1}`
+	var probes int64
+	until(t, "the end of the probes", func() bool {
+		probes = h.probes.Load()
+		time.Sleep(40 * r.limits.probeInterval)
+		return probes >= 3 && h.probes.Load() == probes
+	})
+	openGuest(t, r, web).send(get("/")).expect(200, "a")
+	until(t, "another probe", func() bool { return h.probes.Load() > probes })
 }
 
 func TestANodeWithoutABarrierTimeDoesNotLookFast(t *testing.T) {

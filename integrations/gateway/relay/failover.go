@@ -16,6 +16,9 @@ import (
 // the guest's NIC, which shows that the node has answered for this guest. It returns an old response or a node's 503 only if no
 // other node gives a better one.
 func (p *Port) forward(ctx context.Context, r *request) (*response, error) {
+	if !r.isLongLived {
+		p.relay.shortRequests.Add(1)
+	}
 	var c choice
 	var tried []*node
 	start := p.floors.recent()

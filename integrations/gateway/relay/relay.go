@@ -114,6 +114,8 @@ type Relay struct {
 	limits    limits
 	// The clock for the verdicts on slow nodes. Tests replace it.
 	now func() time.Time
+	// Counts the guests' requests other than long polls and streams.
+	shortRequests atomic.Int64
 	// How many connections of the shared pool are in use; see limits.sharedConnections.
 	sharedConnections atomic.Int64
 	metrics           *metrics
