@@ -1,4 +1,4 @@
-// npm run bench -- [suite …] [--seconds N] [--passes N] [--scale X]
+// npm run bench -- [suite …] [--seconds N] [--passes N] [--scale X] [--only TEXT]
 //
 // Measures durable nodes on this machine, together with simpler programs that do the same work. Compare the
 // ratios, not the absolute numbers.
@@ -36,6 +36,11 @@ import { measureOverwrites } from './suites/overwrites.mjs';
 import { measureMergedProfiles, measureProfiles } from './suites/profiles.ts';
 import { measureReads } from './suites/read.mjs';
 import { measureRegistrations } from './suites/register.ts';
+import { measureReleaseCluster } from './suites/release-cluster.ts';
+import { measureAllSlow } from './suites/slow-all.ts';
+import { measureSlowElection } from './suites/slow-election.ts';
+import { measureSlowLinks } from './suites/slow-links.ts';
+import { measureSlowNode } from './suites/slow-node.ts';
 import { measureTree } from './suites/tree.mjs';
 import { measureWaits } from './suites/waits.mjs';
 import { measureWakes } from './suites/wake.ts';
@@ -77,10 +82,16 @@ const SUITES = {
   learners: measureLearners,
   failover: measureFailover,
   elections: measureElections,
+  'slow-node': measureSlowNode,
+  'slow-election': measureSlowElection,
+  'slow-links': measureSlowLinks,
+  'slow-all': measureAllSlow,
+  'release-cluster': measureReleaseCluster,
   overwrites: measureOverwrites,
   core: () => execFileSync(process.execPath, [CORE], { stdio: 'inherit' }),
 };
 const DEFAULT_SUITES = ['write', 'read', 'waits', 'tree', 'large', 'core'];
+const WITH_CASES = ['slow-node', 'slow-links', 'slow-all', 'release-cluster'];
 
 const USAGE = `usage: npm run bench -- [suite …] [options]
 
@@ -128,6 +139,13 @@ suites (default: ${DEFAULT_SUITES.join(', ')})
               compared with etcd (if it is on the PATH); 15 rounds per fault, or --passes if that is more
   elections   needless elections in ten minutes of a flapping link, and in ten of busy loops, compared with the
               last release and etcd (if it is on the PATH)
+  slow-node   one node has a slow disk, slow links or a starved process: latency at the others, compared with etcd (if it
+              is on the PATH), and the time until guests leave it and the health check reports it; needs Go and cc
+  slow-election  time without writes after a crash of the leader while a follower's fsync takes 3 s, compared with etcd
+              (if it is on the PATH); needs cc
+  slow-links  a write of 8 MiB with retries, while all links have 2 Mbit/s
+  slow-all    leadership transfers in ten minutes of full load on a busy machine, and in ten with all disks slow; needs cc
+  release-cluster  writes and crash failover of three healthy nodes, compared with two clusters of release 0.8.0
   overwrites  file sizes during a million overwrites of a thousand keys
   core        raft-core alone
 
@@ -135,6 +153,7 @@ options
   --seconds N  length of each measurement (default: 2)
   --passes N   number of measurements, of which the median counts (default: 3)
   --scale X    fraction of the leaves, waits, learners, rounds and overwrites, for a quick test without useful results (default: 1)
+  --only TEXT  run only the cases whose names contain TEXT; for ${WITH_CASES.join(', ')}
   --help       print this text
 `;
 
@@ -158,6 +177,7 @@ function parseOptions() {
         seconds: { type: 'string', default: '2' },
         passes: { type: 'string', default: '3' },
         scale: { type: 'string', default: '1' },
+        only: { type: 'string' },
         help: { type: 'boolean', default: false },
       },
     });
@@ -174,10 +194,12 @@ function parseOptions() {
   if (!(scale > 0 && scale <= 1)) return '--scale must be a number above 0, at most 1';
   const asked = positionals.length > 0 ? positionals : DEFAULT_SUITES;
   const names = Object.keys(SUITES).filter((name) => asked.includes(name));
-  return { help: values.help, names, seconds, passes, scale };
+  if (values.only !== undefined && !names.every((name) => WITH_CASES.includes(name)))
+    return `--only works only with ${WITH_CASES.join(', ')}`;
+  return { help: values.help, only: values.only, names, seconds, passes, scale };
 }
 
-async function run({ names, seconds, passes, scale }) {
+async function run({ names, only, seconds, passes, scale }) {
   const { dir, remove } = makeDataDir();
   try {
     console.log(`${describeMachine(dir)}\n`);
@@ -188,7 +210,7 @@ async function run({ names, seconds, passes, scale }) {
     );
     for (const name of names) {
       const started = performance.now();
-      await SUITES[name]({ dir: join(dir, name), seconds, passes, scale });
+      await SUITES[name]({ dir: join(dir, name), seconds, passes, scale, only });
       const took = ((performance.now() - started) / 1000).toFixed(0);
       console.log(`${name}: ${took} s; load average ${loadAverage()}\n`);
     }

@@ -6,6 +6,7 @@ import { CHROMIUM } from '../console/chromium.ts';
 import { whyNoHypervisor } from '../e2e/gateway/hypervisor.ts';
 import { whyNoReleases } from '../e2e/upgrades/earlier-releases.ts';
 import { isShortPass } from '../effort.ts';
+import { whyNoSlowDisks } from '../faults/causes/slow-nodes.ts';
 import { missingGo } from '../harness/agent.ts';
 import { LONG_ONLY } from '../skips.ts';
 
@@ -51,6 +52,15 @@ const TABLES = {
   learners: ['learners that join', 'learners that follow', 'learners with a waiter'],
   failover: ['fault', 'crash', 'hang', 'cut', 'restart of all'],
   elections: ['elections', 'a flapping link', 'busy loops'],
+  ...(whyNoSlowDisks() === null && {
+    ...(missingGo === null && {
+      'slow-node': ['healthy nodes', 'the slow node', 'leader-fsync-3s', 'follower-stopped'],
+    }),
+    'slow-election': ['a crash beside a slow disk', 'metad'],
+    'slow-all': ['equally slow', 'busy-machine', 'all-disks-200ms'],
+  }),
+  'slow-links': ['a large write', 'at-leader', 'at-follower'],
+  ...(whyNoReleases() === null && { 'release-cluster': ['one client', 'large values', 'crash failover'] }),
   waits: [
     '10 requests held, nothing happens',
     'one change answers 10',

@@ -10,7 +10,7 @@ const READY_LIMIT_MS = 120_000;
 /**
  * Starts three durable nodes with default settings, and waits until all are ready. `options` are those of
  * startServer, `logLevel`, the `script` of an earlier release, further `flags` of the first start, and `advertise`,
- * which maps a cluster port to the port that peers connect to.
+ * which maps a cluster port to the port that peers connect to. `wrapper` maps a cluster port to the node's `prefix`.
  */
 export async function startCluster(dir, options) {
   const nodes = [];
@@ -48,10 +48,12 @@ async function makeNode(id, dir) {
 export function startNode(node, begin = []) {
   const ports = { listen: node.metadata, listen_manage: node.manage, listen_cluster: node.cluster };
   const listen = Object.entries(ports).flatMap(([flag, port]) => [`--${flag}`, `127.0.0.1:${port}`]);
-  const { logLevel = 'warn', script } = node.options ?? {};
+  const { logLevel = 'warn', script, collects, wrapper } = node.options ?? {};
   const own = ['--id', String(node.id), '--data_dir', node.dir, '--xff', '--log_level', logLevel];
   const flags = [...own, ...listen, ...begin];
-  node.child = script ? start('sh', [script, ...flags]) : startServer([METAD, ...flags], node.options);
+  node.child = script
+    ? start('sh', [script, ...flags])
+    : startServer([METAD, ...flags], { collects, prefix: wrapper?.(node.cluster) });
 }
 
 export function untilReady(node) {

@@ -12,8 +12,11 @@ export function etcdVersion() {
   return status === 0 ? (stdout.split('\n')[0] ?? '') : null;
 }
 
-/** Starts three members with default settings. `advertise` maps a peer port to the port that peers connect to. */
-export async function startEtcd(dir, advertise) {
+/**
+ * Starts three members with default settings. `advertise` maps a peer port to the port that peers connect to, and
+ * `wrapper` maps it to a command that runs the member.
+ */
+export async function startEtcd(dir, advertise, wrapper) {
   const ports = await reservePorts(6);
   const members = [0, 1, 2].map((i) => ({ name: `m${i}`, client: ports[2 * i], peer: ports[2 * i + 1] }));
   const url = (port) => `http://127.0.0.1:${port}`;
@@ -33,7 +36,8 @@ export async function startEtcd(dir, advertise) {
       'log-level': 'error',
     };
     const args = Object.entries(flags).flatMap(([flag, value]) => [`--${flag}`, value]);
-    member.child = start('etcd', args);
+    const [program, ...rest] = [...(wrapper?.(peer) ?? []), 'etcd', ...args];
+    member.child = start(program, rest);
   }
   return {
     members,

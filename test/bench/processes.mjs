@@ -41,11 +41,11 @@ export function start(program, args, channel = 'ignore') {
   return child;
 }
 
-/** Starts a server in Node.js. With `collects`, {@link heldBytes} can be used. */
-export function startServer(args, { collects = false } = {}) {
-  if (!collects) return start(process.execPath, args);
-  const collecting = ['--expose-gc', '--import', programFile('collect-garbage.mjs')];
-  return start(process.execPath, [...collecting, ...args], 'ipc');
+/** Starts a server in Node.js, through the command `prefix` if given. With `collects`, {@link heldBytes} can be used. */
+export function startServer(args, { collects = false, prefix = [] } = {}) {
+  const collecting = collects ? ['--expose-gc', '--import', programFile('collect-garbage.mjs')] : [];
+  const [program, ...rest] = [...prefix, process.execPath, ...collecting, ...args];
+  return start(program, rest, collects ? 'ipc' : 'ignore');
 }
 
 /** Runs a program of `programs/` with a job. Returns its JSON output. */

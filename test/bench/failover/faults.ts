@@ -21,15 +21,17 @@ export interface Fault {
   heal?(scene: Scene): unknown;
 }
 
-export const FAULTS: readonly Fault[] = [
-  {
-    name: 'crash',
-    inject: ({ leader }) => leader.child().kill('SIGKILL'),
-    heal: async ({ leader }) => {
-      await end(leader.child(), 'SIGKILL');
-      leader.restart();
-    },
+export const CRASH: Fault = {
+  name: 'crash',
+  inject: ({ leader }) => leader.child().kill('SIGKILL'),
+  heal: async ({ leader }) => {
+    await end(leader.child(), 'SIGKILL');
+    leader.restart();
   },
+};
+
+export const FAULTS: readonly Fault[] = [
+  CRASH,
   {
     name: 'hang',
     inject: ({ leader }) => {

@@ -23,6 +23,9 @@ interface Status {
 /** A node of either product. */
 export interface Node extends Peer {
   readonly healthUrl: string;
+  /** The manage port and the metadata port of metad. For etcd, both are the client port. */
+  readonly writePort: number;
+  readonly readPort: number;
   child(): ChildProcess;
   /** Starts a new process with the node's data. */
   restart(): void;
@@ -30,20 +33,33 @@ export interface Node extends Peer {
   write(key: string): Write;
 }
 
-/** Starts three nodes. `advertise` maps a peer port to the port that peers connect to. */
-export type Product = (dir: string, advertise?: (port: number) => Promise<number>) => Promise<Node[]>;
+interface StartOptions {
+  /** Returns a command that runs the node with this peer port. */
+  readonly wrapper?: (peerPort: number) => string[];
+  /** Only for metad. */
+  readonly flags?: readonly string[];
+}
 
-type MetadProcess = { id: number; manage: number; cluster: number; child: ChildProcess };
+/** Starts three nodes. `advertise` maps a peer port to the port that peers connect to. */
+export type Product = (
+  dir: string,
+  advertise?: (port: number) => Promise<number>,
+  options?: StartOptions,
+) => Promise<Node[]>;
+
+type MetadProcess = { id: number; manage: number; metadata: number; cluster: number; child: ChildProcess };
 type EtcdProcess = { name: string; client: number; peer: number; child: ChildProcess };
 
 /** `script` starts an earlier release instead of this one. */
 export const metadOf =
   (script?: string): Product =>
-  async (dir, advertise) => {
-    const { nodes } = await startCluster(dir, { advertise, script });
+  async (dir, advertise, options) => {
+    const { nodes } = await startCluster(dir, { ...options, advertise, script });
     return (nodes as unknown as MetadProcess[]).map((node) => ({
       id: String(node.id),
       peerPort: node.cluster,
+      writePort: node.manage,
+      readPort: node.metadata,
       healthUrl: `http://127.0.0.1:${node.manage}/ready`,
       child: () => node.child,
       restart: () => startNode(node),
@@ -68,8 +84,8 @@ export const metadOf =
 
 export const metad = metadOf();
 
-export const etcd: Product = async (dir, advertise) => {
-  const { members } = await startEtcd(dir, advertise);
+export const etcd: Product = async (dir, advertise, options) => {
+  const { members } = await startEtcd(dir, advertise, options?.wrapper);
   const nodes: Node[] = [];
   for (const member of members as EtcdProcess[]) {
     const healthUrl = `http://127.0.0.1:${member.client}/health`;
@@ -79,10 +95,12 @@ export const etcd: Product = async (dir, advertise) => {
     nodes.push({
       id: (await etcdStatus(member.client)).id,
       peerPort: member.peer,
+      writePort: member.client,
+      readPort: member.client,
       healthUrl,
       child: () => member.child,
       restart: () => {
-        member.child = start('etcd', member.child.spawnargs.slice(1));
+        member.child = start(member.child.spawnfile, member.child.spawnargs.slice(1));
       },
       status: () => etcdStatus(member.client),
       write: (key) => ({

@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import net from 'node:net';
+import { Link, LinkQueue } from '../../faults/causes/slow-link.ts';
 import { reservePorts } from '../../harness/ports.ts';
 
 /** The request header in which metad or etcd names the sending node. */
@@ -12,11 +13,13 @@ export interface Peer {
   readonly id: string;
 }
 
-/** Proxies between the nodes of one cluster. They can hold back all data of one node, or between two. */
+/** Proxies between the nodes of one cluster. They can hold back or slow down the data between nodes. */
 export class Proxies {
   readonly #servers: net.Server[] = [];
   #isCut: (sender: string | undefined, peerPort: number) => boolean = () => false;
   readonly #resets = new Set<() => void>();
+  /** The slow links, by the sender of a connection and the port that it has connected to. */
+  readonly #links = new Map<string, { readonly out: Link; readonly back: Link }>();
   #held: (() => void)[] = [];
 
   /** Starts a proxy for a node's peer port. Returns the port of the proxy. */
@@ -36,6 +39,15 @@ export class Proxies {
     this.#isCut = (sender, peerPort) =>
       (one.id === sender && other.peerPort === peerPort) ||
       (other.id === sender && one.peerPort === peerPort);
+  }
+
+  /** Slows down the links between `peer` and each other node, in both directions. */
+  slowDown(peer: Peer, all: readonly Peer[], fault: Partial<Link>): void {
+    for (const other of all.filter((one) => one !== peer)) {
+      const [out, back] = [Object.assign(new Link(), fault), Object.assign(new Link(), fault)];
+      this.#links.set(`${peer.id}-${other.peerPort}`, { out, back });
+      this.#links.set(`${other.id}-${peer.peerPort}`, { out: back, back: out });
+    }
   }
 
   /** Closes the connections that are cut. */
@@ -69,13 +81,25 @@ export class Proxies {
     };
     this.#resets.add(reset);
     caller.on('close', () => this.#resets.delete(reset));
-    const forward = (source: net.Socket, sink: net.Socket): void => {
-      source.on('data', (chunk) => pass(() => sink.write(chunk)));
-      source.on('close', () => pass(() => sink.destroySoon()));
+    const forward = (source: net.Socket, sink: net.Socket, way: 'out' | 'back'): void => {
+      const healthy = new Link();
+      const queue = new LinkQueue(
+        () => this.#links.get(`${sender}-${peerPort}`)?.[way] ?? healthy,
+        (packet) => {
+          pass(() => sink.write(packet));
+          if (!queue.isFull) source.resume();
+        },
+      );
+      source.on('data', (chunk: Buffer) => {
+        queue.push(chunk);
+        if (queue.isFull) source.pause();
+      });
+      source.on('close', () => queue.end(() => pass(() => sink.destroySoon())));
+      sink.on('close', () => queue.clear());
       // The close event follows.
       source.on('error', () => undefined);
     };
-    forward(caller, target);
-    forward(target, caller);
+    forward(caller, target, 'out');
+    forward(target, caller, 'back');
   }
 }

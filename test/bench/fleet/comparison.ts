@@ -13,6 +13,8 @@ export interface SuiteOptions {
   readonly seconds: number;
   readonly passes: number;
   readonly scale: number;
+  /** Selects the cases whose names contain this text. */
+  readonly only?: string;
 }
 
 /** Who asks what, and for how long. See `FleetJob`. */

@@ -68,7 +68,7 @@ async function measureFault(product: Product, fault: Fault, dir: string, rounds:
   }
 }
 
-async function runRound(
+export async function runRound(
   fault: Fault,
   nodes: Node[],
   proxies: Proxies,
