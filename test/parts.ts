@@ -109,6 +109,7 @@ const LONG: Patterns = {
   guests: ['test/faults/{guests,lagging-learner}'],
   'mixed-releases': ['test/faults/mixed-releases'],
   'bit-flips': ['test/faults/bit-flips'],
+  'slow-nodes': ['test/faults/{narrow-links,slow-*}'],
   faults: ['test/faults/**/*'],
   cluster: ['test/e2e/{failures,learners,membership}/*'],
   api: ['test/{conformance,console,garbage}/**/*', 'test/e2e/{api,identity,proxies,security}/*'],

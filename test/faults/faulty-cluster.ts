@@ -1,9 +1,10 @@
 import { afterAll, beforeAll } from 'vitest';
 import { useCluster } from '../harness/cluster.ts';
 import { OFTEN_COMPARED } from '../harness/comparison.ts';
-import { DISK_FAULTS, NODE_FAULTS } from './causes/faults.ts';
+import { DISK_FAULTS, NODE_FAULTS, SLOW_FAULTS } from './causes/faults.ts';
 import { addBehind, PeerNetwork } from './causes/peer-network.ts';
 import { compilePreload } from './causes/preload.ts';
+import { SlowNodes, whyNoSlowDisks } from './causes/slow-nodes.ts';
 import { FULL_RESERVE, SmallDisk, whyNoSmallDisk } from './causes/small-disk.ts';
 import { WallClocks } from './causes/wall-clocks.ts';
 import { type KillLoopOptions, SHORT_LOG } from './kill-loop.ts';
@@ -22,6 +23,7 @@ export function useFaultyCluster(
   const guests = new LearnerGuests(cluster, apart);
   const network = new PeerNetwork();
   const disks = new Map<number, SmallDisk>();
+  let slow: SlowNodes;
   let clocks: WallClocks | null = null;
 
   afterAll(async () => {
@@ -33,8 +35,9 @@ export function useFaultyCluster(
   beforeAll(async () => {
     for (const [id, script] of scripts()) (id === LEARNER ? apart : cluster).install(id, script);
     const preload = compilePreload('jumping-clock');
-    if ('missing' in preload) console.warn(`does not change clocks: ${preload.missing}`);
+    if ('missing' in preload) console.warn(`does not change clocks or slow down nodes: ${preload.missing}`);
     else clocks = new WallClocks(cluster, [1, 2, 3], preload.library);
+    slow = new SlowNodes(cluster, network);
     const comparing = scripts().size === 0 ? OFTEN_COMPARED : [];
     await addBehind(cluster, network, ...SHORT_LOG, ...FULL_RESERVE, ...comparing);
     const missing = whyNoSmallDisk(cluster.scratch('probe'));
@@ -49,10 +52,15 @@ export function useFaultyCluster(
   return () => ({
     cluster,
     network,
+    slow,
     guests,
     clocks,
     disks,
-    kinds: disks.size > 0 ? [...NODE_FAULTS, ...DISK_FAULTS] : NODE_FAULTS,
+    kinds: [
+      ...NODE_FAULTS,
+      ...(disks.size > 0 ? DISK_FAULTS : []),
+      ...(whyNoSlowDisks() === null ? SLOW_FAULTS : []),
+    ],
     maxFaultMs: 4_000,
     onRound: console.info,
   });

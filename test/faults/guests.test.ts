@@ -5,16 +5,18 @@ import { FAULT_ROUNDS, isLong, isShortPass, SEED } from '../effort.ts';
 import { missingGo } from '../harness/agent.ts';
 import { useCluster } from '../harness/cluster.ts';
 import { LONG_RUN, skipFor } from '../skips.ts';
+import { whyNoSlowDisks } from './causes/slow-nodes.ts';
 import { findViolations, showsState } from './guests/checker.ts';
 import { type Releases, Site } from './guests/site.ts';
 import { FAULTS, type Fault, play } from './guests/story.ts';
 
 // Guests poll, read, stream and boot while nodes lag and fail. guests/checker.ts says what they may get.
 
-const obstacle = missingGo ?? findObstacle(EXAMPLES[0]) ?? findObstacle(EXAMPLES[1]);
+const obstacle = missingGo ?? whyNoSlowDisks() ?? findObstacle(EXAMPLES[0]) ?? findObstacle(EXAMPLES[1]);
+const ROUNDS = isShortPass ? FAULTS.indexOf('slow leader') + 1 : FAULT_ROUNDS;
 const OPTIONS = {
   ...skipFor(FAULT_ROUNDS > 0 ? obstacle : LONG_RUN),
-  timeout: 600_000 + FAULT_ROUNDS * 60_000,
+  timeout: 600_000 + ROUNDS * 60_000,
 };
 const WITH_RELEASES = {
   ...OPTIONS,
@@ -43,7 +45,7 @@ function useStory(releases: Releases, faults: readonly Fault[], isChecked = (_ro
 describe('guests under faults', () => {
   const run = useStory(
     {},
-    Array.from({ length: FAULT_ROUNDS }, (_, n) => FAULTS[n % FAULTS.length] ?? 'lag'),
+    Array.from({ length: ROUNDS }, (_, n) => FAULTS[n % FAULTS.length] ?? 'lag'),
   );
   test('never go back in time, and boot from what was just written', OPTIONS, async () => {
     expect(await run()).toEqual({});

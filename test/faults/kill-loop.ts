@@ -4,6 +4,7 @@ import type { Cluster } from '../harness/cluster.ts';
 import { waitUntil } from '../harness/wait-until.ts';
 import { causeFault, type Fault, keepsMajority } from './causes/faults.ts';
 import type { PeerNetwork } from './causes/peer-network.ts';
+import type { SlowNodes } from './causes/slow-nodes.ts';
 import type { SmallDisk } from './causes/small-disk.ts';
 import { datingError, type WallClocks } from './causes/wall-clocks.ts';
 import { agreedContent, compareDigests } from './load/agreement.ts';
@@ -21,6 +22,7 @@ export interface KillLoopOptions {
   /** Three nodes behind `network`, with SHORT_LOG. */
   readonly cluster: Cluster;
   readonly network: PeerNetwork;
+  readonly slow: SlowNodes;
   /** None of their requests may fail while a quorum is left. */
   readonly guests: LearnerGuests;
   /** Small disks, for the faults that fill them. */
@@ -118,12 +120,20 @@ export class KillLoop {
   }
 
   async #suffer(round: number, name: Fault, clients: Clients): Promise<void> {
-    const { cluster, network, disks = new Map(), maxFaultMs, beforeFault } = this.#options;
+    const { cluster, network, slow, disks = new Map(), maxFaultMs, beforeFault } = this.#options;
     await this.#underLoad(clients);
     await beforeFault?.(round);
     this.#setClocks();
     await sleep(this.#random.below(MAX_QUIET_MS));
-    await causeFault(name, { cluster, network, disks, random: this.#random, tally: this.tally, maxFaultMs });
+    await causeFault(name, {
+      cluster,
+      network,
+      slow,
+      disks,
+      random: this.#random,
+      tally: this.tally,
+      maxFaultMs,
+    });
     for (const id of cluster.ids) await cluster.ready(id);
     await this.#underLoad(clients);
   }

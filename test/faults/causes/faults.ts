@@ -4,6 +4,7 @@ import type { Cluster } from '../../harness/cluster.ts';
 import type { Totals } from '../load/totals.ts';
 import { loseDisk, setBackDisk } from './lost-disks.ts';
 import type { PeerNetwork } from './peer-network.ts';
+import type { SlowNodes, Slowness } from './slow-nodes.ts';
 import type { SmallDisk } from './small-disk.ts';
 
 /** The faults of processes, of connections and of whole disks. */
@@ -18,7 +19,10 @@ export const NODE_FAULTS = [
 /** Faults that need nodes on small disks. */
 export const DISK_FAULTS = ['fullLeader', 'fullFollower', 'fullAll'] as const;
 
-export type Fault = (typeof NODE_FAULTS)[number] | (typeof DISK_FAULTS)[number];
+/** Faults that need `SlowNodes`. */
+export const SLOW_FAULTS = ['slowDisk', 'slowLinks', 'narrowLinks', 'starved', 'killBesideSlowDisk'] as const;
+
+export type Fault = (typeof NODE_FAULTS | typeof DISK_FAULTS | typeof SLOW_FAULTS)[number];
 
 /** Whether two of the three nodes work throughout this fault. */
 export function keepsMajority(name: Fault): boolean {
@@ -27,6 +31,10 @@ export function keepsMajority(name: Fault): boolean {
 
 /** Maximum time until a starting node is killed again. About as long as a start takes. */
 const MAX_START_MS = 800;
+/** A slow fault lasts this much longer than the others, so that it often includes a leadership transfer. */
+const MIN_SLOW_MS = 7_000;
+/** Nodes of 0.8.0 cannot elect a leader if a few syncs take longer than the election timeout. */
+const ELECTION_SYNC_MS = 300;
 
 export interface FaultOptions {
   readonly cluster: Cluster;
@@ -35,6 +43,7 @@ export interface FaultOptions {
   readonly network: PeerNetwork;
   /** The small disks by node id. */
   readonly disks?: ReadonlyMap<number, SmallDisk>;
+  readonly slow?: SlowNodes;
   /**
    * Maximum duration of a fault. If it exceeds the election timeout, another node leads meanwhile. With a
    * short log, the affected node then needs a snapshot.
@@ -87,7 +96,40 @@ export async function causeFault(name: Fault, options: FaultOptions): Promise<vo
       return fillDisks([await follower(options)], options);
     case 'fullAll':
       return fillDisks(cluster.ids, options);
+    case 'slowDisk':
+      return slowDown('disk', options, 200 + random.below(600));
+    case 'slowLinks':
+      return slowDown('network', options, 100 + random.below(300));
+    case 'narrowLinks':
+      return slowDown('bandwidth', options);
+    case 'starved':
+      return slowDown('process', options);
+    case 'killBesideSlowDisk':
+      return killBesideSlowDisk(options);
   }
+}
+
+/** Hits the leader in two of three cases. */
+async function slowDown(how: Slowness, options: FaultOptions, amount?: number): Promise<void> {
+  const { cluster, random, tally, maxFaultMs } = options;
+  const slow = slowNodesOf(options);
+  tally.slowNodes += 1;
+  slow.slowDown(await (random.chance(2 / 3) ? cluster.leader() : follower(options)), how, amount);
+  await sleep(MIN_SLOW_MS + random.below(maxFaultMs));
+  slow.heal();
+}
+
+async function killBesideSlowDisk(options: FaultOptions): Promise<void> {
+  const slow = slowNodesOf(options);
+  options.tally.slowNodes += 1;
+  slow.slowDown(await follower(options), 'disk', ELECTION_SYNC_MS);
+  await killAndStart([await options.cluster.leader()], options);
+  slow.heal();
+}
+
+function slowNodesOf({ slow }: FaultOptions): SlowNodes {
+  if (slow === undefined) throw new Error('this fault needs the option `slow`');
+  return slow;
 }
 
 async function follower({ cluster, random }: FaultOptions): Promise<number> {

@@ -9,6 +9,7 @@ import { send, versionOf } from '../../harness/http.ts';
 import { metadctlOk } from '../../harness/metadctl.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { PeerNetwork } from '../causes/peer-network.ts';
+import { SlowNodes } from '../causes/slow-nodes.ts';
 
 export const VOTERS = [1, 2, 3];
 export const LEARNER = 4;
@@ -24,6 +25,7 @@ export interface Releases {
 export class Site implements AsyncDisposable {
   readonly cluster: Cluster;
   readonly network = new PeerNetwork();
+  readonly slow: SlowNodes;
   /** Writes avoid this node. Guests don't. */
   slowNode: number | null = null;
   readonly #releases: Releases;
@@ -33,6 +35,7 @@ export class Site implements AsyncDisposable {
 
   constructor(cluster: Cluster, releases: Releases = {}) {
     this.cluster = cluster;
+    this.slow = new SlowNodes(cluster, this.network, [...VOTERS, LEARNER]);
     this.#releases = releases;
   }
 
@@ -99,6 +102,7 @@ export class Site implements AsyncDisposable {
   /** Ends all faults. */
   async heal(): Promise<void> {
     const { cluster } = this;
+    this.slow.heal();
     this.network.heal();
     for (const id of cluster.ids) if (!cluster.runningIds.includes(id)) cluster.launch(id);
     for (const id of cluster.ids) await this.untilCurrent(id, true);
@@ -111,6 +115,7 @@ export class Site implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
+    this.slow.heal();
     for (const relay of this.#relays) relay[Symbol.dispose]();
     await this.cluster.kill9(...this.cluster.runningIds);
     await this.network.close();

@@ -5,6 +5,7 @@ import { Random } from '@metad/raft-core/simulation';
 import { EXAMPLES, type ExampleProxy, startProxy } from '../../e2e/proxies/example-proxy.ts';
 import { type GuestFleet, macOf } from '../../harness/guest-fleet.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
+import { SLOW_CAUSES, type Slowness } from '../causes/slow-nodes.ts';
 import { type Address, type History, type Route, showsState } from './checker.ts';
 import { Guest } from './guest.ts';
 import { LEARNER, type Site, TENANTS, VOTERS } from './site.ts';
@@ -14,8 +15,17 @@ const ROUTES: readonly Route[] = ['direct', 'nginx', 'haproxy', 'gateway'];
 const PREFERRED = 3;
 const FURTHER_NICS = 7;
 const WRITE_PAUSE_MS = 250;
+/** Long enough for the leadership and the gateway's guests to move. */
+const SLOW_MS = 12_000;
 
-export const FAULTS = ['crash beside a lag', 'lost quorum', 'lag', 'restore'] as const;
+export const FAULTS = [
+  'crash beside a lag',
+  'lost quorum',
+  'lag',
+  'restore',
+  'slow leader',
+  'slow node',
+] as const;
 export type Fault = (typeof FAULTS)[number];
 
 /** Lets guests live through the faults while their addresses change owners, and returns what they got. */
@@ -49,6 +59,7 @@ class Story {
   readonly #residents: Guest[] = [];
   readonly #running: Promise<unknown>[] = [];
   readonly #owners = new Map<Address, number>();
+  readonly #slownesses: Slowness[] = [];
   #writes = 0;
 
   constructor(stage: Stage, seed: number) {
@@ -77,6 +88,8 @@ class Story {
     const { site, relay } = this.#stage;
     if (fault === 'lost quorum') await this.#loseQuorum();
     else if (fault === 'restore') await this.#restore();
+    else if (fault === 'slow leader') await this.#slowDown(await site.cluster.leader());
+    else if (fault === 'slow node') await this.#slowDown(this.#random.pick([PREFERRED, LEARNER]) ?? LEARNER);
     else if (fault === 'lag') {
       site.slowNode = this.#random.pick([PREFERRED, LEARNER]) ?? LEARNER;
       const lagMs = this.#random.below(10_001);
@@ -98,6 +111,17 @@ class Story {
       const hasIt = () => address.sightings.some((one) => showsState(one) && (one.version ?? 0) >= version);
       await waitUntil(hasIt, `${address.name} to get version ${version}`);
     }
+  }
+
+  /** All kinds of slowness come once before any is repeated. */
+  async #slowDown(id: number): Promise<void> {
+    const { site } = this.#stage;
+    if (this.#slownesses.length === 0)
+      this.#slownesses.push(...this.#random.shuffled<Slowness>([...SLOW_CAUSES, 'bandwidth']));
+    site.slowNode = id;
+    site.slow.slowDown(id, this.#slownesses.pop() ?? 'disk');
+    for (const endAt = performance.now() + SLOW_MS; performance.now() < endAt; )
+      await this.#keepWriting(ROUTES.length * WRITE_PAUSE_MS);
   }
 
   /** The learner is cut off, and misses new owners. Then one voter is left beside it, and at last none. */

@@ -10,6 +10,7 @@ export class Totals {
   stops = 0;
   pauses = 0;
   partitions = 0;
+  slowNodes = 0;
   fullDisks = 0;
   /** Includes disks that were set back. */
   lostDisks = 0;
@@ -56,7 +57,7 @@ export class Totals {
   toString(): string {
     return [
       `${this.rounds} rounds: ${this.kills} kills, ${this.stops} stops, ${this.pauses} pauses, ` +
-        `${this.partitions} partitions, ${this.fullDisks} full disks, ${this.lostDisks} lost disks`,
+        `${this.partitions} partitions, ${this.slowNodes} slow nodes, ${this.fullDisks} full disks, ${this.lostDisks} lost disks`,
       `writes: ${this.acknowledged} acknowledged, ${this.unknown} unknown, ${this.refused} refused`,
       `reads: ${this.reads} linearizable, ${this.versionReads} local with a passed-on version`,
       `requests to the invited learner: ${this.guestsServed} served, ${this.guestsFailed} failed without a quorum`,

@@ -16,5 +16,5 @@ export async function serverAt(port: number): Promise<string> {
 
 /** The nodes that the output of `metadctl check health` reports as slow. */
 export function slowNodesIn(output: string): number[] {
-  return [...output.matchAll(/^WARNING .*?node (\d+) is slow/gm)].map(([, id]) => Number(id));
+  return [...output.matchAll(/^WARNING .*?node (\d+) has a slow /gm)].map(([, id]) => Number(id));
 }
