@@ -5,13 +5,13 @@ import type { Cluster } from '../harness/cluster.ts';
 import { waitUntil } from '../harness/wait-until.ts';
 import { LONG_ONLY, LONG_RUN, skipFor } from '../skips.ts';
 import { startInvited, startLearner } from './learner.ts';
-import { writeLarge } from './slow/large-write.ts';
+import { largeBody, writeLarge } from './slow/large-write.ts';
 import { metricOf, startVoters } from './slow/voters.ts';
 
 const [LEARNER, INVITED] = [4, 11];
 const BITS_PER_SECOND = 2_000_000;
 /** Takes 6 s on each link, which is longer than any election timeout, and than the timeout of a write. */
-const BYTES = 1.5 * 1024 ** 2;
+const BODY = largeBody(1.5 * 1024 ** 2);
 const POLL_MS = 200;
 
 async function startNodes(...flags: string[]) {
@@ -66,7 +66,7 @@ describe('voters and learners with narrow links keep their leader', LONG_ONLY, (
         for (const one of cluster.ids) network.narrow(one, BITS_PER_SECOND);
         await expectStableLeader(
           cluster,
-          async () => (await writeLarge(cluster.node(id).ports.manage, BYTES)).version,
+          async () => (await writeLarge(cluster.node(id).ports.manage, BODY)).version,
         );
         network.heal();
         await cluster.write(id, 'small', 'after');
@@ -74,37 +74,41 @@ describe('voters and learners with narrow links keep their leader', LONG_ONLY, (
       },
     );
 
-  test('during snapshots, also if the quorum needs the receiver', async () => {
-    const {
-      cluster,
-      network,
-      leader,
-      followers: [behind, other],
-    } = await startNodes('--snapshot_keep_entries', '0');
-    const receivers = [behind, LEARNER, INVITED];
-    await cluster.kill9(...receivers);
-    const { version } = await writeLarge(cluster.node(leader).ports.manage, BYTES);
-    const index = await cluster.converged();
-    await waitUntil(async () => {
-      await cluster.write(leader, 'small', 'after');
-      await cluster.post(leader, '/snapshot', null);
-      return ((await cluster.metrics(leader)).Ok.purged?.index ?? 0) >= index;
-    }, 'a compacted log');
-    for (const id of receivers) {
-      network.narrow(id, BITS_PER_SECOND);
-      cluster.launch(id);
-    }
-    for (const id of receivers)
-      await waitUntil(
-        async () => (await metricOf(cluster, id, 'metad_raft_has_leader')) === 1,
-        `a leader at node ${id}`,
-      );
-    await cluster.kill9(other);
-    await expectStableLeader(cluster, async () => version);
-    for (const id of receivers)
-      await waitUntil(
-        () => cluster.process(id).log.includes('installed a snapshot'),
-        `a snapshot at node ${id}`,
-      );
-  });
+  test(
+    'during snapshots, also if the quorum needs the receiver',
+    skipFor(isShortPass ? LONG_RUN : null),
+    async () => {
+      const {
+        cluster,
+        network,
+        leader,
+        followers: [behind, other],
+      } = await startNodes('--snapshot_keep_entries', '0');
+      const receivers = [behind, LEARNER, INVITED];
+      await cluster.kill9(...receivers);
+      const { version } = await writeLarge(cluster.node(leader).ports.manage, BODY);
+      const index = await cluster.converged();
+      await waitUntil(async () => {
+        await cluster.write(leader, 'small', 'after');
+        await cluster.post(leader, '/snapshot', null);
+        return ((await cluster.metrics(leader)).Ok.purged?.index ?? 0) >= index;
+      }, 'a compacted log');
+      for (const id of receivers) {
+        network.narrow(id, BITS_PER_SECOND);
+        cluster.launch(id);
+      }
+      for (const id of receivers)
+        await waitUntil(
+          async () => (await metricOf(cluster, id, 'metad_raft_has_leader')) === 1,
+          `a leader at node ${id}`,
+        );
+      await cluster.kill9(other);
+      await expectStableLeader(cluster, async () => version);
+      for (const id of receivers)
+        await waitUntil(
+          () => cluster.process(id).log.includes('installed a snapshot'),
+          `a snapshot at node ${id}`,
+        );
+    },
+  );
 });

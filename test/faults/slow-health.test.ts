@@ -41,15 +41,15 @@ async function observe({ site: { cluster }, guests }: Stage, through: number) {
     const cause = await slowCause(cluster, id);
     if (cause !== null) causes.push(cause);
   }
-  return { isOk: /^ok +slow: /m.test(output), reported: slowNodesIn(output), causes, avoided };
+  return { acceptsWrites: /^ok +writes/m.test(output), reported: slowNodesIn(output), causes, avoided };
 }
 
 async function expectAgreement(stage: Stage, fault: Fault | null): Promise<void> {
   const { guests, random } = stage;
   const through = random.pick(VOTERS.filter((id) => id !== fault?.id)) ?? 1;
   const expected = fault
-    ? { isOk: false, reported: [fault.id], causes: [fault.cause], avoided: [fault.id] }
-    : { isOk: true, reported: [], causes: [], avoided: [] };
+    ? { acceptsWrites: true, reported: [fault.id], causes: [fault.cause], avoided: [fault.id] }
+    : { acceptsWrites: true, reported: [], causes: [], avoided: [] };
   await guests.register();
   await guests.underWrites(
     async () => await expect.poll(() => observe(stage, through), SETTLING).toEqual(expected),

@@ -16,23 +16,18 @@ const WRITES_PER_SECOND = 5;
 /** Measures the time without writes after a crash of the leader, if the remaining quorum has a very slow disk. */
 export async function measureSlowElection({ dir, passes, scale }: SuiteOptions): Promise<void> {
   const rows = products().map(async ([name, product]) => {
-    const rounds = [];
+    const times: number[] = [];
     for (let pass = 0; pass < passes; pass += 1)
-      rounds.push(await crash(product, join(dir, `${name}-${pass}`), pass, scale));
-    const times = rounds.map(({ seconds }) => seconds);
-    return [
-      name,
-      digits(median(times), 1),
-      times.map((time) => digits(time, 1)).join(' '),
-      rounds.map(({ terms }) => terms).join(' '),
-    ];
+      times.push(await crash(product, join(dir, `${name}-${pass}`), pass, scale));
+    return [name, digits(median(times), 1), times.map((time) => digits(time, 1)).join(' ')];
   });
   printTable(
-    ['a crash beside a slow disk', 'median s without writes', 'each round', 'new terms'],
+    ['a crash beside a slow disk', 'median s without writes', 'each round'],
     await Promise.all(rows),
   );
 }
 
+/** Returns the seconds without writes. */
 async function crash(product: Product, dir: string, pass: number, scale: number) {
   await using cluster = await startSlowCluster(product, dir, { syncMs: Math.ceil(SYNC_MS * scale) });
   const [first, second] = cluster.followers;
@@ -47,5 +42,5 @@ async function crash(product: Product, dir: string, pass: number, scale: number)
   while (!firstWrite() && performance.now() < crashAt + LIMIT_MS) await sleep(100);
   await writes.stop();
   const { sentAt = Number.POSITIVE_INFINITY, ms = 0 } = firstWrite() ?? {};
-  return { seconds: (sentAt + ms - crashAt) / 1000, terms: await cluster.newTerms() };
+  return (sentAt + ms - crashAt) / 1000;
 }

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { writeLarge } from '../../faults/slow/large-write.ts';
+import { largeBody, writeLarge } from '../../faults/slow/large-write.ts';
 import { send, versionOf } from '../../harness/http.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { metad, type Node } from '../failover/products.ts';
@@ -18,6 +18,7 @@ const CASES: Record<string, (cluster: SlowCluster) => Node> = {
 
 /** Sends the largest allowed request to voters with narrow links, and retries it until it is acknowledged. */
 export async function measureSlowLinks({ dir, scale, only }: SuiteOptions): Promise<void> {
+  const body = largeBody(BYTES * scale);
   const rows: string[][] = [];
   for (const [name, choose] of selected(CASES, only)) {
     await using cluster = await startSlowCluster(metad, join(dir, name), { link: LINK });
@@ -26,7 +27,7 @@ export async function measureSlowLinks({ dir, scale, only }: SuiteOptions): Prom
     cluster.slowDown(...cluster.nodes);
     const startedAt = performance.now();
     const seconds = (): string => digits((performance.now() - startedAt) / 1000, 1);
-    const { statuses } = await writeLarge(node.writePort, BYTES * scale);
+    const { statuses } = await writeLarge(node.writePort, body);
     const acknowledged = seconds();
     // This write queues behind any copies that the retries have left on the links.
     const after = await writeSmall(node, 'after');

@@ -6,17 +6,21 @@ const VALUES = 16;
 const RETRY_PAUSE_MS = 500;
 const LIMIT_MS = 5 * 60_000;
 
-/** Sends a body of just under `bytes` to a manage port. After 503 or 504, retries with the same idempotency key. */
-export async function writeLarge(
-  port: number,
-  bytes: number,
-): Promise<{ version: number; statuses: number[] }> {
+/** A JSON body of just under `bytes`. Create it before the nodes, because it blocks the proxies in this process. */
+export function largeBody(bytes: number): Buffer {
   const chars = Math.floor(bytes / VALUES) - 16;
   const values = Array.from({ length: VALUES }, (_, n) => [
     `v${n}`,
     randomBytes(chars).toString('base64').slice(0, chars),
   ]);
-  const body = JSON.stringify(Object.fromEntries(values));
+  return Buffer.from(JSON.stringify(Object.fromEntries(values)));
+}
+
+/** Sends a write to a manage port. After 503 or 504, retries with the same idempotency key. */
+export async function writeLarge(
+  port: number,
+  body: Buffer,
+): Promise<{ version: number; statuses: number[] }> {
   const request = {
     port,
     method: 'PUT',
