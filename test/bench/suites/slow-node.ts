@@ -36,6 +36,8 @@ const WARM_UP_MS = 3000;
 const WINDOW_MS = 5000;
 const RECOVERY_MS = 15_000;
 const FAULT_MS = 30_000;
+/** A request that takes longer has waited for the slow node, even if the relay then got its response from another node. */
+const DETOUR_MS = 1000;
 const HEALTH_PAUSE_MS = 1000;
 const REQUESTS_PER_SECOND = 5;
 /** Each reads one boot file a second. */
@@ -113,7 +115,9 @@ async function measureCase(dir: string, role: string, fault: SlowFault, scale: n
   const isAtSlowNode = ({ server }: (typeof before)[number]): boolean => server === slowServer;
   const lastAt = Math.max(
     faultAt,
-    ...guests.samples.filter((one) => isAtSlowNode(one) || !one.isOk).map(({ sentAt }) => sentAt),
+    ...guests.samples
+      .filter((one) => isAtSlowNode(one) || !one.isOk || one.ms > DETOUR_MS)
+      .map(({ sentAt }) => sentAt),
   );
   const seconds = (at: number | null): string => (at === null ? 'never' : digits((at - faultAt) / 1000, 1));
   const reactions = [
