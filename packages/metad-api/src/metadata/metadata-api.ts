@@ -225,7 +225,11 @@ export class MetadataApi implements WaitListener<HeldRead> {
     const { consistency } = this.#parts;
     const answer = this.#answers.answer(question, reply.request);
     if (answer instanceof Promise || answer.status !== STATUS_OF.notFound) return answer;
-    if (!consistency.isUnknown(reply, question.client)) return answer;
+    if (!consistency.isUnknown(reply, question.client)) {
+      // That lookup may have seen a newer state, in which the client has just been registered.
+      const isOutdated = answer.version !== this.#parts.feed.version;
+      return isOutdated ? this.#answers.answer(question, reply.request) : answer;
+    }
     return consistency.passBarrier(reply).then((refusal) => {
       const problem = this.#freshness.findProblem() ?? refusal;
       return problem === null ? this.#read(question, reply) : this.#problem(problem, question.form);

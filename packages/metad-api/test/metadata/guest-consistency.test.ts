@@ -1,5 +1,6 @@
-import { MAX_FEATURE_LEVEL } from '@metad/kv-store';
+import { MAX_FEATURE_LEVEL, writeOf } from '@metad/kv-store';
 import { describe, expect, test, vi } from 'vitest';
+import { RecheckedAnswers } from '../../src/metadata/rechecked-answers.ts';
 import type { BarrierOutcome } from '../../src/replica.ts';
 import { Held, type NodeParts, type Sent, settle, TestNode, versionOf } from '../support/test-node.ts';
 import { TestStream } from '../support/test-stream.ts';
@@ -132,6 +133,28 @@ describe('a boot, and the verdict that a client is unknown,', () => {
     await catchUp(() => node.register('new', client));
     expect(await shown(await held.response)).toBe('200 new');
   });
+
+  test.each([false, true])(
+    'see a registration that is applied just after the read (published: %s)',
+    async (isPublished) => {
+      const node = await LaggingNode.open();
+      if (!isPublished) node.replica.holdBack();
+      const { answer } = RecheckedAnswers.prototype;
+      const spy = vi.spyOn(RecheckedAnswers.prototype, 'answer');
+      spy.mockImplementationOnce(function (this: RecheckedAnswers, ...args) {
+        const notFound = answer.apply(this, args);
+        node.replica.applyAll([
+          writeOf([
+            { type: 'merge', tree: 'data', leaves: [['/new', 'new']] },
+            { type: 'merge', tree: 'mapping', leaves: [[`/${STRANGER.client}/name`, '/new']] },
+          ]),
+        ]);
+        return notFound;
+      });
+      const response = await node.metadata('/self/name', STRANGER).finally(() => spy.mockRestore());
+      expect(await shown(response)).toBe('200 new');
+    },
+  );
 
   test('get a session token of the new owner', async () => {
     const node = await LaggingNode.open();
