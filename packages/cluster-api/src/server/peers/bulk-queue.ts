@@ -13,8 +13,9 @@ const TARGET_DELAY_MS = 50;
 /** A window that has been mostly unused for this long is reset, because the link may have become narrower. */
 const IDLE_MS = 1000;
 /**
- * Once in each period, a link uses the smallest window until it has measured its round trip without a queue. All links of
- * a node do so at the same time. They may share one line, and each would take the queue of the others for distance.
+ * A longer round trip may mean a queue or a longer distance. To find out, a link that has seen one uses the smallest window
+ * at the start of the next period. All links of a node do so at the same time, because they may share one line, and each
+ * would take the queue of the others for distance.
  */
 const PERIOD_MS = 5000;
 
@@ -47,7 +48,8 @@ export class BulkQueue {
   #windowUsedAt = 0;
   /** The round trip without a queue. */
   #baseMs = Number.POSITIVE_INFINITY;
-  #measuredPeriod = -1;
+  /** The first fragment that is sent from this time on measures `#baseMs` again. */
+  #measureAt = 0;
 
   constructor(options: BulkQueueOptions) {
     this.#options = options;
@@ -90,12 +92,13 @@ export class BulkQueue {
   #adjustWindow({ bytesInFlight, sentAt }: SentFragment): void {
     const now = this.#options.now();
     const roundTripMs = now - sentAt;
-    const isNewPeriod = periodOf(sentAt) > this.#measuredPeriod;
-    this.#measuredPeriod = periodOf(sentAt);
-    this.#baseMs = isNewPeriod ? roundTripMs : Math.min(this.#baseMs, roundTripMs);
+    const isMeasurement = sentAt >= this.#measureAt;
+    if (isMeasurement) this.#measureAt = Number.POSITIVE_INFINITY;
+    this.#baseMs = isMeasurement ? roundTripMs : Math.min(this.#baseMs, roundTripMs);
     if (this.#waitingBytes > 0 || 2 * this.#unconfirmedBytes >= this.#windowBytes) this.#windowUsedAt = now;
     const targetDelayMs = Math.max(TARGET_DELAY_MS, this.#baseMs / 4);
     const hasQueue = roundTripMs > this.#baseMs + targetDelayMs / 4;
+    if (hasQueue) this.#measureAt = Math.min(this.#measureAt, now - (now % PERIOD_MS) + PERIOD_MS);
     const factor = hasQueue ? (this.#baseMs + targetDelayMs) / roundTripMs : 2;
     const fittingBytes = Math.min(factor * bytesInFlight, MAX_WINDOW_BYTES);
     // If the fragment was on time, it may have been sent with less in flight than the link can carry.
@@ -103,8 +106,7 @@ export class BulkQueue {
   }
 
   #send(): void {
-    const isMeasured = periodOf(this.#options.now()) === this.#measuredPeriod;
-    this.#sendUpTo(isMeasured ? this.#windowBytes : MIN_WINDOW_BYTES);
+    this.#sendUpTo(this.#options.now() >= this.#measureAt ? MIN_WINDOW_BYTES : this.#windowBytes);
   }
 
   #sendUpTo(windowBytes: number): void {
@@ -127,8 +129,4 @@ export class BulkQueue {
       writeFragment(fragment, this.#waitingBytes > 0 && isFull());
     }
   }
-}
-
-function periodOf(time: number): number {
-  return Math.floor(time / PERIOD_MS);
 }

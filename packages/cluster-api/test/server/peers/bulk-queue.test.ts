@@ -36,7 +36,7 @@ function lineOf(mbits: number, roundTripMs: number, links = 1) {
     while (clock.maybeNext(end));
     return { usage: result.bytes / capacity, longestWaitMs: result.longestWaitMs };
   };
-  return { line, run };
+  return { line, run, queues };
 }
 
 test.for([
@@ -59,6 +59,19 @@ test('fills the line again after its round trip has grown during a transfer', ()
   line.roundTripMs = 200;
   run(10);
   expect(run(20).usage).toBeGreaterThan(0.75);
+});
+
+test('holds nothing back on a distant line that has spare capacity', () => {
+  const {
+    run,
+    queues: [queue],
+  } = lineOf(100, 100);
+  const waiting = Array.from({ length: 1000 }, () => {
+    run(0.02, 0);
+    queue?.push([PART.subarray(0, 10_000)]);
+    return queue?.waitingBytes;
+  });
+  expect(new Set(waiting.slice(100))).toEqual(new Set([0]));
 });
 
 test('starts slowly after an idle time, in which the line may have become narrow', () => {
