@@ -1,5 +1,5 @@
-/** Few enough that a node has forgotten a long stall by the time that it has caught up and won an election. */
-const REMEMBERED_SYNCS = 4;
+/** A new leader has synced its vote and its first entry, so it has forgotten any earlier stall. */
+const REMEMBERED_SYNCS = 2;
 /** A single tick can fall into any sync, however short. */
 const MIN_SLOW_TICKS = 2;
 

@@ -65,7 +65,7 @@ describe('during a sync', () => {
     const solo = leader();
     expect(writeFor(solo, 3)).toEqual([]);
     expect(writeFor(solo, 9).filter(({ to }) => to === 2)).toHaveLength(6);
-    for (let sync = 0; sync < 4; sync += 1) writeFor(solo, 0);
+    for (let sync = 0; sync < 2; sync += 1) writeFor(solo, 0);
     expect(writeFor(solo, 3)).toEqual([]);
   });
 

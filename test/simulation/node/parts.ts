@@ -91,7 +91,7 @@ export class Parts {
       lastStateTicks: 0,
       maxInflightProposals: profile.maxOpenCalls,
       disk: this.#diskWatch,
-      onSync: () => meter.startSync(),
+      meter,
       survives: (error, source) => {
         options.onError(error);
         return this.dataChecks.survives(error, source);

@@ -283,7 +283,7 @@ export class NodeParts {
       },
       survives: (error, source) => this.dataChecks.survives(error, source),
       disk: this.diskWatch,
-      onSync: () => this.#delayMeter.startSync(),
+      meter: this.#delayMeter,
     });
     node.onApplied(({ stateFile }) => {
       if (stateFile !== undefined) this.#reopenState();
@@ -300,7 +300,6 @@ export class NodeParts {
       ping: (voter) => this.transport.ping(voter),
       isDiskShort: () => this.reserve.space.isShort,
       avoidsSlowLeader: config.avoidSlowLeader !== false,
-      tickMs: config.heartbeatIntervalMs,
       metrics: this.metrics,
       logger,
     });

@@ -47,6 +47,6 @@ export interface NodeOptions {
    */
   readonly survives?: (error: unknown, source: 'apply' | 'other') => boolean;
   readonly disk: DiskAccess;
-  /** Called when a sync of the log starts. Its result is called when the sync ends. */
-  readonly onSync?: () => () => void;
+  /** See `DelayMeter`. Default: no delays are measured. */
+  readonly meter?: { startSync(): () => void; readonly totalMs: number };
 }

@@ -37,6 +37,8 @@ import { TurnLoop } from './turn-loop.ts';
 
 /** Time limit of a turn. A long backlog takes several, so that the thread can do its other work in between. */
 const MAX_TURN_MS = 20;
+/** A slow leader gets up to this much more time to bring its successor up to date. */
+const MAX_EXTRA_TRANSFER_MS = 10_000;
 
 /**
  * The consensus loop. Ticks, messages, proposals and reads go into one `Raft`. Each turn carries out what it makes
@@ -371,8 +373,9 @@ export class Node {
    */
   async transferLeadership(
     to: NodeId | null,
-    extraTicks = 0,
   ): Promise<'transferred' | 'notLeader' | 'noTarget' | 'timedOut' | 'stopping'> {
+    const { meter, tickMs } = this.#options;
+    const extraTicks = Math.floor(Math.min(2 * (meter?.totalMs ?? 0), MAX_EXTRA_TRANSFER_MS) / tickMs);
     const result = this.#loop.enter(() => this.#raft.transferLeadership(to, extraTicks));
     if (result === undefined) return 'stopping';
     if (result.type !== 'started') return result.type;

@@ -20,17 +20,17 @@ export class Storage {
   readonly #metrics: ConsensusMetrics;
   readonly #disk: DiskAccess;
   readonly #survives: (error: unknown) => boolean;
-  readonly #onSync: NodeOptions['onSync'];
+  readonly #meter: NodeOptions['meter'];
   #writingSince = 0;
   readonly #listeners = new Set<(batch: AppliedBatch) => void>();
 
-  constructor({ runtime, store, metrics, disk, survives, onSync }: NodeOptions) {
+  constructor({ runtime, store, metrics, disk, survives, meter }: NodeOptions) {
     this.#survives = (error) => survives?.(error, 'apply') === true;
     this.#runtime = runtime;
     this.#store = store;
     this.#metrics = metrics;
     this.#disk = disk;
-    this.#onSync = onSync;
+    this.#meter = meter;
   }
 
   /** Calls `listener` with each applied batch, in log order, once reads see it. */
@@ -82,7 +82,7 @@ export class Storage {
   /** Resolves when the last `write` is on disk. Rejects with a StoreError. */
   async sync(): Promise<void> {
     const since = this.#writingSince;
-    const onSynced = this.#onSync?.();
+    const onSynced = this.#meter?.startSync();
     await this.#store.log.sync();
     onSynced?.();
     this.#metrics.logSyncSeconds.observe((this.#runtime.now() - since) / 1000);

@@ -85,6 +85,12 @@ export function isOnlyDistant({ cause, delayMs }: Slowness): boolean {
   return cause === 'network' && delayMs <= MAX_NORMAL_ROUND_TRIP_MS;
 }
 
+/** Returns the slow nodes. The result is empty if no healthy voter could succeed the leader, because delays would be in vain. */
+export function nodesToAvoid(voters: readonly VoterReport[], leader: NodeId | null): ReadonlySet<NodeId> {
+  const hasSuccessor = voters.some(({ node, canLead, isSlow }) => node !== leader && canLead && !isSlow);
+  return new Set(voters.filter(({ isSlow }) => isSlow && hasSuccessor).map(({ node }) => node));
+}
+
 /** Returns the voter to which the leader should transfer the leadership now, or null. */
 export function decideTransfer({
   now,

@@ -1,9 +1,10 @@
 import type { Delays } from '../../peers/wire/speed-report.ts';
 import type { Runtime } from '../../process/runtime.ts';
+import { totalMs } from './decisions.ts';
 
 /** The interval of `tick`. A tick that comes later shows a pause of the thread. */
 export const METER_TICK_MS = 100;
-/** Each delay is the median of this many samples, so a single stall does not change it. */
+/** Each delay is computed from this many samples, in such a way that a single stall does not change it. */
 const SAMPLES = 7;
 
 /** Measures the delays of this node. A pause of the thread is not charged to the disk or the network. */
@@ -25,6 +26,10 @@ export class DelayMeter {
     this.#runtime = runtime;
     this.#tickedAt = runtime.now();
     this.#sampledAt = this.#tickedAt;
+  }
+
+  get totalMs(): number {
+    return totalMs(this.delays);
   }
 
   get msSinceSample(): number {
@@ -65,15 +70,15 @@ export class DelayMeter {
     this.#sampledAt = this.#runtime.now();
     if (this.#samples.push({ disk, network, process }) > SAMPLES) this.#samples.shift();
     this.delays = {
-      disk: this.#median('disk'),
-      network: this.#median('network'),
-      process: this.#median('process'),
+      disk: medianOf(this.#sorted('disk')),
+      network: medianOf(this.#sorted('network')),
+      // The median would miss long pauses that recur every few samples.
+      process: meanWithoutLargest(this.#sorted('process')),
     };
   }
 
-  #median(cause: keyof Delays): number {
-    const sorted = Float64Array.from(this.#samples, (sample) => sample[cause]).sort();
-    return Math.max(0, Math.round(sorted[(sorted.length - 1) >> 1] ?? 0));
+  #sorted(cause: keyof Delays): number[] {
+    return this.#samples.map((sample) => Math.max(0, sample[cause])).sort((a, b) => a - b);
   }
 
   #overdueMs(): number {
@@ -84,4 +89,12 @@ export class DelayMeter {
   #runningTime(): number {
     return this.#runtime.now() - this.#pausedMs - this.#overdueMs();
   }
+}
+
+function medianOf(sorted: readonly number[]): number {
+  return Math.round(sorted[Math.floor((sorted.length - 1) / 2)] ?? 0);
+}
+
+function meanWithoutLargest(sorted: readonly number[]): number {
+  return Math.round(sorted.slice(0, -1).reduce((sum, value) => sum + value, 0) / (SAMPLES - 1));
 }

@@ -13,9 +13,9 @@ import {
   isOnlyDistant,
   NOT_SLOW,
   nextVerdict,
+  nodesToAvoid,
   type Slowness,
   type TransferAttempt,
-  totalMs,
   type VoterReport,
 } from './decisions.ts';
 import { type DelayMeter, METER_TICK_MS } from './delay-meter.ts';
@@ -28,7 +28,6 @@ export interface SlownessWatchOptions {
   readonly isDiskShort: () => boolean;
   /** The setting `avoid_slow_leader`. Without it, slowness is only reported. */
   readonly avoidsSlowLeader: boolean;
-  readonly tickMs: number;
   readonly metrics: Pick<ConsensusMetrics, 'slow' | 'delaySeconds' | 'slowLeaderTransfers'>;
   readonly logger: Logger;
 }
@@ -68,6 +67,7 @@ export class SlownessWatch implements SpeedHandlers {
   #backlogAt = Number.NEGATIVE_INFINITY;
   #leadership = { term: 0, since: 0 };
   #lastAttempt: TransferAttempt | null = null;
+  #lastLeader: NodeId | null = null;
   #ticker: Timer | null = null;
 
   constructor(options: SlownessWatchOptions) {
@@ -115,15 +115,16 @@ export class SlownessWatch implements SpeedHandlers {
     const reports = this.#currentReports(voters);
     const networkMs = isVoter ? this.#quorumRoundTripMs(voters) : undefined;
     meter.sample(networkMs ?? (isVoter ? meter.delays.network : 0));
-    this.#judge(fastestOf(reports));
+    // A voter that cannot lead may only seem fast because it writes nothing.
+    this.#judge(fastestOf(reports.filter((voter) => voter.canLead)));
     const canLead = node.state.caughtUp && !isDiskShort();
     const own = { delays: meter.delays, isSlow: this.#verdict.isSlow, canLead };
     // A node that does not reach a quorum is neither a standard of comparison nor a possible leader.
     this.#report = networkMs === undefined ? undefined : own;
     if (this.#syncedIndexes.push(status.persisted) > MAX_LAG_CHECKS) this.#syncedIndexes.shift();
     if (!avoidsSlowLeader) return;
-    const slow = [...reports, { ...own, node: node.id }].filter(({ isSlow }) => isSlow);
-    node.peerEvents.slowNodes(new Set(slow.map((report) => report.node)));
+    this.#lastLeader = status.leader ?? this.#lastLeader;
+    node.peerEvents.slowNodes(nodesToAvoid([...reports, { ...own, node: node.id }], this.#lastLeader));
     if (node.state.role === 'leader' && status.transferTo === null)
       this.#considerTransfer(status, own, reports);
   }
@@ -161,7 +162,7 @@ export class SlownessWatch implements SpeedHandlers {
   }
 
   #considerTransfer({ term, peers }: RaftStatus, own: SpeedReport, reports: readonly VoterReport[]): void {
-    const { runtime, node, tickMs, metrics, logger } = this.#options;
+    const { runtime, node, metrics, logger } = this.#options;
     const now = runtime.now();
     if (term !== this.#leadership.term) this.#leadership = { term, since: now };
     const keepsUp = (voter: VoterReport) => {
@@ -184,7 +185,7 @@ export class SlownessWatch implements SpeedHandlers {
       { to: to.node, ...slowness },
       `transferring the leadership to node ${to.node} because this node is slow: ${describe(slowness)}`,
     );
-    void node.transferLeadership(to.node, Math.ceil((2 * totalMs(own.delays)) / tickMs)).then((outcome) => {
+    void node.transferLeadership(to.node).then((outcome) => {
       if (outcome !== 'timedOut') return;
       logger.warn(
         `node ${to.node} did not take over the leadership in time; if this node is still a slow leader in ${attempt.pauseMs / 1000} s, it will try again`,

@@ -8,6 +8,7 @@ import {
   type LeaderSituation,
   NOT_SLOW,
   nextVerdict,
+  nodesToAvoid,
   type TransferAttempt,
 } from '../../../../src/server/node/slowness/decisions.ts';
 
@@ -69,6 +70,13 @@ test.for<[string, Partial<LeaderSituation>, number | undefined]>([
   ['stays right after its election', { leadingSince: 56_000 }, undefined],
 ])('a slow leader %s', ([, changes, to]) => {
   expect(decideTransfer({ ...SLOW_LEADER, ...changes })?.to.node).toBe(to);
+});
+
+test('slow voters delay their campaigns only if a healthy voter can succeed the leader', () => {
+  const voters = [voter(1, 1), voter(2, 60, { isSlow: true })];
+  expect([...nodesToAvoid([...voters, voter(3, 1)], nodeId(1))]).toEqual([2]);
+  expect([...nodesToAvoid([...voters, voter(3, 60, { isSlow: true })], nodeId(1))]).toEqual([]);
+  expect([...nodesToAvoid([...voters, voter(3, 1, { canLead: false })], nodeId(1))]).toEqual([]);
 });
 
 test('the pause between attempts doubles up to eight minutes, and is reset after a calm time', () => {

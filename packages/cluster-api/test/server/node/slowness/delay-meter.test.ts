@@ -55,3 +55,14 @@ test('pauses are charged to the process, except for at most one tick', () => {
   meter.tick();
   expect(meter.roundTripMs(sentAt)).toBe(100);
 });
+
+test('one long pause is ignored, but one every two seconds is noticed', () => {
+  const { meter, run } = setUp();
+  const delays = Array.from({ length: 6 }, () => {
+    run(800, 800);
+    run(1200);
+    return meter.delays.process;
+  });
+  expect(delays[0]).toBe(0);
+  expect(Math.min(...delays.slice(1))).toBeGreaterThan(50);
+});
