@@ -40,6 +40,8 @@ type slowness struct {
 	// The evidence that a slow node needs.
 	recovery                time.Duration
 	observedAt, recoveredAt time.Time
+	// The latest delays, newest first. They span more than slowAfter.
+	recent [7]time.Duration
 	// Whether the node was stale at the last observation, and whether it has returned from that since it was last fast.
 	wasStale, hasReturned bool
 }
@@ -50,6 +52,8 @@ func (s slowness) after(now time.Time, delay, baseline time.Duration, isStale bo
 	threshold := max(baseline*slowNodeFactor, baseline+slowMargin)
 	isReturning := s.wasStale && !isStale
 	s.observedAt, s.wasStale = now, isStale
+	copy(s.recent[1:], s.recent[:])
+	s.recent[0] = delay
 	switch {
 	case s.isSlow && (delay >= threshold || isStale):
 		s.evidence = 0
@@ -64,6 +68,9 @@ func (s slowness) after(now time.Time, delay, baseline time.Duration, isStale bo
 	case isReturning && delay >= threshold:
 		// The node has been stale twice without being fast in between.
 		s.evidence = slowAfter
+	case slices.Min(s.recent[:]) >= threshold && !s.hasReturned:
+		// The delay has already outlasted a stall, and the other nodes have just become fast, as when a slow leader is replaced.
+		s.evidence = min(s.evidence+2*elapsed, slowAfter)
 	case delay >= threshold:
 		s.evidence = min(s.evidence+elapsed, slowAfter)
 	default:

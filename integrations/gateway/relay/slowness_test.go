@@ -59,6 +59,26 @@ func TestOnlyALastingAndLargeDifferenceMakesANodeSlow(t *testing.T) {
 	}
 }
 
+func TestAFormerLeaderIsMarkedSoonAfterTheOthersRecover(t *testing.T) {
+	// All nodes are slow until second 110. The first one recovers just after the others, or never.
+	for recoversAt, want := range map[int][]int{112: nil, 3600: {112}} {
+		for seed := range uint64(20) {
+			got := verdictChanges(seed, func(second int, _ bool) []int {
+				switch {
+				case second < 100 || second >= recoversAt:
+					return []int{2, 2, 2}
+				case second < 110:
+					return []int{800, 800, 800}
+				}
+				return []int{800, 2, 2}
+			})
+			if !slices.Equal(got, want) {
+				t.Errorf("recovery at %d, seed %d: got changes at %v, want %v", recoversAt, seed, got, want)
+			}
+		}
+	}
+}
+
 func TestTheVerdictDoesNotFlap(t *testing.T) {
 	for seed := range uint64(20) {
 		if got := verdictChanges(seed, func(int, bool) []int { return []int{52, 1, 2} }); len(got) > 1 {
