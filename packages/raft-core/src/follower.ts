@@ -32,6 +32,7 @@ function hearLeader(state: RaftState, message: AppendEntries | Heartbeat | Insta
   );
   becomeFollower(state, { term: message.term, leader: message.from });
   state.electionElapsedTicks = 0;
+  state.voteWaitTicks = 0;
   state.heir = null;
 }
 
@@ -153,6 +154,10 @@ export function tickElection(state: RaftState): void {
   const { role, config } = state;
   ageForwardedReads(state);
   if (isSyncingVote(state)) return;
+  if (state.voteWaitTicks > 0) {
+    state.voteWaitTicks -= 1;
+    return;
+  }
   state.electionElapsedTicks += 1;
   const leader = role.type === 'follower' ? role.leader : null;
   if (leader !== null && config.ranksSuccessors === true && !hearsLeader(state) && mayCampaign(state)) {

@@ -18,8 +18,8 @@ import { beginReads, canBeginReads, dropForwardedReads, forwardReads, readIndex 
 import type { HardState, Ready } from './ready.ts';
 import { hasAppendsDue, resetLearner, sendAppends } from './replication.ts';
 import { adoptTerm, becomeFollower, followerState } from './role.ts';
-import { takeMessagesDuringSync } from './slow-sync.ts';
-import { knownLeader, type Outbox, type RaftState, resetElectionTimer } from './state.ts';
+import { awaitSlowVoters, takeMessagesDuringSync } from './slow-sync.ts';
+import { isSyncingVote, knownLeader, type Outbox, type RaftState, resetElectionTimer } from './state.ts';
 import { placeOf, type RaftPlace, type RaftStatus, statusOf } from './status.ts';
 import { step } from './step.ts';
 import { loseLeader } from './succession.ts';
@@ -56,6 +56,7 @@ export class Raft {
       forwarding: { to: null, unsentReads: [], forwardedReads: new Map() },
       electionElapsedTicks: 0,
       electionTimeoutTicks: config.electionTimeoutTicks,
+      voteWaitTicks: 0,
       persisted: hardState,
       syncTimer: new SyncTimer(),
       slowNodes: new Set(),
@@ -263,8 +264,9 @@ export class Raft {
     const state = this.#state;
     state.log.advance(applied, applied !== lastOf(ready.committed));
     state.memberships.appliedTo(state.log.applied);
-    state.persisted = this.#handedOut;
     state.syncTimer.finish();
+    if (isSyncingVote(state)) awaitSlowVoters(state);
+    state.persisted = this.#handedOut;
     countOwnVote(state);
     const { role, log } = state;
     // Only entries beyond the commit index can move it.

@@ -33,3 +33,13 @@ export function takeMessagesDuringSync({ syncTimer, outbox, persisted, term, log
       : message,
   );
 }
+
+/**
+ * Called after a sync for which this node's vote has waited. If its disk is slow, those of the other voters may be too, and each
+ * may need two syncs for its vote. Two rival candidates that timed out before then would grant each other's pre-votes, and
+ * depose the winner in every term. The random part keeps their next campaigns apart.
+ */
+export function awaitSlowVoters(state: RaftState): void {
+  const { steadyTicks } = state.syncTimer;
+  state.voteWaitTicks = steadyTicks === 0 ? 0 : Math.floor(steadyTicks * (2 + 2 * state.config.random()));
+}

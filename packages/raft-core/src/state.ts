@@ -24,6 +24,8 @@ export interface RaftState {
   electionElapsedTicks: number;
   /** The ticks until the next election. Drawn at random after each reset. */
   electionTimeoutTicks: number;
+  /** The election timer is paused for this many more ticks: see `awaitSlowVoters`. */
+  voteWaitTicks: number;
   /** The last hard state that the driver has confirmed to be on disk. */
   persisted: HardState;
   readonly syncTimer: SyncTimer;
@@ -208,6 +210,7 @@ export function isSyncingVote(state: RaftState): boolean {
 export function resetElectionTimer(state: RaftState): void {
   const { electionTimeoutTicks, random, id } = state.config;
   state.electionElapsedTicks = 0;
+  state.voteWaitTicks = 0;
   const alone = isSoleVoter(effectiveMembership(state), id) && isOwnVoter(state);
   state.electionTimeoutTicks = alone ? 1 : electionTimeoutTicks + Math.floor(random() * electionTimeoutTicks);
 }

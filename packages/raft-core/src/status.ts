@@ -40,8 +40,8 @@ export interface RaftStatus extends RaftPlace {
   readonly votedFor: NodeId | null;
   /** See `Raft.declineLeadership`. */
   readonly declinesLeadership?: boolean;
-  /** Whether the election timer is paused until this node's vote is on disk. */
-  readonly isSyncingVote?: boolean;
+  /** Whether the election timer is paused while votes are being synced. */
+  readonly isElectionTimerPaused?: boolean;
   readonly lastLog: LogId;
   readonly committed: LogIndex;
   readonly applied: LogIndex;
@@ -93,7 +93,7 @@ export function statusOf(state: RaftState): RaftStatus {
     instance: state.config.instance,
     votedFor: state.votedFor,
     declinesLeadership: state.declinesLeadership,
-    isSyncingVote: isSyncingVote(state),
+    isElectionTimerPaused: isSyncingVote(state) || state.voteWaitTicks > 0,
     lastLog: { term, leader, index },
     committed: log.committed,
     applied: log.applied,

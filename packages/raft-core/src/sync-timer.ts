@@ -5,7 +5,7 @@ const MIN_SLOW_TICKS = 2;
 
 /** Measures this node's syncs in ticks, for slow-sync.ts. */
 export class SyncTimer {
-  readonly #recentTicks: number[] = [];
+  readonly #recentTicks: number[] = [0];
   /** The age of the current sync, or null if there is none. */
   #ticks: number | null = null;
 
@@ -21,6 +21,12 @@ export class SyncTimer {
     if (this.#ticks === null) return;
     if (this.#recentTicks.push(this.#ticks) > REMEMBERED_SYNCS) this.#recentTicks.shift();
     this.#ticks = null;
+  }
+
+  /** The shortest of the recent syncs if all of them were slow, and otherwise 0. */
+  get steadyTicks(): number {
+    const ticks = Math.min(...this.#recentTicks);
+    return ticks >= MIN_SLOW_TICKS ? ticks : 0;
   }
 
   /** Whether a sync is in progress on a disk that is known to be slow, and is not overdue. */

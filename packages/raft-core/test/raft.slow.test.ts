@@ -42,6 +42,22 @@ describe('an election with slow disks', () => {
     expect(solo.status).toMatchObject({ role, term });
   });
 
+  test.for([
+    [0, 15],
+    [20, 75],
+  ] as const)('after syncs of %i and 20 ticks, a candidate waits %i ticks for votes', ([earlier, ticks]) => {
+    const solo = new Solo();
+    solo.raft.step(append(solo, { from: 2, term: 2, previous: [1, 1], terms: [2] }));
+    syncFor(solo, earlier);
+    solo.raft.campaign();
+    solo.raft.step({ type: 'requestPreVoteResponse', ...solo.envelope(3, 3), granted: true });
+    syncFor(solo, 20);
+    solo.tick(ticks - 1);
+    expect(solo.status.role).toBe('candidate');
+    solo.tick(1);
+    expect(solo.status.role).toBe('preCandidate');
+  });
+
   test('a sole voter waits for its own vote', () => {
     const solo = new Solo({ voters: [1] });
     solo.raft.campaign();

@@ -43,15 +43,16 @@ export async function expectProgressDespiteSlowness(cluster: Cluster, clients: C
   world.coverage.met(`lasting: ${name}`);
 }
 
-/** The leader crashes, and the next one needs disks on which each sync takes several election timeouts. */
+/** Each sync takes several election timeouts: on all disks, or on disks that are needed after a crash of the leader. */
 async function electWithSlowDisks(scene: Scene): Promise<void> {
   const { cluster, leader, voters } = scene;
   const { random, profile } = cluster.world;
   const syncTicks = profile.raft.electionTimeoutTicks * (3 + random.below(3));
-  leader.crash({ isPowerFailure: false });
+  const isEveryDiskSlow = random.chance(0.4);
+  if (!isEveryDiskSlow) leader.crash({ isPowerFailure: false });
   if (voters.length < 3) leader.start();
   const alive = voters.filter(({ running }) => running !== null);
-  const healthy = random.subset(alive, 0.5).slice(0, Math.floor(voters.length / 2));
+  const healthy = random.subset(alive, isEveryDiskSlow ? 0 : 0.5).slice(0, Math.floor(voters.length / 2));
   for (const voter of alive) if (!healthy.includes(voter)) voter.health.slownessMs = syncTicks * TICK;
   for (let round = 0; round < 2; round += 1) await expectCommit(scene, MAX_SYNCS * syncTicks);
 }

@@ -3,7 +3,7 @@ import { type Invariant, Violation } from '../invariant.ts';
 
 /**
  * A voter that hears no leader of its term and grants no vote must start an election within two election
- * timeouts. No other message may postpone it (paper §5.2). The time that its vote takes to reach the disk is not counted.
+ * timeouts. No other message may postpone it (paper §5.2). The wait for votes on slow disks is not counted.
  */
 export function timelyCampaign({
   electionTimeoutTicks,
@@ -22,7 +22,7 @@ export function timelyCampaign({
       if (isReason(message, status)) waited.set(instance, 0);
     },
     ticked({ id, instance }, status) {
-      if (!isWaiting(status) || status.isSyncingVote === true) return;
+      if (!isWaiting(status) || status.isElectionTimerPaused === true) return;
       const ticks = (waited.get(instance) ?? 0) + 1;
       waited.set(instance, ticks);
       if (ticks > 2 * electionTimeoutTicks) {

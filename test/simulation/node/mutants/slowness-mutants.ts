@@ -19,6 +19,12 @@ export const SLOWNESS_MUTANTS: readonly NodeMutant[] = [
     seed: 8,
   },
   {
+    name: 'rivals-depose-winner',
+    story: 'Two candidates with slow disks start the next term before the deciding vote arrives.',
+    file: `${CORE}/raft.ts`,
+    edits: [{ from: 'if (isSyncingVote(state)) awaitSlowVoters(state);', to: '' }],
+  },
+  {
     name: 'silent-during-slow-sync',
     story: 'Heartbeats and their responses wait for each sync, so no leader lasts.',
     file: 'consensus/node.ts',
