@@ -18,7 +18,16 @@ const HOST_PARAMETERS = ['prefix', 'address', 'id', 'instance_id', 'data', 'take
  * No route refuses these parameters, because an earlier release ignored them everywhere. They only select what a read
  * shows.
  */
-const LATER_PARAMETERS = ['host', 'unknown', 'state', 'active', 'reach', 'profile', 'conditions'];
+const LATER_PARAMETERS = [
+  'max_delay_ms',
+  'host',
+  'unknown',
+  'state',
+  'active',
+  'reach',
+  'profile',
+  'conditions',
+];
 /**
  * These parameters must not be empty, or an unset shell variable would select the wrong hosts. Other empty parameters
  * count as absent.
