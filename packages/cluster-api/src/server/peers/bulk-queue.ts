@@ -2,11 +2,14 @@
 // frames, such as entries and snapshot chunks, wait in this queue instead. They leave it in fragments, and the peer
 // confirms each fragment. Heartbeats are written between two fragments, and wait only behind the unconfirmed ones.
 
-/** Up to this many bytes of bulk frames are written as they are between two fragments. It is also the smallest fragment size. */
+/** Up to this many bytes of bulk frames are written as they are between two fragments. */
 export const SMALL_FRAME_BYTES = 8 * 1024;
+const MIN_FRAGMENT_BYTES = 2 * 1024;
 const MAX_FRAGMENT_BYTES = 128 * 1024;
-/** The window limits the unconfirmed bytes. At 2 Mbit/s, its minimum delays a heartbeat by 65 ms. */
-const MIN_WINDOW_BYTES = 2 * SMALL_FRAME_BYTES;
+/** The window limits the unconfirmed bytes. Its minimum fits the buffer of a narrow line, where a lost packet would stall heartbeats. */
+const MIN_WINDOW_BYTES = 2 * MIN_FRAGMENT_BYTES;
+/** After an idle time, a distant link keeps this much, because each doubling of its window takes long. */
+const DISTANT_WINDOW_BYTES = 16 * 1024;
 const MAX_WINDOW_BYTES = 16 * 1024 * 1024;
 /** The window grows until it makes the round trip longer by this time, or by a quarter if that is more. */
 const TARGET_DELAY_MS = 50;
@@ -67,7 +70,10 @@ export class BulkQueue {
       for (const part of parts) this.#options.write(part);
       return;
     }
-    if (this.#options.now() - this.#windowUsedAt > IDLE_MS) this.#windowBytes = MIN_WINDOW_BYTES;
+    if (this.#options.now() - this.#windowUsedAt > IDLE_MS) {
+      const maxBytes = this.#baseMs > TARGET_DELAY_MS ? DISTANT_WINDOW_BYTES : MIN_WINDOW_BYTES;
+      this.#windowBytes = Math.min(this.#windowBytes, maxBytes);
+    }
     this.#waiting.push(...parts);
     this.#waitingBytes += bytes;
     this.#send();
@@ -112,7 +118,7 @@ export class BulkQueue {
   #sendUpTo(windowBytes: number): void {
     const { now, maxFrameBytes, writeFragment } = this.#options;
     const maxBytes = Math.floor(
-      Math.min(Math.max(windowBytes / 8, SMALL_FRAME_BYTES), MAX_FRAGMENT_BYTES, maxFrameBytes / 2),
+      Math.min(Math.max(windowBytes / 8, MIN_FRAGMENT_BYTES), MAX_FRAGMENT_BYTES, maxFrameBytes / 2),
     );
     const isFull = () => this.#unconfirmedBytes + maxBytes > windowBytes;
     while (!isFull()) {

@@ -40,6 +40,7 @@ function lineOf(mbits: number, roundTripMs: number, links = 1) {
 }
 
 test.for([
+  [0.256, 1, 2],
   [2, 1, 1],
   [2, 30, 2],
   [2, 30, 4],
@@ -47,7 +48,7 @@ test.for([
   [100, 1, 8],
   [100, 100, 1],
   [100, 300, 1],
-] as const)('fills %i Mbit/s at %i ms with %i links, and delays heartbeats little', ([mbits, ms, links]) => {
+] as const)('fills %d Mbit/s at %i ms with %i links, and delays heartbeats little', ([mbits, ms, links]) => {
   const { usage, longestWaitMs } = lineOf(mbits, ms, links).run(120);
   expect(usage).toBeGreaterThan(0.75);
   expect(longestWaitMs).toBeLessThan(600);

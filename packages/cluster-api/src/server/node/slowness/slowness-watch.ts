@@ -35,6 +35,8 @@ export interface SlownessWatchOptions {
 interface Pong {
   readonly receivedAt: number;
   readonly roundTripMs: number;
+  /** The round trip before the current backlog. */
+  readonly unloadedMs: number;
   readonly report: SpeedReport | undefined;
 }
 
@@ -96,10 +98,10 @@ export class SlownessWatch implements SpeedHandlers {
   pong(from: NodeId, sentAt: number, report: SpeedReport | undefined): void {
     const { runtime, meter } = this.#options;
     const measuredMs = meter.roundTripMs(sentAt);
-    const allowanceMs = sentAt - this.#backlogAt < BACKLOG_MS ? BACKLOG_ALLOWANCE_MS : 0;
-    const lastMs = this.#pongs.get(from)?.roundTripMs ?? 0;
-    const roundTripMs = Math.max(Math.min(lastMs, measuredMs), measuredMs - allowanceMs);
-    this.#pongs.set(from, { receivedAt: runtime.now(), roundTripMs, report });
+    const hasBacklog = sentAt - this.#backlogAt < BACKLOG_MS;
+    const unloadedMs = hasBacklog ? Math.min(this.#pongs.get(from)?.unloadedMs ?? 0, measuredMs) : measuredMs;
+    const roundTripMs = Math.max(unloadedMs, measuredMs - BACKLOG_ALLOWANCE_MS);
+    this.#pongs.set(from, { receivedAt: runtime.now(), roundTripMs, unloadedMs, report });
   }
 
   backlog(): void {
@@ -122,10 +124,11 @@ export class SlownessWatch implements SpeedHandlers {
     // A node that does not reach a quorum is neither a standard of comparison nor a possible leader.
     this.#report = networkMs === undefined ? undefined : own;
     if (this.#syncedIndexes.push(status.persisted) > MAX_LAG_CHECKS) this.#syncedIndexes.shift();
-    if (!avoidsSlowLeader) return;
     this.#lastLeader = status.leader ?? this.#lastLeader;
-    node.peerEvents.slowNodes(nodesToAvoid([...reports, { ...own, node: node.id }], this.#lastLeader));
-    if (node.state.role === 'leader' && status.transferTo === null)
+    // Even without the setting, a transfer that an operator or a shutdown starts should choose a healthy voter.
+    const candidates = avoidsSlowLeader ? [...reports, { ...own, node: node.id }] : reports;
+    node.peerEvents.slowNodes(nodesToAvoid(candidates, this.#lastLeader));
+    if (avoidsSlowLeader && node.state.role === 'leader' && status.transferTo === null)
       this.#considerTransfer(status, own, reports);
   }
 
