@@ -13,6 +13,7 @@ export const ANSWER_MUTANTS: readonly NodeMutant[] = [
     story: 'A read is served after the next batch, even if that ends before its index.',
     file: 'consensus/read-barriers.ts',
     edits: [{ from: 'group.index !== null && group.index <= index', to: 'group.index !== null' }],
+    seed: 4,
   },
   {
     name: 'read-before-confirmation',
@@ -120,7 +121,7 @@ export const ANSWER_MUTANTS: readonly NodeMutant[] = [
     story: 'A write that has timed out is refused, although its entry may still be committed.',
     file: 'consensus/proposals.ts',
     edits: [{ from: 'pending.resolve(unknown(TOO_LATE));', to: 'pending.resolve(superseded());' }],
-    seed: 9,
+    seed: 3,
   },
   {
     name: 'refusal-at-stop',

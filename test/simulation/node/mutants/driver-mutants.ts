@@ -125,6 +125,7 @@ export const DRIVER_MUTANTS: readonly NodeMutant[] = [
         to: 'turn.applied = ready.committed.length;',
       },
     ],
+    seed: 62,
   },
   {
     name: 'apply-beside-large-entry',
@@ -154,6 +155,6 @@ export const DRIVER_MUTANTS: readonly NodeMutant[] = [
     story: "The leader refuses writes while any voter's disk is full, although a majority has space.",
     file: 'disk/disk-watch.ts',
     edits: [{ from: '2 * config.filter(fits).length > config.length', to: 'config.every(fits)' }],
-    seed: 358,
+    seed: 364,
   },
 ];

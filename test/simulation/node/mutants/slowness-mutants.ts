@@ -9,20 +9,21 @@ export const SLOWNESS_MUTANTS: readonly NodeMutant[] = [
     story: 'A candidate discards its election at the timeout, before a slow voter has synced its vote.',
     file: `${CORE}/candidate.ts`,
     edits: [{ from: 'openElection: openElectionOf(state),', to: 'openElection: null,' }],
-    seed: 7,
+    seed: 20,
   },
   {
     name: 'timeout-during-own-vote',
     story: 'A node starts the next election while its disk still syncs the vote of the last one.',
     file: `${CORE}/follower.ts`,
     edits: [{ from: 'if (isSyncingVote(state)) return;', to: '' }],
-    seed: 8,
+    seed: 7,
   },
   {
     name: 'rivals-depose-winner',
     story: 'Two candidates with slow disks start the next term before the deciding vote arrives.',
     file: `${CORE}/raft.ts`,
     edits: [{ from: 'if (isSyncingVote(state)) awaitSlowVoters(state);', to: '' }],
+    seed: 331,
   },
   {
     name: 'silent-during-slow-sync',
