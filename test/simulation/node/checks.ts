@@ -60,6 +60,10 @@ export class Checks {
     return this.#writes.get(write);
   }
 
+  isRefused(write: string): boolean {
+    return this.#refused.has(write);
+  }
+
   leads(id: NodeId, term: number): void {
     const other = this.#leaders.get(term) ?? id;
     this.#world.check(other === id, 'one leader per term', () => `n${other} and n${id} lead term ${term}`);

@@ -63,9 +63,15 @@ async function writeOverNarrowLinks(scene: Scene): Promise<void> {
   for (const { running } of cluster.machines)
     if (running) running.process.uplink.bytesPerMs = NARROW_BYTES_PER_MS;
   const term = termOf(leader);
-  const name = clients.nextWriteName;
-  void clients.write(0, world.random.pick(members) ?? leader, LARGE_WRITE_BYTES);
+  const write = () => {
+    const name = clients.nextWriteName;
+    void clients.write(0, world.random.pick(members) ?? leader, LARGE_WRITE_BYTES);
+    return name;
+  };
+  let name = write();
   const isEverywhere = () => {
+    // A leader with a small limit refuses the write while another entry is uncommitted.
+    if (checks.isRefused(name)) name = write();
     const haveLeader = members.every(({ running }) => running?.parts.node.state.leader === leader.id);
     demand(scene, haveLeader && termOf(leader) === term, 'bulk data looks like a dead leader');
     const index = checks.entryOf(name)?.index ?? Number.POSITIVE_INFINITY;
