@@ -229,7 +229,25 @@ test('a half-closed connection is closed', async () => {
   expect(peer.eventsOf('linkClosed')[0]?.reason).toBe('the peer closed the connection');
 });
 
-// frame-stream.test.ts has the same limit for a protocol with fragments.
+test('the queue for a peer that confirms no fragments is bounded: more messages are dropped and reported', async () => {
+  const maxQueuedBytes = 200_000;
+  const peer = await TestPeer.start({ node: 1, limits: { maxQueuedBytes } });
+  const slow = await upgradeRaw(peer, 2);
+  slow.pause();
+  const frameBytes = encodeFrame({ type: 'messages', messages: [append(1, 2)] }).length;
+  const count = Math.ceil(maxQueuedBytes / frameBytes) + 20;
+  for (let sent = 0; sent < count; sent += 1) peer.transport.send([append(1, 2)]);
+  const dropped = peer.eventsOf('messagesDropped');
+  expect(dropped[0]).toEqual({ type: 'messagesDropped', node: 2, count: 1, reason: 'queueFull' });
+  const acceptedBytes = (count - dropped.length) * frameBytes;
+  expect(acceptedBytes).toBeGreaterThan(0);
+  // The first window of 4 KiB has left the queue.
+  expect(acceptedBytes).toBeLessThanOrEqual(maxQueuedBytes + 4096);
+  await until(() => expect(peer.unreachable).toContain(nodeId(2)));
+  slow.destroy();
+});
+
+// Protocol 3 has no fragments, so its messages wait in the socket.
 test('the queue for a peer that does not read is bounded: more messages are dropped and reported', async () => {
   const maxQueuedBytes = 200_000;
   const peer = await TestPeer.start({
