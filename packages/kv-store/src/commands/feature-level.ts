@@ -114,7 +114,7 @@ export const ASSIGNMENTS_LEVEL = 8;
  * The highest level that this release knows. Raise it for a new feature, unless no release has this level yet. A new
  * command also needs a row in command-table.ts. Tests replace this value.
  */
-export const MAX_FEATURE_LEVEL = 8;
+export const MAX_FEATURE_LEVEL = 9;
 
 /** The highest level that a command can encode. */
 export const LAST_FEATURE_LEVEL = 127;
