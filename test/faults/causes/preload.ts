@@ -12,19 +12,21 @@ export type Preload = 'failing-disk' | 'jumping-clock' | 'slow-disk';
 /** The path for LD_PRELOAD, or the reason why there is none. The test must then be skipped. */
 export type Compiled = { readonly library: string } | { readonly missing: string };
 
-/** Compiles a C file of this directory. The library is removed when this process exits. */
-export function compilePreload(name: Preload): Compiled {
-  if (process.platform !== 'linux') return { missing: `LD_PRELOAD is for Linux, not ${process.platform}` };
+/** Compiles a C file of this directory. The output is removed when this process exits. */
+export function compile(name: string, ...flags: readonly string[]): string {
   const source = fileURLToPath(new URL(`${name}.c`, import.meta.url));
   mkdirSync(CACHE, { recursive: true });
   const folder = mkdtempSync(join(CACHE, 'preload-'));
   process.once('exit', () => rmSync(folder, { recursive: true }));
-  const library = join(folder, `${name}.so`);
+  const output = join(folder, name);
+  execFileSync('cc', ['-O2', '-Wall', '-o', output, source, ...flags], { stdio: 'pipe' });
+  return output;
+}
+
+export function compilePreload(name: Preload): Compiled {
+  if (process.platform !== 'linux') return { missing: `LD_PRELOAD is for Linux, not ${process.platform}` };
   try {
-    execFileSync('cc', ['-shared', '-fPIC', '-O2', '-Wall', '-o', library, source, '-ldl'], {
-      stdio: 'pipe',
-    });
-    return { library };
+    return { library: compile(name, '-shared', '-fPIC', '-ldl') };
   } catch (error) {
     const isAbsent = error instanceof Error && 'code' in error && error.code === 'ENOENT';
     if (isAbsent) return { missing: 'there is no C compiler (cc)' };
