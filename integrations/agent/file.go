@@ -10,6 +10,7 @@ import (
 	"syscall"
 
 	"metad/integrations/agent/render"
+	"metad/integrations/internal/durable"
 )
 
 // file is the content, mode and owner of a destination file.
@@ -51,7 +52,7 @@ func (f file) equals(other *file) bool {
 
 // stage writes the file beside its destination, because a rename is atomic only within one file system.
 func (f file) stage(dest string) (staged string, err error) {
-	if err := os.MkdirAll(filepath.Dir(dest), 0o755); err != nil {
+	if err := durable.MkdirAll(filepath.Dir(dest), 0o755); err != nil {
 		return "", err
 	}
 	out, err := os.CreateTemp(filepath.Dir(dest), filepath.Base(hiddenName(dest))+stagedSuffix+"*")

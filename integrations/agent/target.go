@@ -11,8 +11,8 @@ import (
 
 	"metad/integrations/agent/config"
 	"metad/integrations/agent/render"
-	"metad/integrations/agent/state"
 	"metad/integrations/client"
+	"metad/integrations/internal/durable"
 )
 
 // How often one version may replace the same file. This ends cycles of resources that write each other's templates or resource
@@ -196,5 +196,5 @@ func (t *target) install(staged string, c *change) error {
 	a.progress++
 	t.replacements, t.replacedAt = t.replacements+1, a.progress
 	a.log.Info("the file has been updated", "dest", t.Dest, "version", t.version())
-	return state.SyncFolder(filepath.Dir(t.Dest))
+	return durable.SyncFolder(filepath.Dir(t.Dest))
 }

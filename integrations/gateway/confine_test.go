@@ -12,7 +12,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
-	"metad/integrations/gateway/background"
+	"metad/integrations/internal/durable"
 )
 
 // inChild reports whether this is the child process that runs the test. The confinement can't be undone, so it needs one.
@@ -49,7 +49,7 @@ func TestTheServiceWritesOnlyToItsFolders(t *testing.T) {
 	run, old := os.Getenv("RUNTIME_DIRECTORY"), other+"/old"
 	setupErr := os.WriteFile(old, nil, 0o600)
 	confineService(run, slog.Default())
-	if err := errors.Join(setupErr, background.ReplaceFile(run+"/a/b", nil), background.ReplaceFile(stateFile("a"), nil)); err != nil {
+	if err := errors.Join(setupErr, durable.ReplaceFile(run+"/a/b", nil), durable.ReplaceFile(stateFile("a"), nil)); err != nil {
 		t.Error(err)
 	}
 	expectReadOnly(t, other)

@@ -10,9 +10,9 @@ import (
 	"os"
 	"reflect"
 
-	"metad/integrations/gateway/background"
 	"metad/integrations/gateway/config"
 	"metad/integrations/gateway/relay"
+	"metad/integrations/internal/durable"
 )
 
 // This file implements the commands `use` and `prefer`, which change the node URLs of a running gateway.
@@ -37,7 +37,7 @@ func SetList(ctx context.Context, c *config.Config, list string, urls []string, 
 	if err != nil {
 		return err
 	}
-	if err := background.ReplaceFile(config.DefaultPath, text); err != nil {
+	if err := durable.ReplaceFile(config.DefaultPath, text); err != nil {
 		return err
 	}
 	if _, err = askService(ctx, options.Folders.Run, http.MethodPut, "/config", bytes.NewReader(text)); errors.Is(err, ErrNotRunning) {

@@ -6,18 +6,17 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strings"
 	"time"
 
 	"metad/integrations/gateway/assignment"
-	"metad/integrations/gateway/background"
 	"metad/integrations/gateway/config"
 	"metad/integrations/gateway/datapath"
 	"metad/integrations/gateway/discovery"
 	"metad/integrations/gateway/relay"
 	"metad/integrations/gateway/topology"
+	"metad/integrations/internal/durable"
 )
 
 // SetupOptions are the options of `setup`, `use` and `prefer`.
@@ -213,10 +212,10 @@ func install(c *config.Config) error {
 	if err != nil {
 		return err
 	}
-	if err := background.ReplaceFile(config.DefaultPath, text); err != nil {
+	if err := durable.ReplaceFile(config.DefaultPath, text); err != nil {
 		return err
 	}
-	if err := systemctl("enable", guardUnit, gatewayUnit); err != nil {
+	if err := changeUnits("enable", guardUnit, gatewayUnit); err != nil {
 		return err
 	}
 	// This also starts the guard. A guard that is already running notices the new file by itself.
@@ -227,7 +226,7 @@ func install(c *config.Config) error {
 func Uninstall(folders discovery.Folders) error {
 	for _, unit := range []string{gatewayUnit, guardUnit} {
 		if hasSystemd() && systemctl("cat", unit) == nil {
-			if err := systemctl("disable", "--now", unit); err != nil {
+			if err := changeUnits("disable", "--now", unit); err != nil {
 				return err
 			}
 		}
@@ -248,5 +247,5 @@ func Uninstall(folders discovery.Folders) error {
 		err = errors.Join(err, link.SetGuarded(false))
 	}
 	// The bindings stay, so that a later setup still knows the taps of a former tenant.
-	return errors.Join(err, discovery.RemoveRunFiles(folders.Run), os.RemoveAll(assignmentFiles(folders).Assignment))
+	return errors.Join(err, discovery.RemoveRunFiles(folders.Run), durable.Remove(assignmentFiles(folders).Assignment))
 }

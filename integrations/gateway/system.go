@@ -1,15 +1,19 @@
 package gateway
 
 import (
+	"errors"
 	"fmt"
 	"net"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"strings"
 	"syscall"
 	"unsafe"
 
 	"golang.org/x/sys/unix"
+
+	"metad/integrations/internal/durable"
 )
 
 // This file has the gateway's dealings with systemd and with Linux capabilities.
@@ -63,4 +67,14 @@ func systemctl(args ...string) error {
 		return fmt.Errorf("systemctl %s: %w\n%s", strings.Join(args, " "), err, strings.TrimSpace(string(output)))
 	}
 	return nil
+}
+
+// changeUnits runs `systemctl enable` or `disable`, and syncs the links that systemctl has changed.
+func changeUnits(args ...string) error {
+	err := systemctl(args...)
+	folders, _ := filepath.Glob("/etc/systemd/system/*.wants")
+	for _, folder := range folders {
+		err = errors.Join(err, durable.SyncFolder(folder), durable.SyncFolder(filepath.Dir(folder)))
+	}
+	return err
 }

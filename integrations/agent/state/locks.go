@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"syscall"
+
+	"metad/integrations/internal/durable"
 )
 
 // F_OFD_GETLK and F_OFD_SETLK. Such a lock belongs to the open file, so a command can inherit it.
@@ -101,7 +103,7 @@ func (l Locks) open() (*os.File, error) {
 }
 
 func openPrivate(name string) (*os.File, error) {
-	if err := os.MkdirAll(filepath.Dir(name), 0o700); err != nil {
+	if err := durable.MkdirAll(filepath.Dir(name), 0o700); err != nil {
 		return nil, err
 	}
 	file, err := os.OpenFile(name, os.O_RDWR|os.O_APPEND|os.O_CREATE|syscall.O_NOFOLLOW, 0o600)

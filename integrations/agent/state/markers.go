@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"strings"
 	"syscall"
+
+	"metad/integrations/internal/durable"
 )
 
 // Markers is a set of destinations. Each has a file in the state folder, so the set survives a restart. If the folder can't be
@@ -45,7 +47,7 @@ func (m *Markers) Has(dest string) bool {
 func (m *Markers) Add(dest string) error {
 	err := write(m.File(dest), dest+"\n")
 	if err == nil && m.isDurable {
-		err = SyncFolder(m.folder)
+		err = durable.SyncFolder(m.folder)
 	}
 	return m.note(dest, true, err)
 }
@@ -91,26 +93,8 @@ func fileOf(folder, prefix, dest string) string {
 }
 
 func write(name, content string) error {
-	if err := os.MkdirAll(filepath.Dir(name), 0o700); err != nil {
+	if err := durable.MkdirAll(filepath.Dir(name), 0o700); err != nil {
 		return err
 	}
 	return os.WriteFile(name, []byte(content), 0o600)
-}
-
-// SyncFolder makes the names in a folder survive a power failure.
-func SyncFolder(name string) error {
-	// Some file systems can't sync a folder.
-	if err := syncFile(name); !errors.Is(err, syscall.EINVAL) {
-		return err
-	}
-	return nil
-}
-
-func syncFile(name string) error {
-	file, err := os.Open(name)
-	if err != nil {
-		return err
-	}
-	defer file.Close()
-	return file.Sync()
 }

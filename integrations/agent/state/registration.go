@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+
+	"metad/integrations/internal/durable"
 )
 
 // The files that identify this machine. A clone gets a new machine ID if its image was prepared for cloning, and always gets a
@@ -48,13 +50,7 @@ func (r *Registration) Save() error {
 	if r.Exists() {
 		return nil
 	}
-	err := write(r.File, r.machine)
-	if err == nil {
-		err = syncFile(r.File)
-	}
-	if err == nil {
-		err = SyncFolder(filepath.Dir(r.File))
-	}
+	err := durable.WriteFile(r.File, []byte(r.machine))
 	r.isUnsaved = err != nil
 	return err
 }

@@ -10,6 +10,7 @@ import (
 	"metad/integrations/gateway/background"
 	"metad/integrations/gateway/config"
 	"metad/integrations/gateway/relay"
+	"metad/integrations/internal/durable"
 )
 
 // Files are the paths of a Follower's state. Assignment must survive a reboot. Bindings must not, because it has device indexes.
@@ -71,5 +72,5 @@ func readJSON(path string, value any) error {
 
 func writeJSON(path string, value any) error {
 	text, _ := json.Marshal(value)
-	return background.ReplaceFile(path, text)
+	return durable.ReplaceFile(path, text)
 }

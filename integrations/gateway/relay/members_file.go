@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"metad/integrations/gateway/background"
+	"metad/integrations/internal/durable"
 )
 
 // storedMembers is the content of members.json. With it, a restarted gateway finds the cluster even if all nodes in its
@@ -70,7 +71,7 @@ func (r *Relay) persistMembers(ctx context.Context, loaded chan<- struct{}) {
 		if text == nil || bytes.Equal(text, saved) {
 			continue
 		}
-		if err := background.ReplaceFile(r.memoryFile, text); err == nil {
+		if err := durable.ReplaceFile(r.memoryFile, text); err == nil {
 			saved, logged = text, ""
 		} else if err.Error() != logged {
 			logged = err.Error()
