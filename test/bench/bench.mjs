@@ -37,6 +37,7 @@ import { measureMergedProfiles, measureProfiles } from './suites/profiles.ts';
 import { measureReads } from './suites/read.mjs';
 import { measureRegistrations } from './suites/register.ts';
 import { measureReleaseCluster } from './suites/release-cluster.ts';
+import { measureSites } from './suites/sites.ts';
 import { measureAllSlow } from './suites/slow-all.ts';
 import { measureSlowElection } from './suites/slow-election.ts';
 import { measureSlowLinks } from './suites/slow-links.ts';
@@ -86,12 +87,13 @@ const SUITES = {
   'slow-election': measureSlowElection,
   'slow-links': measureSlowLinks,
   'slow-all': measureAllSlow,
+  sites: measureSites,
   'release-cluster': measureReleaseCluster,
   overwrites: measureOverwrites,
   core: () => execFileSync(process.execPath, [CORE], { stdio: 'inherit' }),
 };
 const DEFAULT_SUITES = ['write', 'read', 'waits', 'tree', 'large', 'core'];
-const WITH_CASES = ['slow-node', 'slow-links', 'slow-all', 'release-cluster'];
+const WITH_CASES = ['slow-node', 'slow-links', 'slow-all', 'sites', 'release-cluster'];
 
 const USAGE = `usage: npm run bench -- [suite …] [options]
 
@@ -145,6 +147,8 @@ suites (default: ${DEFAULT_SUITES.join(', ')})
               (if it is on the PATH); needs cc
   slow-links  a write of 8 MiB with retries, while all links have 2 Mbit/s
   slow-all    leadership transfers in ten minutes of full load on a busy machine, and in ten with all disks slow; needs cc
+  sites       a learner joins over a line with delay and limited bandwidth, compared with etcd 3.6 or later (if it is on
+              the PATH)
   release-cluster  writes and crash failover of three healthy nodes, compared with two clusters of release 0.8.0
   overwrites  file sizes during a million overwrites of a thousand keys
   core        raft-core alone

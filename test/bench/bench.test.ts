@@ -59,6 +59,7 @@ const TABLES = {
     'slow-election': ['a crash beside a slow disk', 'metad'],
     'slow-all': ['equally slow', 'busy-machine', 'all-disks-200ms'],
   }),
+  sites: ['a learner joins', 'snapshot-300ms, metad', 'log-300ms, metad', "the voters' writes"],
   'slow-links': ['a large write', 'at-leader', 'at-follower'],
   ...(whyNoReleases() === null && { 'release-cluster': ['one client', 'large values', 'crash failover'] }),
   waits: [

@@ -16,7 +16,7 @@ export function etcdVersion() {
  * Starts three members with default settings. `advertise` maps a peer port to the port that peers connect to, and
  * `wrapper` maps it to a command that runs the member.
  */
-export async function startEtcd(dir, advertise, wrapper) {
+export async function startEtcd(dir, advertise, wrapper, extraFlags) {
   const ports = await reservePorts(6);
   const members = [0, 1, 2].map((i) => ({ name: `m${i}`, client: ports[2 * i], peer: ports[2 * i + 1] }));
   const url = (port) => `http://127.0.0.1:${port}`;
@@ -36,7 +36,7 @@ export async function startEtcd(dir, advertise, wrapper) {
       'log-level': 'error',
     };
     const args = Object.entries(flags).flatMap(([flag, value]) => [`--${flag}`, value]);
-    const [program, ...rest] = [...(wrapper?.(peer) ?? []), 'etcd', ...args];
+    const [program, ...rest] = [...(wrapper?.(peer) ?? []), 'etcd', ...args, ...(extraFlags ?? [])];
     member.child = start(program, rest);
   }
   return {

@@ -36,7 +36,6 @@ export interface Node extends Peer {
 interface StartOptions {
   /** Returns a command that runs the node with this peer port. */
   readonly wrapper?: (peerPort: number) => string[];
-  /** Only for metad. */
   readonly flags?: readonly string[];
 }
 
@@ -85,7 +84,7 @@ export const metadOf =
 export const metad = metadOf();
 
 export const etcd: Product = async (dir, advertise, options) => {
-  const { members } = await startEtcd(dir, advertise, options?.wrapper);
+  const { members } = await startEtcd(dir, advertise, options?.wrapper, options?.flags);
   const nodes: Node[] = [];
   for (const member of members as EtcdProcess[]) {
     const healthUrl = `http://127.0.0.1:${member.client}/health`;

@@ -22,6 +22,8 @@ export interface SlowCluster extends AsyncDisposable {
   /** The roles at the start. */
   readonly leader: Node;
   readonly followers: readonly [Node, Node];
+  /** The nodes use them only if the fault has a `link`. */
+  readonly proxies: Proxies;
   slowDown(...nodes: Node[]): void;
   /** The number of terms since the start. Each election and each leadership transfer starts one. */
   newTerms(): Promise<number>;
@@ -48,6 +50,7 @@ export async function startSlowCluster(
   return {
     nodes,
     leader,
+    proxies,
     followers: nodes.filter((node) => node !== leader) as [Node, Node],
     slowDown(...slow) {
       for (const node of slow) {

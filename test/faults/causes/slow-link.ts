@@ -8,6 +8,7 @@ const BUFFER_BYTES = 64 * 1024;
 export class Link {
   delayMs = 0;
   bitsPerSecond = Number.POSITIVE_INFINITY;
+  onDelivered: ((bytes: number) => void) | undefined;
   #freeAt = 0;
 
   /** Returns the time at which the link will have transmitted these bytes, which have waited `since` then. */
@@ -71,6 +72,7 @@ export class LinkQueue {
       this.#bytes -= packet.length;
       chunk.rest = chunk.rest.subarray(packet.length);
       if (chunk.rest.length === 0) this.#chunks.shift();
+      link.onDelivered?.(packet.length);
       this.#deliver(packet);
     }
     this.#onEmpty?.();
