@@ -8,9 +8,13 @@ const MIN_FRAGMENT_BYTES = 2 * 1024;
 const MAX_FRAGMENT_BYTES = 128 * 1024;
 /** The window limits the unconfirmed bytes. Its minimum fits the buffer of a narrow line, where a lost packet would stall heartbeats. */
 const MIN_WINDOW_BYTES = 2 * MIN_FRAGMENT_BYTES;
-/** After an idle time, a distant link keeps this much, because each doubling of its window takes long. */
+/** After an idle time, a distant link keeps this much, because each step of its window's growth takes long. */
 const DISTANT_WINDOW_BYTES = 16 * 1024;
 const MAX_WINDOW_BYTES = 16 * 1024 * 1024;
+/** The largest factor by which the window grows in one round trip. A distant link must keep ahead of TCP's slow start. */
+const MAX_GROWTH = 4;
+/** A burst raises the window only to this share of what the line seems to carry, because other links may be growing too. */
+const BURST_SHARE = 0.25;
 /** The window grows until it makes the round trip longer by this time, or by a quarter if that is more. */
 const TARGET_DELAY_MS = 50;
 /** A window that has been mostly unused for this long is reset, because the link may have become narrower. */
@@ -21,6 +25,9 @@ const IDLE_MS = 1000;
  * would take the queue of the others for distance.
  */
 const PERIOD_MS = 5000;
+/** Each measurement leaves the line idle for two round trips. A link with a wide window is working well, and measures less often. */
+const WIDE_PERIOD_MS = 6 * PERIOD_MS;
+const WIDE_WINDOW_BYTES = 256 * 1024;
 
 export interface BulkQueueOptions {
   readonly now: () => number;
@@ -37,6 +44,8 @@ interface SentFragment {
   /** The unconfirmed bytes right after this fragment was sent. */
   readonly bytesInFlight: number;
   readonly sentAt: number;
+  /** `BulkQueue.#busyMs` when this fragment was sent. */
+  readonly busyMs: number;
 }
 
 /** Sends the bulk frames of one link in order, as fast as the link allows without building up a long delay. */
@@ -53,6 +62,9 @@ export class BulkQueue {
   #baseMs = Number.POSITIVE_INFINITY;
   /** The first fragment that is sent from this time on measures `#baseMs` again. */
   #measureAt = 0;
+  /** The total time that the line has needed to transmit the confirmed fragments, without its idle time. */
+  #busyMs = 0;
+  #confirmedAt = 0;
 
   constructor(options: BulkQueueOptions) {
     this.#options = options;
@@ -71,8 +83,8 @@ export class BulkQueue {
       return;
     }
     if (this.#options.now() - this.#windowUsedAt > IDLE_MS) {
-      const maxBytes = this.#baseMs > TARGET_DELAY_MS ? DISTANT_WINDOW_BYTES : MIN_WINDOW_BYTES;
-      this.#windowBytes = Math.min(this.#windowBytes, maxBytes);
+      const maxBytes = this.#isDistant ? DISTANT_WINDOW_BYTES : MIN_WINDOW_BYTES;
+      this.#windowBytes = Math.min(this.#windowBytes, Math.max(maxBytes, 2 * this.#unconfirmedBytes));
     }
     this.#waiting.push(...parts);
     this.#waitingBytes += bytes;
@@ -94,8 +106,12 @@ export class BulkQueue {
     this.#sendUpTo(Number.POSITIVE_INFINITY);
   }
 
-  /** The window doubles in each round trip until a queue appears. It is then scaled to give the target delay. */
-  #adjustWindow({ bytesInFlight, sentAt }: SentFragment): void {
+  get #isDistant(): boolean {
+    return this.#baseMs > TARGET_DELAY_MS;
+  }
+
+  /** The window at least doubles in each round trip until a queue appears. It is then scaled to give the target delay. */
+  #adjustWindow({ bytesInFlight, sentAt, busyMs }: SentFragment): void {
     const now = this.#options.now();
     const roundTripMs = now - sentAt;
     const isMeasurement = sentAt >= this.#measureAt;
@@ -104,8 +120,19 @@ export class BulkQueue {
     if (this.#waitingBytes > 0 || 2 * this.#unconfirmedBytes >= this.#windowBytes) this.#windowUsedAt = now;
     const targetDelayMs = Math.max(TARGET_DELAY_MS, this.#baseMs / 4);
     const hasQueue = roundTripMs > this.#baseMs + targetDelayMs / 4;
-    if (hasQueue) this.#measureAt = Math.min(this.#measureAt, now - (now % PERIOD_MS) + PERIOD_MS);
-    const factor = hasQueue ? (this.#baseMs + targetDelayMs) / roundTripMs : 2;
+    this.#busyMs += Math.min(roundTripMs - this.#baseMs, now - this.#confirmedAt);
+    this.#confirmedAt = now;
+    const targetMs = this.#baseMs + targetDelayMs;
+    // A burst causes a queue even on a line that is mostly idle. A short burst says too little about the line's rate.
+    const isLongBurst = this.#isDistant && bytesInFlight >= DISTANT_WINDOW_BYTES;
+    const burstFactor = isLongBurst
+      ? Math.min(MAX_GROWTH, (BURST_SHARE * targetMs) / (this.#busyMs - busyMs))
+      : 0;
+    const factor = Math.max(hasQueue ? targetMs / roundTripMs : 2, burstFactor);
+    if (factor < 2) {
+      const periodMs = this.#windowBytes > WIDE_WINDOW_BYTES ? WIDE_PERIOD_MS : PERIOD_MS;
+      this.#measureAt = Math.min(this.#measureAt, now - (now % periodMs) + periodMs);
+    }
     const fittingBytes = Math.min(factor * bytesInFlight, MAX_WINDOW_BYTES);
     // If the fragment was on time, it may have been sent with less in flight than the link can carry.
     this.#windowBytes = Math.max(fittingBytes, factor < 1 ? MIN_WINDOW_BYTES : this.#windowBytes);
@@ -128,7 +155,12 @@ export class BulkQueue {
       if (fragment.length === part.length) this.#waiting.shift();
       else this.#waiting[0] = part.subarray(maxBytes);
       const bytes = this.#bytesSinceFragment + fragment.length;
-      this.#unconfirmed.push({ bytes, bytesInFlight: this.#unconfirmedBytes + bytes, sentAt: now() });
+      this.#unconfirmed.push({
+        bytes,
+        bytesInFlight: this.#unconfirmedBytes + bytes,
+        sentAt: now(),
+        busyMs: this.#busyMs,
+      });
       this.#bytesSinceFragment = 0;
       this.#waitingBytes -= fragment.length;
       this.#unconfirmedBytes += bytes;

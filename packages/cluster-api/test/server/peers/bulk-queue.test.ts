@@ -48,19 +48,28 @@ test.for([
   [100, 1, 8],
   [100, 100, 1],
   [100, 300, 1],
+  [2, 300, 2],
+  [100, 300, 4],
 ] as const)('fills %d Mbit/s at %i ms with %i links, and delays heartbeats little', ([mbits, ms, links]) => {
   const { usage, longestWaitMs } = lineOf(mbits, ms, links).run(120);
-  expect(usage).toBeGreaterThan(0.75);
+  expect(usage).toBeGreaterThan(0.85);
   expect(longestWaitMs).toBeLessThan(600);
 });
 
-test('fills the line again after its round trip has grown during a transfer', () => {
-  const { line, run } = lineOf(20, 1);
-  run(3);
-  line.roundTripMs = 200;
-  run(10);
-  expect(run(20).usage).toBeGreaterThan(0.75);
+test.for([20, 100, 300])('loses less than ten round trips of %i ms at the start', (ms) => {
+  expect(lineOf(100, ms).run((50 * ms) / 1000).usage).toBeGreaterThan(0.8);
 });
+
+test.for([1, 100])(
+  'fills the line again after its round trip has grown from %i ms during a transfer',
+  (ms) => {
+    const { line, run } = lineOf(20, ms);
+    run(3);
+    line.roundTripMs = 200;
+    run(10);
+    expect(run(20).usage).toBeGreaterThan(0.75);
+  },
+);
 
 test('holds nothing back on a distant line that has spare capacity', () => {
   const {
