@@ -20,7 +20,8 @@ export type ProposeResult =
   | { readonly type: 'transferring' };
 
 export function becomeLeader(state: RaftState): void {
-  assert(state.votedFor === state.config.id, 'only a candidate can become the leader');
+  const isCampaigning = state.role.type === 'candidate' || state.role.type === 'preCandidate';
+  assert(isCampaigning && state.votedFor === state.config.id, 'only a candidate can become the leader');
   const leader: LeaderState = {
     type: 'leader',
     peers: new Map(),
