@@ -6,6 +6,8 @@ import { totalMs } from './decisions.ts';
 export const METER_TICK_MS = 100;
 /** Each delay is computed from this many samples, in such a way that a single stall does not change it. */
 const SAMPLES = 7;
+/** Of the `kept` syncs, the slowest are ignored as `outliers`. A disk has recovered once its `latest` syncs were fast. */
+const SYNCS = { kept: 20, outliers: 3, latest: 6 };
 
 /** Measures the delays of this node. A pause of the thread is not charged to the disk or the network. */
 export class DelayMeter {
@@ -14,7 +16,8 @@ export class DelayMeter {
   readonly #samples: Delays[] = [];
   /** The syncs in progress, oldest first. Their times are those of `#runningTime`. */
   readonly #syncs = new Set<{ readonly startedAt: number }>();
-  #lastSyncsMs: readonly [number, number] = [0, 0];
+  /** The durations of the latest syncs, oldest first. */
+  readonly #syncsMs: number[] = Array(SYNCS.kept).fill(0);
   #tickedAt: number;
   #sampledAt: number;
   #pausedMs = 0;
@@ -49,7 +52,8 @@ export class DelayMeter {
     this.#syncs.add(sync);
     return () => {
       this.#syncs.delete(sync);
-      this.#lastSyncsMs = [this.#lastSyncsMs[1], this.#runningTime() - sync.startedAt];
+      this.#syncsMs.shift();
+      this.#syncsMs.push(this.#runningTime() - sync.startedAt);
     };
   }
 
@@ -64,7 +68,7 @@ export class DelayMeter {
     const [oldest] = this.#syncs;
     const runningMs = oldest === undefined ? 0 : this.#runningTime() - oldest.startedAt;
     // An idle node syncs rarely, so a single slow sync would otherwise appear in many samples.
-    const disk = Math.max(Math.min(...this.#lastSyncsMs), runningMs);
+    const disk = Math.max(Math.min(...this.#syncsMs.slice(-2)), this.#intermittentMs(), runningMs);
     const process = this.#squaredPauses / this.msSinceSample;
     this.#squaredPauses = 0;
     this.#sampledAt = this.#runtime.now();
@@ -73,8 +77,17 @@ export class DelayMeter {
       disk: medianOf(this.#sorted('disk')),
       network: medianOf(this.#sorted('network')),
       // The median would miss long pauses that recur every few samples.
-      process: meanWithoutLargest(this.#sorted('process')),
+      process: meanOfSmallest(this.#sorted('process').slice(0, -1), SAMPLES - 1),
     };
+  }
+
+  /** The mean duration of a sync, which also reveals a disk on which only some syncs are slow. */
+  #intermittentMs(): number {
+    const meanMs = meanOfSmallest(
+      this.#syncsMs.toSorted((a, b) => a - b),
+      SYNCS.kept - SYNCS.outliers,
+    );
+    return Math.min(meanMs, Math.max(...this.#syncsMs.slice(-SYNCS.latest)));
   }
 
   #sorted(cause: keyof Delays): number[] {
@@ -95,6 +108,6 @@ function medianOf(sorted: readonly number[]): number {
   return Math.round(sorted[Math.floor((sorted.length - 1) / 2)] ?? 0);
 }
 
-function meanWithoutLargest(sorted: readonly number[]): number {
-  return Math.round(sorted.slice(0, -1).reduce((sum, value) => sum + value, 0) / (SAMPLES - 1));
+function meanOfSmallest(sorted: readonly number[], count: number): number {
+  return Math.round(sorted.slice(0, count).reduce((sum, value) => sum + value, 0) / count);
 }

@@ -38,6 +38,16 @@ test('rare syncs that are all slow are noticed', () => {
   expect(meter.delays).toEqual({ disk: 200, network: 0, process: 0 });
 });
 
+test('a disk on which two of five syncs are slow is noticed all the time, until it recovers', () => {
+  const { meter, run, sync, disks } = setUp();
+  for (let round = 0; round < 60; round += 1) {
+    sync(round < 50 && [0, 2].includes(round % 5) ? 600 : 0);
+    run(800);
+  }
+  expect(Math.min(...disks.slice(250, 550))).toBeGreaterThan(100);
+  expect(meter.delays.disk).toBe(0);
+});
+
 test('a sync that hangs is noticed', () => {
   const { meter, run } = setUp();
   meter.startSync();
