@@ -266,6 +266,31 @@ components:
             - delay_ms
             - fastest_ms
           description: "If the node is slow: its main delay, and the same delay on the fastest other voter"
+        round_trips_ms:
+          type: object
+          additionalProperties:
+            type:
+              - integer
+              - "null"
+            minimum: 0
+          description: The node's round trip to each other voter that responds
+        timeouts_ms:
+          type: object
+          properties:
+            election_timeout:
+              type: integer
+              minimum: 0
+            propose_timeout:
+              type: integer
+              minimum: 0
+          required:
+            - election_timeout
+            - propose_timeout
+          description: The settings that must allow for the round trips
+        leader_priority:
+          type: integer
+          minimum: 0
+          description: The preference for this node as the leader
         clock_skew_ms:
           type:
             - number
@@ -742,6 +767,9 @@ components:
         - sync_fault
         - delays_ms
         - slow
+        - round_trips_ms
+        - timeouts_ms
+        - leader_priority
         - clock_skew_ms
         - stuck_threads
         - dropped_log_lines

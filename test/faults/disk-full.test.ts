@@ -84,7 +84,7 @@ describe('nodes with disks filled by data', skipFor(missing), () => {
     const { text } = await cluster.manage(1, 'GET', '/metrics');
     expect(text).toMatch(/^metad_disk_short 1$/m);
     const { code, output } = await metadctl('status', ...cluster.endpoints(1));
-    expect([code, output]).toEqual([0, expect.stringMatching(/ MiB +disk nearly full$/m)]);
+    expect([code, output]).toEqual([0, expect.stringMatching(/ MiB +(\d+ ms|-) +disk nearly full$/m)]);
   });
 
   test('restart after a stop or a kill', async () => {

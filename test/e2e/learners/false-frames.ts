@@ -131,6 +131,7 @@ export function snapshotFramesOf(scene: Scene): OfEachKind<SnapshotFrame> {
   return {
     offer: [{ type: 'offer', id, term: term(scene.term), meta, bytes: 4, checksum: 'ab'.repeat(32) }],
     chunk: [{ type: 'chunk', id, offset: 0, bytes: Buffer.from('data') }],
+    compressedChunk: [{ type: 'compressedChunk', id, offset: 0, bytes: Buffer.from('data') }],
     finish: messagesOf(scene).installSnapshot.map((message) => ({ type: 'finish', id, message })),
     progress: [{ type: 'progress', id, offset: HUGE }],
     done: [{ type: 'done', id }],
@@ -144,7 +145,13 @@ export function otherFramesOf(
 ): Omit<OfEachKind<PeerFrame>, 'messages' | 'call' | 'snapshot' | 'fragmentReceived'> {
   const result = { type: 'applied', version: version(HUGE) } as const;
   const request = { client: '10.0.0.5', tenure: '', audience: 'vault', algorithm: 'ES256' } as const;
-  const speed = { delays: { disk: 0, network: 0, process: 0 }, isSlow: false, canLead: true };
+  const speed = {
+    delays: { disk: 0, network: 0, process: 0 },
+    isSlow: false,
+    canLead: true,
+    priority: 100,
+    isRateLimited: false,
+  };
   const marks = Array.from({ length: scene.logEnd }, (_, at) => ({
     index: logIndex(at + 1),
     digest: 'ab'.repeat(32),

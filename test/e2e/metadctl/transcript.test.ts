@@ -170,6 +170,8 @@ function normalize(text: string): string {
     .replace(/(?<=signing +\S+ +)\S+ +\S+$/gm, '2027-03-02T09:30:00Z  2027-03-02T09:36:00Z')
     .replace(/[\d.]+ KiB in [\d.]+ s/g, '20 KiB in 0.2 s')
     .replace(/[\d.]+ (K|[MGT])iB/g, (_, unit) => (unit === 'K' ? '20 KiB' : '20 GiB'))
+    .replace(/FREE +RTT/g, 'FREE    RTT')
+    .replace(/(?<=20 GiB) +(\d+ ms|-)$/gm, '  0 ms')
     .replace(/-\d{8}T\d{6}Z(-v\d+)-[0-9a-f]{8}/g, '-20270131T093000Z$1-9f86d081')
     .replace(/(?<=agrees +)[0-9a-f]{12}\b/g, '9f86d081884c')
     .replace(/(?<=confirmed by nodes )[\d, ]+ and \d+/g, '1 and 2')

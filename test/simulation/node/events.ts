@@ -89,6 +89,7 @@ export const NODE_EVENTS = [
   'lasting: slow disks in the quorum',
   'lasting: narrow links',
   'lasting: slow leader',
+  'lasting: priorities',
   'lasting: equally slow disks',
 ] as const;
 export type NodeEvent = (typeof NODE_EVENTS)[number];

@@ -39,6 +39,7 @@ export interface Running {
 export class Machine {
   readonly id: NodeId;
   readonly health: DiskHealth = { ...HEALTHY };
+  readonly priority: number;
   disk = new Disk();
   running: Running | null = null;
   readonly #options: MachineOptions;
@@ -49,6 +50,7 @@ export class Machine {
     this.id = options.id;
     this.#options = options;
     this.#isAutomatic = options.world.profile.autoRepair;
+    this.priority = options.world.hasPriorities ? options.world.random.below(4) : 0;
   }
 
   /** Whether the state has a flaw, or waits for a repair. */
@@ -102,6 +104,7 @@ export class Machine {
       hasher: new VirtualHasher({ process, disk, onPinned: () => watch.pinned() }),
       health,
       isAutomatic: this.#isAutomatic,
+      priority: this.priority,
       logger: loggerOf(process),
       locate,
       onSend: (message) => process.isAlive && checks.sent(this, message),

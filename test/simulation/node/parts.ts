@@ -48,6 +48,8 @@ export interface PartsOptions {
   readonly health: DiskHealth;
   /** The setting `auto_repair`. */
   readonly isAutomatic: boolean;
+  /** The setting `leader_priority`. */
+  readonly priority: number;
   readonly logger: NodeOptions['logger'];
   readonly locate: TransportOptions['locate'];
   readonly onSend: (message: Message) => void;

@@ -41,6 +41,7 @@ export async function simulate({
 }: NodeSimulationOptions): Promise<NodeSimulationResult> {
   const random = new Random(seed);
   const world = new World(random, { ...drawProfile(random), ...profile }, trace);
+  world.hasPriorities = seed % 8 === 0;
   const { voters, nodes, ticks, faults } = world.profile;
   world.trace.note(
     'all',

@@ -15,6 +15,8 @@ const DRILLS = {
 const REACTION_TICKS = 150;
 /** An earlier transfer in the same run may delay the next one by this much. */
 const RATE_LIMIT_TICKS = 600;
+/** The faults of a run may have raised a voter's probation to its maximum. */
+const PROBATION_TICKS = 5000;
 /** An election and a commit take about six syncs, and a vote may be split a few times. */
 const MAX_SYNCS = 25;
 /** 4 Mbit/s for all links of a machine together. */
@@ -31,7 +33,10 @@ interface Scene {
 /** The last phase of a run. Disks, links or a process become slow and never recover, and the cluster must still commit. */
 export async function expectProgressDespiteSlowness(cluster: Cluster, clients: Clients): Promise<void> {
   const { world, leader, machines } = cluster;
-  const name = world.random.pick(Object.keys(DRILLS) as (keyof typeof DRILLS)[]);
+  // The other drills expect that a healthy leader stays.
+  const name = world.hasPriorities
+    ? 'priorities'
+    : world.random.pick(Object.keys(DRILLS) as (keyof typeof DRILLS)[]);
   const [config, joint] = leader?.running?.parts.node.status().membership.membership.configs ?? [];
   if (name === undefined || leader === undefined || !config?.includes(leader.id) || joint !== undefined)
     return;
@@ -39,7 +44,7 @@ export async function expectProgressDespiteSlowness(cluster: Cluster, clients: C
   if (!voters.every((voter) => cluster.members.includes(voter))) return;
   if (name === 'slow leader' && voters.length < 3) return;
   world.trace.note('all', () => `from now on: ${name}`);
-  await DRILLS[name]({ cluster, clients, leader, voters });
+  await (name === 'priorities' ? settleOnPreferredVoter : DRILLS[name])({ cluster, clients, leader, voters });
   world.coverage.met(`lasting: ${name}`);
 }
 
@@ -117,6 +122,35 @@ async function keepEquallySlowLeader(scene: Scene): Promise<void> {
   const before = coverage.count('slow leader transfers');
   const transfers = await writeUntil(scene, () => coverage.count('slow leader transfers') > before, 100);
   demand(scene, !transfers, `n${leader.id} transfers the leadership among equally slow disks`);
+}
+
+/** The voters with the highest priority are far away. One of them must lead, until its disk becomes slow. */
+async function settleOnPreferredVoter(scene: Scene): Promise<void> {
+  const { cluster, voters } = scene;
+  const { world } = cluster;
+  world.maxSyncMs = 1;
+  const highest = Math.max(...voters.map(({ priority }) => priority));
+  const preferred = voters.filter(({ priority }) => priority === highest);
+  for (const { running } of preferred) if (running) running.process.uplink.delayMs = 0.8 * TICK;
+  await expectStableLeader(scene, preferred);
+  const others = voters.filter((voter) => !preferred.includes(voter));
+  if (others.length === 0) return;
+  for (const { health } of preferred) health.slownessMs = 2 * TICK;
+  await expectStableLeader(scene, others);
+}
+
+/** One of `wanted` must keep the leadership for longer than a transfer needs. */
+async function expectStableLeader(scene: Scene, wanted: readonly Machine[]): Promise<void> {
+  const { cluster } = scene;
+  let [last, ticks, changes] = [cluster.leader, 0, 0];
+  const isStable = () => {
+    const { leader = last } = cluster;
+    if (leader !== last) [last, ticks, changes] = [leader, 0, changes + 1];
+    demand(scene, changes <= scene.voters.length, 'the leadership keeps moving');
+    return leader !== undefined && wanted.includes(leader) && ++ticks > 2 * REACTION_TICKS;
+  };
+  const hasSettled = await writeUntil(scene, isStable, PROBATION_TICKS + 2 * REACTION_TICKS);
+  demand(scene, hasSettled, `none of the voters ${wanted.map(({ id }) => id)} keeps the leadership`);
 }
 
 /** A new write must be applied. Its client may time out first. */

@@ -18,6 +18,8 @@ export class World {
   troubles: Troubles;
   maxSyncMs: number;
   #failure: unknown = null;
+  /** Whether the machines get random values of `leader_priority`. */
+  hasPriorities = false;
 
   constructor(random: Random, profile: NodeProfile, isTraced: boolean) {
     this.random = random;

@@ -185,7 +185,7 @@ export const snapshotFrames: fc.Arbitrary<SnapshotFrame> = fc.oneof(
     checksum: fc.uint8Array({ minLength: 32, maxLength: 32 }).map((b) => Buffer.from(b).toString('hex')),
   }),
   fc.record({
-    type: fc.constant('chunk' as const),
+    type: fc.constantFrom('chunk' as const, 'compressedChunk' as const),
     id: integer,
     offset: integer,
     bytes: fc.uint8Array({ maxLength: 400 }),

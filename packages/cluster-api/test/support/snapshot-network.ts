@@ -12,7 +12,11 @@ class Wire {
   readonly gone = new AbortController();
   readonly ends: ReadonlyMap<NodeId, SnapshotChannel>;
 
-  constructor(nodes: readonly [NodeId, NodeId], send: (frame: SnapshotFrame, way: Way, wire: Wire) => void) {
+  constructor(
+    nodes: readonly [NodeId, NodeId],
+    send: (frame: SnapshotFrame, way: Way, wire: Wire) => void,
+    hasFragments: boolean,
+  ) {
     const [one, other] = nodes;
     const end = (self: NodeId, peer: NodeId): SnapshotChannel => ({
       peer: {
@@ -23,6 +27,7 @@ class Wire {
         membership: ZERO_LOG_ID,
         levels: { known: 1, allowed: 1 },
       },
+      hasFragments,
       closed: this.gone.signal,
       send: (frame) => send(frame, { from: self, to: peer }, this),
       quiet: () => Promise.resolve(),
@@ -42,6 +47,8 @@ class Wire {
 export class SnapshotNetwork {
   /** All received frames, in order. */
   readonly log: { readonly way: Way; readonly frame: SnapshotFrame }[] = [];
+  /** Applies to new connections. */
+  hasFragments = false;
   readonly #wires = new Map<string, Wire>();
   readonly #deliver: (frame: SnapshotFrame, to: NodeId, channel: SnapshotChannel) => void;
   readonly #tamper: (frame: SnapshotFrame, way: Way) => SnapshotFrame | null;
@@ -57,7 +64,8 @@ export class SnapshotNetwork {
   channel(from: NodeId, to: NodeId): SnapshotChannel | null {
     const name = `${from} ${to}`;
     const known = this.#wires.get(name);
-    const wire = known?.gone.signal.aborted === false ? known : new Wire([from, to], this.#send);
+    const wire =
+      known?.gone.signal.aborted === false ? known : new Wire([from, to], this.#send, this.hasFragments);
     this.#wires.set(name, wire);
     return wire.ends.get(from) ?? null;
   }

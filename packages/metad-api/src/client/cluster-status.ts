@@ -64,6 +64,12 @@ export interface ClusterStatus {
   readonly sync_fault?: string | null;
   /** The node's recent fsync time, its round trip to a quorum, and the pauses of its process. */
   readonly delays_ms?: { readonly disk: number; readonly network: number; readonly process: number } | null;
+  /** The node's round trip to each other voter that responds. */
+  readonly round_trips_ms?: ById<number | null> | null;
+  /** The settings that must allow for the round trips. */
+  readonly timeouts_ms?: { readonly election_timeout: number; readonly propose_timeout: number } | null;
+  /** The preference for this node as the leader. */
+  readonly leader_priority?: number | null;
   /** If the node is slow: its main delay, and the same delay on the fastest other voter. */
   readonly slow?: {
     readonly cause: 'disk' | 'network' | 'process';

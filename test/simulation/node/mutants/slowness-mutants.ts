@@ -53,4 +53,11 @@ export const SLOWNESS_MUTANTS: readonly NodeMutant[] = [
     edits: [{ from: 'this.#raft.reportSlowNodes(nodes);', to: '' }],
     seed: 5,
   },
+  {
+    name: 'distance-overrides-priority',
+    story: 'A preferred voter is considered slow because it is far away.',
+    file: 'slowness/decisions.ts',
+    edits: [{ from: 'return !isExcused && ', to: 'return ' }],
+    seed: 8,
+  },
 ];

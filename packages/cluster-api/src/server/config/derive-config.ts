@@ -51,7 +51,7 @@ export function checkTogether(settings: Settings, originOf: (name: keyof Setting
   };
   checkTiming(check);
   checkSizes(check);
-  checkLog(check);
+  checkSnapshots(check);
   checkProxies(check);
   // Null unless this node is an invited learner: an untrusted read replica that joins by an invitation.
   const invitedStart = chooseInvitedStart(check);
@@ -113,7 +113,12 @@ function checkSizes({ settings, withOrigin, fail }: SettingsCheck): void {
   );
 }
 
-function checkLog({ settings, withOrigin, fail }: SettingsCheck): void {
+function checkSnapshots({ settings, withOrigin, fail }: SettingsCheck): void {
+  const rate = settings.snapshot_rate_limit;
+  if (rate > 0 && rate < 64 * 1024)
+    fail(
+      `${withOrigin('snapshot_rate_limit')}: expected 0 for no limit, or at least 64KiB, not ${rate} bytes`,
+    );
   const maxKeptEntries = Math.floor(settings.snapshot_log_entries / 2);
   if (settings.snapshot_keep_entries <= maxKeptEntries) return;
   fail(
@@ -323,6 +328,7 @@ function nodeConfig(settings: Settings, derived: Derived): NodeConfig {
     console: settings.console,
     compareIntervalMs: settings.compare_interval,
     avoidSlowLeader: settings.avoid_slow_leader,
+    leaderPriority: settings.leader_priority,
     autoRepair: settings.auto_repair,
     accessLog: settings.access_log,
     allowedOrigins: settings.allowed_origins ?? [],
@@ -333,6 +339,7 @@ function nodeConfig(settings: Settings, derived: Derived): NodeConfig {
       logBytes: settings.snapshot_log_bytes,
       logEntries: settings.snapshot_log_entries,
       keepEntries: settings.snapshot_keep_entries,
+      bytesPerSecond: settings.snapshot_rate_limit,
     },
     limits: {
       connections,

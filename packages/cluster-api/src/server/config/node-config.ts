@@ -103,6 +103,8 @@ export interface NodeConfig {
   readonly autoRepair?: boolean;
   /** Whether this node avoids leading while it is slow. Default: yes. */
   readonly avoidSlowLeader?: boolean;
+  /** Default: 0. */
+  readonly leaderPriority?: number;
   /** Whether each request to the metadata port is logged. Default: no. */
   readonly accessLog?: boolean;
 
@@ -119,6 +121,8 @@ export interface SnapshotSettings {
   readonly logEntries: number;
   /** At most half of `logEntries`. */
   readonly keepEntries: number;
+  /** The limit for all snapshots that this node sends. Default: 0, which means no limit. */
+  readonly bytesPerSecond?: number;
 }
 
 export interface NodeLimits {

@@ -258,6 +258,12 @@ export const SETTINGS = z.object({
     'true',
     'While this node is much slower than another voter, it transfers the leadership and delays its campaigns. With --avoid_slow_leader=false, it only reports that it is slow',
   ),
+  leader_priority: timing(
+    integer({ min: 0, max: 100 }),
+    '<number>',
+    '0',
+    'Preference for this voter as the leader, from 0 to 100. The leadership moves to the healthy voter with the highest priority',
+  ),
   leader_wait: timing(
     duration({ min: 0, max: 10 * MINUTE }),
     '<time>',
@@ -336,6 +342,12 @@ export const SETTINGS = z.object({
     '<count>',
     '10000',
     'Number of entries to keep in the log for nodes that are slightly behind. At most half of snapshot_log_entries',
+  ),
+  snapshot_rate_limit: snapshots(
+    size({ min: 0, max: 1024 * GIB }),
+    '<size>',
+    '0',
+    'Maximum bytes per second, after compression, for all snapshots that this node sends (0 = no limit, otherwise at least 64KiB)',
   ),
 
   compare_interval: checks(

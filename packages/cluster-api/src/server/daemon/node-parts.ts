@@ -300,6 +300,7 @@ export class NodeParts {
       ping: (voter) => this.transport.ping(voter),
       isDiskShort: () => this.reserve.space.isShort,
       avoidsSlowLeader: config.avoidSlowLeader !== false,
+      priority: config.leaderPriority ?? 0,
       metrics: this.metrics,
       logger,
     });

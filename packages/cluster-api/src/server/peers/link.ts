@@ -90,6 +90,7 @@ export class PeerLink {
     this.snapshots = {
       peer: options.peer,
       closed: this.#closeSignal.signal,
+      hasFragments: options.protocol >= FRAGMENTS_PROTOCOL,
       send: (frame) => this.#sendSnapshotFrame(frame),
       quiet: () => this.#frames.quiet(),
       destroy: (reason) => this.destroy(reason),

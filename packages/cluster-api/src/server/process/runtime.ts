@@ -40,3 +40,17 @@ export const SYSTEM_RUNTIME: Runtime = {
     return { cancel: () => clearInterval(interval) };
   },
 };
+
+/** Resolves after `ms`, or as soon as `signal` is aborted. */
+export function pause(runtime: Pick<Runtime, 'after'>, ms: number, signal: AbortSignal): Promise<void> {
+  if (signal.aborted) return Promise.resolve();
+  return new Promise((resolve) => {
+    const end = () => {
+      timer.cancel();
+      signal.removeEventListener('abort', end);
+      resolve();
+    };
+    const timer = runtime.after(ms, end);
+    signal.addEventListener('abort', end);
+  });
+}

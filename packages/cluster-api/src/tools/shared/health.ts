@@ -26,6 +26,7 @@ import {
   STUCK,
   UNREACHABLE,
 } from './member-checks.ts';
+import { findShortTimeouts } from './round-trips.ts';
 import { findSlowFault } from './slow-nodes.ts';
 import { formatBytes } from './text.ts';
 
@@ -227,7 +228,10 @@ export function warningsOf(view: ClusterView, guestFaults: readonly Fault[] = []
   return [
     ...guestFaults.map((fault) => warningOf('guests', fault)),
     ...(hiddenStatusWarning === null ? [] : [warningOf('current', hiddenStatusWarning)]),
-    ...view.members.flatMap((member) => findSlowFault(member) ?? []).map((fault) => warningOf('slow', fault)),
+    ...view.members
+      .flatMap((member) => findSlowFault(member, view) ?? [])
+      .map((fault) => warningOf('slow', fault)),
+    ...findShortTimeouts(view).map((fault) => warningOf('timeouts', fault)),
     ...view.members.flatMap((member) => warningsAbout(member, view)),
     ...[...findRefusedFaults(view), ...findInvitedFaults(view)].map((fault) => warningOf('learners', fault)),
     ...findRepairFaults(view).map((fault) => warningOf('repair', fault)),

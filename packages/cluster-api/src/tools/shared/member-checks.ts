@@ -210,9 +210,13 @@ export function isServing({ role, damage }: Member): boolean {
 
 const HANGING_DISK: MemberCheck = {
   has: ({ status }) => Boolean(status?.sync_fault),
-  describe: (affected) => ({
+  describe: (affected, { voters }) => ({
     fault: `on ${affected.nodes}: ${detailsOf(affected, ({ status }) => status?.sync_fault)}`,
-    remedy: `check the disk of ${affected.nodes}. If it stays broken, ${replaceRemedy(affected, 'use metadctl member replace')}`,
+    // A change of the members needs a quorum of voters that can write.
+    remedy:
+      2 * affected.members.filter(({ isVoter }) => isVoter).length >= voters.length
+        ? `check the disk of ${affected.nodes}. The cluster has no quorum of working disks, so it cannot replace a member. If the fault persists, restore the cluster from a backup: see docs/operations/backup-and-restore.md`
+        : `check the disk of ${affected.nodes}. If it stays broken, ${replaceRemedy(affected, 'use metadctl member replace')}`,
   }),
 };
 
@@ -242,7 +246,7 @@ export function hasWrongClock({ status }: Pick<Member, 'status'>): boolean {
 }
 
 const WAIT_OR_CHECK = (nodes: string): string =>
-  `wait, if ${nodes} has just started. Otherwise check the disk of ${nodes}, and its network to the leader`;
+  `wait for ${nodes} to catch up if there was a recent restart. Otherwise check the disk of ${nodes}, and the network to the leader`;
 
 /** A member this far behind the leader has a problem, whatever the clients write just now. */
 const LARGE_LAG = 10_000;

@@ -1,5 +1,5 @@
 import type { ClusterStatus } from '@metad/metad-api/client';
-import type { Member } from './cluster-view.ts';
+import type { ClusterView, Member } from './cluster-view.ts';
 import type { Fault } from './member-checks.ts';
 
 // Describes slow members. A slow member still works, so it gets a warning, and fails no health test.
@@ -41,15 +41,19 @@ export function slowNoteOf(member: Member): string | null {
   return slow && `slow ${slow.cause} (${slow.delay_ms} ms)`;
 }
 
-export function findSlowFault(member: Member): Fault | null {
+export function findSlowFault(member: Member, { members }: ClusterView): Fault | null {
   const slow = slownessOf(member);
   if (slow === null) return null;
   const { id, role } = member;
   const { delay, check, suspects } = CAUSES[slow.cause];
   const comparison =
     slow.fastest_ms === null ? '' : `, compared with ${slow.fastest_ms} ms on the fastest voter`;
+  // The leader's own comparison is a few seconds old, and the other voters may have become slow since then.
+  const hasFasterVoter = members.some(
+    (other) => other.isVoter && other.status !== null && slownessOf(other) === null,
+  );
   const transfer =
-    role === 'leader' && slow.fastest_ms !== null
+    role === 'leader' && slow.fastest_ms !== null && hasFasterVoter
       ? `run metadctl transfer-leader if node ${id} remains the leader, and `
       : '';
   return {

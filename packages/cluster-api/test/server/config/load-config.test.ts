@@ -415,6 +415,13 @@ describe('settings that depend on each other', () => {
     );
   });
 
+  test('snapshot_rate_limit is 0 or at least 64KiB', () => {
+    expect(config(['--snapshot_rate_limit', '64KiB']).snapshots.bytesPerSecond).toBe(65_536);
+    expect(errors(['--snapshot_rate_limit', '10'])[0]).toContain(
+      'expected 0 for no limit, or at least 64KiB',
+    );
+  });
+
   test('snapshot_keep_entries is at most half of snapshot_log_entries', () => {
     const tail = ['--snapshot_log_entries', '100', '--snapshot_keep_entries'];
     expect(config([...tail, '50']).snapshots).toMatchObject({ logEntries: 100, keepEntries: 50 });

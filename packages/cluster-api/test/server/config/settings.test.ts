@@ -124,6 +124,8 @@ const EXAMPLES: Readonly<Record<SettingName, Example>> = {
   snapshot_log_bytes: { words: ['--snapshot_log_bytes', '7MiB'] },
   snapshot_log_entries: { words: ['--snapshot_log_entries', '70000'] },
   snapshot_keep_entries: { words: ['--snapshot_keep_entries', '7'] },
+  snapshot_rate_limit: { words: ['--snapshot_rate_limit', '7MiB'] },
+  leader_priority: { words: ['--leader_priority', '7'] },
   max_body_size: { words: ['--max_body_size', '7KiB'], metad: { maxBodyBytes: 7 * 1024 } },
   max_value_size: { words: ['--max_value_size', '7'], metad: { maxValueBytes: 7 } },
   max_leaves: { words: ['--max_leaves', '7'], metad: { maxLeaves: 7 } },

@@ -254,7 +254,7 @@ const MEMBER_CASES: readonly [
   [
     'applies late',
     (id) => reporting(id, { stale: true }),
-    { current: 'node # is stale.* => wait, if node # has just started' },
+    { current: 'node # is stale.* => wait for node # to catch up' },
     false,
   ],
   [
@@ -594,6 +594,36 @@ test.each<[string, Situation]>([
   ['an unknown cause', reporting(2, slow('memory'))],
 ])('there is no warning of slowness for %s', (_, situation) => {
   expect(said(situation)).not.toHaveProperty('warning slow');
+});
+
+const distant = (ms: number, election_timeout = 1000): Report => ({
+  round_trips_ms: { 1: ms },
+  timeouts_ms: { election_timeout, propose_timeout: 5000 },
+});
+
+test.each<[string, Situation, RegExp | null]>([
+  ['a voter at 300 ms', reporting(2, distant(300)), null],
+  [
+    'a voter at 400 ms',
+    reporting(2, distant(400)),
+    /^election_timeout is 1000 ms on node 2, .* to node 1 takes 400 ms.* to 2s on all nodes/,
+  ],
+  ['that voter with the advised timeout', reporting(2, distant(400, 2000)), null],
+  ['a learner at 400 ms', reporting(4, distant(400)), null],
+  ['a learner at 1,300 ms', reporting(4, distant(1300)), /set propose_timeout to 7s on node 4/],
+])('the timeouts of %s', (_, situation, text) =>
+  expectSaid(situation, text ? { 'warning timeouts': text } : {}),
+);
+
+test('no transfer is advised if all voters are slow', () => {
+  expect(said({ all: slow('disk') })).toHaveProperty('warning slow');
+  expect(JSON.stringify(said({ all: slow('disk') }))).not.toContain('transfer-leader');
+});
+
+test('a restore is advised if the hanging disks leave no quorum for a replacement', () => {
+  const text = JSON.stringify(said({ all: HANGS }));
+  expect(text).toContain('restore the cluster from a backup');
+  expect(text).not.toContain('member replace');
 });
 
 test('the metadctl cluster commands do not wait for slow nodes to recover', () => {

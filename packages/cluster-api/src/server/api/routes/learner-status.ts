@@ -34,6 +34,8 @@ const REPORTED = z.object({
   sync_fault: TEXT.nullable(),
   delays_ms: shape.delays_ms.optional(),
   slow: shape.slow.optional(),
+  round_trips_ms: shape.round_trips_ms.default({}),
+  timeouts_ms: shape.timeouts_ms.optional(),
   clock_skew_ms: shape.clock_skew_ms,
   comparison_overdue: shape.comparison_overdue.optional(),
   damage: TEXT.nullable().optional(),
@@ -69,6 +71,7 @@ export function readLearnerStatus(
     cluster: voterStatus.cluster,
     erased_version: Math.min(reported.erased_version, voterStatus.erased_version),
     links: byVoter((voter) => reported.links[voter] === true),
+    round_trips_ms: byVoter((voter) => reported.round_trips_ms[voter] ?? null),
     // The learners are left out. Otherwise the list of all statuses would grow with the square of their number.
     membership_config: {
       membership: {

@@ -41,7 +41,7 @@ export interface StatusParts {
   readonly memberDisks: Pick<MemberDisks, 'writableBytes'>;
   readonly syncProbe: Pick<SyncProbe, 'fault'>;
   readonly delayMeter: Pick<DelayMeter, 'delays'>;
-  readonly slownessWatch: Pick<SlownessWatch, 'slowness'>;
+  readonly slownessWatch: Pick<SlownessWatch, 'slowness' | 'roundTripsMs'>;
   /** Nodes of other clusters that have lately taken this node for one of their members. */
   readonly strays: Pick<OtherClusterNodes, 'list'>;
   /** The cluster's time; null if it is not known yet. */
@@ -164,6 +164,12 @@ function healthOf(membership: Membership, parts: StatusParts) {
     sync_fault: parts.syncProbe.fault,
     delays_ms: parts.delayMeter.delays,
     slow: slowness && { cause: slowness.cause, delay_ms: slowness.delayMs, fastest_ms: slowness.fastestMs },
+    round_trips_ms: parts.slownessWatch.roundTripsMs(),
+    timeouts_ms: {
+      election_timeout: config.electionTimeoutMs,
+      propose_timeout: config.limits.proposeTimeoutMs,
+    },
+    leader_priority: config.leaderPriority ?? 0,
     state_bytes: parts.store.state.bytes,
     max_state_bytes: config.limits.maxStateBytes,
     clock_skew_ms: clusterTime === null ? null : Date.now() - clusterTime,

@@ -158,6 +158,11 @@ const TYPED = {
     .object({ cause: z.enum(['disk', 'network', 'process']), delay_ms: COUNT, fastest_ms: COUNT })
     .nullable()
     .describe('If the node is slow: its main delay, and the same delay on the fastest other voter'),
+  round_trips_ms: byId(COUNT.nullable()).describe("The node's round trip to each other voter that responds"),
+  timeouts_ms: z
+    .object({ election_timeout: COUNT, propose_timeout: COUNT })
+    .describe('The settings that must allow for the round trips'),
+  leader_priority: COUNT.describe('The preference for this node as the leader'),
   clock_skew_ms: z.number().nullable().describe("How far the node's clock is ahead of the cluster's time"),
   stuck_threads: z.array(z.string()).describe("Threads of the node that don't respond"),
   dropped_log_lines: COUNT.describe('Log lines that the node has dropped since its start'),

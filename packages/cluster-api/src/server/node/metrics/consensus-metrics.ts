@@ -76,7 +76,10 @@ export class ConsensusMetrics extends MetricRegistry {
     'metad_snapshot_bytes',
     'Size of the last snapshot taken since the start.',
   );
-  readonly snapshotSentBytes = this.counter('metad_snapshot_sent_bytes_total', 'Bytes of snapshots sent.');
+  readonly snapshotSentBytes = this.counter(
+    'metad_snapshot_sent_bytes_total',
+    'Bytes of snapshots sent, before compression.',
+  );
   readonly snapshotReceivedBytes = this.counter(
     'metad_snapshot_received_bytes_total',
     'Bytes of snapshots received.',

@@ -1,25 +1,27 @@
 import type { NodeId } from '@metad/raft-core';
 import type { Delays, SpeedReport } from '../../peers/wire/speed-report.ts';
 
-// Pure functions that decide whether a node is slow, and whether a slow leader transfers the leadership. They only affect
+// Pure functions that decide whether a node is slow, and whether the leader transfers the leadership. They only affect
 // which node leads, so a wrong measurement cannot harm safety.
 
 export const CAUSES = ['disk', 'network', 'process'] as const satisfies readonly (keyof Delays)[];
 
-/** A node becomes slow if its total delay exceeds that of the fastest other voter by both of these margins. */
+/** A node becomes slow if its delay exceeds that of another voter by both of these margins. */
 const SLOW: Margin = { factor: 4, extraMs: 50 };
 /** A slow node recovers only below lower margins, so that a node near the limit does not flap. */
 const STILL_SLOW: Margin = { factor: 2, extraMs: 25 };
 /** The verdict changes after this many checks in a row that contradict it. */
 const CONFIRMING_CHECKS = 7;
-/** Round trips up to this time are normal between sites. They move the leadership, but are not reported as a fault. */
+/** Round trips up to this time are normal between sites. They are not reported as a fault, and a priority overrides them. */
 const MAX_NORMAL_ROUND_TRIP_MS = 350;
 
 /** A new leader first has to catch up, which may distort its measurements. */
 const MIN_LEADING_MS = 5_000;
-/** The pause after a node has attempted a transfer. It doubles with each attempt. */
+/** The pause after a node has attempted a transfer. It doubles with each attempt of a slow leader. */
 const FIRST_PAUSE_MS = 30_000;
 const MAX_PAUSE_MS = 8 * 60_000;
+/** The pause after a transfer to a preferred voter need not grow, because that voter's probation does. */
+const PRIORITY_PAUSE_MS = FIRST_PAUSE_MS / 2;
 
 interface Margin {
   readonly factor: number;
@@ -42,7 +44,11 @@ export interface Slowness {
 
 export interface VoterReport extends SpeedReport {
   readonly node: NodeId;
+  /** See probation.ts. */
+  readonly hasPassedProbation: boolean;
 }
+
+type Contender = Pick<SpeedReport, 'delays' | 'priority'>;
 
 export interface TransferAttempt {
   readonly at: number;
@@ -53,22 +59,26 @@ export interface LeaderSituation {
   readonly now: number;
   readonly leadingSince: number;
   readonly lastAttempt: TransferAttempt | null;
+  /** The setting `avoid_slow_leader`. */
+  readonly avoidsSlowLeader: boolean;
   readonly own: SpeedReport;
   /** The other voters that keep up with the log. */
   readonly voters: readonly VoterReport[];
+}
+
+export interface TransferDecision {
+  readonly to: VoterReport;
+  readonly reason: 'slowness' | 'priority';
+  readonly attempt: TransferAttempt;
 }
 
 export function totalMs({ disk, network, process }: Delays): number {
   return disk + network + process;
 }
 
-export function fastestOf(voters: readonly VoterReport[]): VoterReport | undefined {
-  return voters.toSorted((a, b) => totalMs(a.delays) - totalMs(b.delays))[0];
-}
-
 /** Returns the verdict after one more check. Without another voter to compare with, a node is not slow. */
-export function nextVerdict(last: Verdict, own: Delays, fastest: Delays | undefined): Verdict {
-  const seemsSlow = fastest !== undefined && exceeds(own, fastest, last.isSlow ? STILL_SLOW : SLOW);
+export function nextVerdict(last: Verdict, own: Contender, voters: readonly Contender[]): Verdict {
+  const seemsSlow = voters.some((voter) => isSlower(own, voter, last.isSlow ? STILL_SLOW : SLOW));
   const contradictingChecks = last.contradictingChecks + 1;
   if (seemsSlow === last.isSlow || contradictingChecks >= CONFIRMING_CHECKS)
     return { isSlow: seemsSlow, contradictingChecks: 0 };
@@ -76,38 +86,91 @@ export function nextVerdict(last: Verdict, own: Delays, fastest: Delays | undefi
 }
 
 export function explain(own: Delays, fastest: Delays): Slowness {
+  // A normal distance must not hide a slow machine, even if the distance is the larger delay.
+  const ignoresDistance =
+    own.network <= MAX_NORMAL_ROUND_TRIP_MS && exceeds(machineMs(own), machineMs(fastest), SLOW);
+  const causes = CAUSES.filter((cause) => cause !== 'network' || !ignoresDistance);
   const excessMs = (cause: keyof Delays) => own[cause] - fastest[cause];
-  const cause = CAUSES.reduce((worst, next) => (excessMs(next) > excessMs(worst) ? next : worst));
+  const cause = causes.reduce((worst, next) => (excessMs(next) > excessMs(worst) ? next : worst));
   return { cause, delayMs: own[cause], fastestMs: fastest[cause] };
 }
 
-export function isOnlyDistant({ cause, delayMs }: Slowness): boolean {
-  return cause === 'network' && delayMs <= MAX_NORMAL_ROUND_TRIP_MS;
+/** Returns what the operator is told about a slow node, or null if the node is only far from the other voters. */
+export function faultOf(own: Contender, voters: readonly Contender[]): Slowness | null {
+  const reasons = voters
+    .filter((voter) => isSlower(own, voter, STILL_SLOW))
+    .sort(fastestFirst)
+    .map((voter) => explain(own.delays, voter.delays));
+  return (
+    reasons.find(({ cause, delayMs }) => cause !== 'network' || delayMs > MAX_NORMAL_ROUND_TRIP_MS) ?? null
+  );
 }
 
 /** Returns the slow nodes. The result is empty if no healthy voter could succeed the leader, because delays would be in vain. */
-export function nodesToAvoid(voters: readonly VoterReport[], leader: NodeId | null): ReadonlySet<NodeId> {
-  const hasSuccessor = voters.some(({ node, canLead, isSlow }) => node !== leader && canLead && !isSlow);
+export function nodesToAvoid(
+  voters: readonly Omit<VoterReport, 'hasPassedProbation'>[],
+  leader: NodeId | null,
+): ReadonlySet<NodeId> {
+  const hasSuccessor = voters.some((voter) => voter.node !== leader && isHealthy(voter));
   return new Set(voters.filter(({ isSlow }) => isSlow && hasSuccessor).map(({ node }) => node));
 }
 
-/** Returns the voter to which the leader should transfer the leadership now, or null. */
-export function decideTransfer({
-  now,
-  leadingSince,
-  lastAttempt,
-  own,
-  voters,
-}: LeaderSituation): { readonly to: VoterReport; readonly attempt: TransferAttempt } | null {
-  if (!own.isSlow || now - leadingSince < MIN_LEADING_MS) return null;
-  if (lastAttempt !== null && now - lastAttempt.at < lastAttempt.pauseMs) return null;
-  const to = fastestOf(voters.filter(({ canLead, isSlow }) => canLead && !isSlow));
-  if (to === undefined || !exceeds(own.delays, to.delays, SLOW)) return null;
-  const isRepeated = lastAttempt !== null && now - lastAttempt.at < 2 * MAX_PAUSE_MS;
-  const pauseMs = isRepeated ? Math.min(2 * lastAttempt.pauseMs, MAX_PAUSE_MS) : FIRST_PAUSE_MS;
-  return { to, attempt: { at: now, pauseMs } };
+/** Returns the voters that a leader passes over when it stops, because a healthy voter has a higher priority. */
+export function outrankedVoters(voters: readonly VoterReport[]): NodeId[] {
+  const highest = Math.max(...voters.filter(isHealthy).map(effectivePriority));
+  return voters.filter((voter) => effectivePriority(voter) < highest).map(({ node }) => node);
 }
 
-function exceeds(own: Delays, other: Delays, { factor, extraMs }: Margin): boolean {
-  return totalMs(own) >= Math.max(factor * totalMs(other), totalMs(other) + extraMs);
+/** Decides all automatic transfers. Returns null if the leader should keep the leadership for now. */
+export function decideTransfer(situation: LeaderSituation): TransferDecision | null {
+  const { now, leadingSince, lastAttempt, avoidsSlowLeader, own, voters } = situation;
+  if (now - leadingSince < MIN_LEADING_MS || isRateLimited(lastAttempt, now)) return null;
+  const candidates = voters
+    .filter(isHealthy)
+    .sort((a, b) => effectivePriority(b) - effectivePriority(a) || fastestFirst(a, b));
+  const faster = candidates.find((voter) => isSlower(own, voter, SLOW));
+  if (avoidsSlowLeader && own.isSlow && faster !== undefined) {
+    const isRepeated = lastAttempt !== null && now - lastAttempt.at < 2 * MAX_PAUSE_MS;
+    const pauseMs = isRepeated ? Math.min(2 * lastAttempt.pauseMs, MAX_PAUSE_MS) : FIRST_PAUSE_MS;
+    return { to: faster, reason: 'slowness', attempt: { at: now, pauseMs } };
+  }
+  const preferred = candidates.find(
+    (voter) => effectivePriority(voter) > own.priority && !isSlower(voter, own, SLOW),
+  );
+  return preferred
+    ? { to: preferred, reason: 'priority', attempt: { at: now, pauseMs: PRIORITY_PAUSE_MS } }
+    : null;
+}
+
+export function isRateLimited(lastAttempt: TransferAttempt | null, now: number): boolean {
+  return lastAttempt !== null && now - lastAttempt.at < lastAttempt.pauseMs;
+}
+
+export function isHealthy({ canLead, isSlow }: SpeedReport): boolean {
+  return canLead && !isSlow;
+}
+
+/** A voter's priority applies only if the voter is reliable, and could hand the leadership back if it became slow. */
+function effectivePriority(voter: VoterReport): number {
+  return voter.hasPassedProbation && !voter.isRateLimited ? voter.priority : 0;
+}
+
+/** A higher priority excuses a normal distance, but not a slow machine. Only the node with the larger total can be slower. */
+function isSlower(own: Contender, other: Contender, margin: Margin): boolean {
+  if (totalMs(own.delays) <= totalMs(other.delays)) return false;
+  if (exceeds(machineMs(own.delays), machineMs(other.delays), margin)) return true;
+  const isExcused = own.priority > other.priority && own.delays.network <= MAX_NORMAL_ROUND_TRIP_MS;
+  return !isExcused && exceeds(totalMs(own.delays), totalMs(other.delays), margin);
+}
+
+function machineMs({ disk, process }: Delays): number {
+  return disk + process;
+}
+
+function fastestFirst(a: Contender, b: Contender): number {
+  return totalMs(a.delays) - totalMs(b.delays);
+}
+
+function exceeds(ownMs: number, otherMs: number, { factor, extraMs }: Margin): boolean {
+  return ownMs >= Math.max(factor * otherMs, otherMs + extraMs);
 }

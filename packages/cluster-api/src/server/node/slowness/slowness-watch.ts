@@ -9,16 +9,20 @@ import {
   CAUSES,
   decideTransfer,
   explain,
-  fastestOf,
-  isOnlyDistant,
+  faultOf,
+  isHealthy,
+  isRateLimited,
   NOT_SLOW,
   nextVerdict,
   nodesToAvoid,
+  outrankedVoters,
   type Slowness,
   type TransferAttempt,
+  type TransferDecision,
   type VoterReport,
 } from './decisions.ts';
 import { type DelayMeter, METER_TICK_MS } from './delay-meter.ts';
+import { Probation } from './probation.ts';
 
 export interface SlownessWatchOptions {
   readonly runtime: Runtime;
@@ -28,6 +32,8 @@ export interface SlownessWatchOptions {
   readonly isDiskShort: () => boolean;
   /** The setting `avoid_slow_leader`. Without it, slowness is only reported. */
   readonly avoidsSlowLeader: boolean;
+  /** The setting `leader_priority`. */
+  readonly priority: number;
   readonly metrics: Pick<ConsensusMetrics, 'slow' | 'delaySeconds' | 'slowLeaderTransfers'>;
   readonly logger: Logger;
 }
@@ -37,6 +43,8 @@ interface Pong {
   readonly roundTripMs: number;
   /** The round trip before the current backlog. */
   readonly unloadedMs: number;
+  /** The latest round trips, including this one. */
+  readonly recentMs: readonly number[];
   readonly report: SpeedReport | undefined;
 }
 
@@ -52,10 +60,14 @@ const BACKLOG_ALLOWANCE_MS = 500;
 const BACKLOG_MS = 1_000;
 /** A voter keeps up with the log if it has the entries that the leader had this many checks ago. */
 const MAX_LAG_CHECKS = 8;
+/** The status shows the shortest of this many round trips, so that a stall does not look like distance. */
+const RECENT_PONGS = 5;
+/** An fsync of this length is logged even if no voter is faster. */
+const SLOW_FSYNC_MS = 500;
 
 /**
  * Compares this node's delays with those that the voters report in their pongs. Each node decides only whether it is slow
- * itself. A slow node delays its campaigns, and a slow leader transfers the leadership.
+ * itself. A slow node delays its campaigns. A leader transfers the leadership if it is slow, or if another voter has a higher priority.
  */
 export class SlownessWatch implements SpeedHandlers {
   /** Why this node is slow, for the operator. Null if it is not slow, or is only far from the other voters. */
@@ -64,7 +76,9 @@ export class SlownessWatch implements SpeedHandlers {
   readonly #pongs = new Map<NodeId, Pong>();
   /** The last synced index at each of the latest checks, oldest first. */
   readonly #syncedIndexes: LogIndex[] = [];
+  readonly #probation = new Probation();
   #verdict = NOT_SLOW;
+  #hasLoggedSlowFsync = false;
   #report: SpeedReport | undefined;
   #backlogAt = Number.NEGATIVE_INFINITY;
   #leadership = { term: 0, since: 0 };
@@ -95,13 +109,25 @@ export class SlownessWatch implements SpeedHandlers {
     return this.#report;
   }
 
+  /** The round trip to each other voter that responds, in whole milliseconds. */
+  roundTripsMs(): Record<string, number> {
+    const measured = [...this.#pongs].filter(([, { recentMs }]) => recentMs.length > 1);
+    return Object.fromEntries(
+      measured.map(([node, { recentMs }]) => [node, Math.floor(Math.min(...recentMs))]),
+    );
+  }
+
   pong(from: NodeId, sentAt: number, report: SpeedReport | undefined): void {
     const { runtime, meter } = this.#options;
     const measuredMs = meter.roundTripMs(sentAt);
     const hasBacklog = sentAt - this.#backlogAt < BACKLOG_MS;
     const unloadedMs = hasBacklog ? Math.min(this.#pongs.get(from)?.unloadedMs ?? 0, measuredMs) : measuredMs;
     const roundTripMs = Math.max(unloadedMs, measuredMs - BACKLOG_ALLOWANCE_MS);
-    this.#pongs.set(from, { receivedAt: runtime.now(), roundTripMs, unloadedMs, report });
+    const recentMs = [...(this.#pongs.get(from)?.recentMs ?? []), measuredMs].slice(-RECENT_PONGS);
+    const receivedAt = runtime.now();
+    this.#pongs.set(from, { receivedAt, roundTripMs, unloadedMs, recentMs, report });
+    if (report && isHealthy(report)) this.#probation.noteHealthy(from, receivedAt);
+    else this.#probation.noteFailure(from, receivedAt);
   }
 
   backlog(): void {
@@ -109,7 +135,7 @@ export class SlownessWatch implements SpeedHandlers {
   }
 
   #check(): void {
-    const { node, meter, ping, isDiskShort, avoidsSlowLeader } = this.#options;
+    const { runtime, node, meter, ping, isDiskShort, avoidsSlowLeader, priority } = this.#options;
     const status = node.status();
     const voters = status.membership.membership.configs.at(-1) ?? [];
     const isVoter = voters.includes(node.id);
@@ -118,26 +144,41 @@ export class SlownessWatch implements SpeedHandlers {
     const networkMs = isVoter ? this.#quorumRoundTripMs(voters) : undefined;
     meter.sample(networkMs ?? (isVoter ? meter.delays.network : 0));
     // A voter that cannot lead may only seem fast because it writes nothing.
-    this.#judge(fastestOf(reports.filter((voter) => voter.canLead)));
+    this.#judge(reports.filter((voter) => voter.canLead));
+    this.#logSlowFsync(meter.delays.disk);
     const canLead = node.state.caughtUp && !isDiskShort();
-    const own = { delays: meter.delays, isSlow: this.#verdict.isSlow, canLead };
+    const own = {
+      delays: meter.delays,
+      isSlow: this.#verdict.isSlow,
+      canLead,
+      priority,
+      isRateLimited: isRateLimited(this.#lastAttempt, runtime.now()),
+    };
     // A node that does not reach a quorum is neither a standard of comparison nor a possible leader.
     this.#report = networkMs === undefined ? undefined : own;
     if (this.#syncedIndexes.push(status.persisted) > MAX_LAG_CHECKS) this.#syncedIndexes.shift();
     this.#lastLeader = status.leader ?? this.#lastLeader;
     // Even without the setting, a transfer that an operator or a shutdown starts should choose a healthy voter.
     const candidates = avoidsSlowLeader ? [...reports, { ...own, node: node.id }] : reports;
-    node.peerEvents.slowNodes(nodesToAvoid(candidates, this.#lastLeader));
-    if (avoidsSlowLeader && node.state.role === 'leader' && status.transferTo === null)
+    // Other nodes in this set only affect the choice of a successor, so priorities never delay an election.
+    node.peerEvents.slowNodes(
+      new Set([...nodesToAvoid(candidates, this.#lastLeader), ...outrankedVoters(reports)]),
+    );
+    if (node.state.role === 'leader' && status.transferTo === null)
       this.#considerTransfer(status, own, reports);
   }
 
   /** Discards old pongs and those of learners, and returns the reports in the remaining pongs. */
   #currentReports(voters: readonly NodeId[]): VoterReport[] {
-    const oldest = this.#options.runtime.now() - MAX_PONG_AGE_MS;
-    for (const [node, { receivedAt }] of this.#pongs)
-      if (receivedAt < oldest || !voters.includes(node)) this.#pongs.delete(node);
-    return [...this.#pongs].flatMap(([node, { report }]) => (report ? [{ ...report, node }] : []));
+    const now = this.#options.runtime.now();
+    for (const [node, { receivedAt }] of this.#pongs) {
+      if (now - receivedAt <= MAX_PONG_AGE_MS && voters.includes(node)) continue;
+      this.#pongs.delete(node);
+      this.#probation.noteFailure(node, now);
+    }
+    return [...this.#pongs].flatMap(([node, { report }]) =>
+      report ? [{ ...report, node, hasPassedProbation: this.#probation.hasPassed(node, now) }] : [],
+    );
   }
 
   /** Returns undefined if too few voters respond. The round trip of this voter to itself is 0. */
@@ -146,15 +187,14 @@ export class SlownessWatch implements SpeedHandlers {
     return roundTrips.sort((a, b) => a - b)[majority(voters.length) - 1];
   }
 
-  #judge(fastest: VoterReport | undefined): void {
-    const { meter, logger } = this.#options;
+  #judge(voters: readonly VoterReport[]): void {
+    const { meter, priority, logger } = this.#options;
+    const own = { delays: meter.delays, priority };
     const last = this.slowness;
-    this.#verdict = nextVerdict(this.#verdict, meter.delays, fastest?.delays);
+    this.#verdict = nextVerdict(this.#verdict, own, voters);
     // While a recovery is being confirmed, the last explanation stays.
-    if (this.#verdict.contradictingChecks === 0) {
-      const slowness = this.#verdict.isSlow && fastest ? explain(meter.delays, fastest.delays) : null;
-      this.slowness = slowness === null || isOnlyDistant(slowness) ? null : slowness;
-    }
+    if (this.#verdict.contradictingChecks === 0)
+      this.slowness = this.#verdict.isSlow ? faultOf(own, voters) : null;
     if (last === null && this.slowness !== null)
       logger.warn(
         this.slowness,
@@ -164,8 +204,17 @@ export class SlownessWatch implements SpeedHandlers {
     this.#updateMetrics();
   }
 
+  #logSlowFsync(ms: number): void {
+    if (ms < SLOW_FSYNC_MS / 2) this.#hasLoggedSlowFsync = false;
+    if (ms < SLOW_FSYNC_MS || this.#hasLoggedSlowFsync) return;
+    this.#hasLoggedSlowFsync = true;
+    this.#options.logger.warn(
+      `an fsync of the log takes ${ms} ms, which delays every write on this node; check its disk`,
+    );
+  }
+
   #considerTransfer({ term, peers }: RaftStatus, own: SpeedReport, reports: readonly VoterReport[]): void {
-    const { runtime, node, metrics, logger } = this.#options;
+    const { runtime, node, avoidsSlowLeader, logger } = this.#options;
     const now = runtime.now();
     if (term !== this.#leadership.term) this.#leadership = { term, since: now };
     const keepsUp = (voter: VoterReport) => {
@@ -176,24 +225,38 @@ export class SlownessWatch implements SpeedHandlers {
       now,
       leadingSince: this.#leadership.since,
       lastAttempt: this.#lastAttempt,
+      avoidsSlowLeader,
       own,
       voters: reports.filter(keepsUp),
     });
     if (decision === null) return;
     const { to, attempt } = decision;
     this.#lastAttempt = attempt;
+    this.#announce(decision, own);
+    void node.transferLeadership(to.node).then((outcome) => {
+      if (outcome !== 'timedOut') return;
+      this.#probation.noteFailure(to.node, runtime.now());
+      logger.warn(
+        `node ${to.node} did not take over the leadership in time; this node remains the leader, and will not try again for at least ${attempt.pauseMs / 1000} s`,
+      );
+    });
+  }
+
+  #announce({ to, reason }: TransferDecision, own: SpeedReport): void {
+    const { metrics, logger } = this.#options;
+    if (reason === 'priority') {
+      logger.info(
+        { to: to.node },
+        `transferring the leadership to node ${to.node} because its leader_priority is higher: ${to.priority}, compared with ${own.priority} on this node`,
+      );
+      return;
+    }
     const slowness = explain(own.delays, to.delays);
     metrics.slowLeaderTransfers.inc();
     logger.warn(
       { to: to.node, ...slowness },
       `transferring the leadership to node ${to.node} because this node is slow: ${describe(slowness)}`,
     );
-    void node.transferLeadership(to.node).then((outcome) => {
-      if (outcome !== 'timedOut') return;
-      logger.warn(
-        `node ${to.node} did not take over the leadership in time; if this node is still a slow leader in ${attempt.pauseMs / 1000} s, it will try again`,
-      );
-    });
   }
 
   #updateMetrics(): void {

@@ -10,7 +10,9 @@ export interface SnapshotLimits {
   readonly chunkBytes: number;
   /** Number of chunks that are read in advance, so that several can be sent in one turn of the event loop. */
   readonly chunksAhead: number;
-  /** Maximum window: data that is sent and not confirmed. */
+  /** The data that is sent, but that the receiver has not written yet. It bounds the receiver's memory. */
+  readonly maxUnwrittenBytes: number;
+  /** The same limit for a link without fragments: the maximum of its `SendWindow`. */
   readonly maxWindowBytes: number;
   /**
    * The window grows while confirmations take less than half of this time, and shrinks when they take longer than
@@ -43,6 +45,7 @@ export const DEFAULT_SNAPSHOT_LIMITS: SnapshotLimits = {
   slowMs: 2_000,
   chunkBytes: 256 * KIB,
   chunksAhead: 4,
+  maxUnwrittenBytes: 32 * MIB,
   maxWindowBytes: 4 * MIB,
   confirmMs: 50,
   stallMs: 15_000,

@@ -9,9 +9,10 @@ import type { InstallSnapshot, LogIndex, NodeId, RaftStatus } from '@metad/raft-
 import type { Logger } from 'pino';
 import { reasonOf } from '../../../common/process/reason.ts';
 import type { SnapshotChannel } from '../../peers/transport.ts';
-import type { SnapshotRequest } from '../../peers/wire/snapshot-frame.ts';
+import { type ChunkFrame, isChunk, type SnapshotRequest } from '../../peers/wire/snapshot-frame.ts';
 import type { Runtime, Timer } from '../../process/runtime.ts';
 import type { ConsensusMetrics } from '../metrics/consensus-metrics.ts';
+import { decompressChunk } from './compression.ts';
 import { describeLackOfSpace, type SnapshotLimits } from './limits.ts';
 
 type Offer = Extract<SnapshotRequest, { type: 'offer' }>;
@@ -86,9 +87,10 @@ export class SnapshotReceiving {
   }
 
   receive(frame: SnapshotRequest, channel: SnapshotChannel): void {
-    const bytes = frame.type === 'chunk' ? frame.bytes.byteLength : 0;
+    const bytes = isChunk(frame) ? frame.bytes.byteLength : 0;
+    const { maxUnwrittenBytes, maxWindowBytes } = this.#options.limits;
     // A correct sender waits for confirmations.
-    if (this.#queuedBytes + bytes > 2 * this.#options.limits.maxWindowBytes) {
+    if (this.#queuedBytes + bytes > 2 * (channel.hasFragments ? maxUnwrittenBytes : maxWindowBytes)) {
       channel.destroy('the peer sends a snapshot without waiting for confirmations');
       return;
     }
@@ -135,7 +137,7 @@ export class SnapshotReceiving {
     if (this.#options.status().term > incoming.offer.term) {
       this.#incoming = null;
       this.#refuse(frame.id, channel, LATER_LEADER);
-    } else if (frame.type === 'chunk') {
+    } else if (isChunk(frame)) {
       await this.#write(frame, incoming);
     } else {
       await this.#finish(frame.message, incoming);
@@ -197,12 +199,17 @@ export class SnapshotReceiving {
     return spare >= wanted ? null : describeLackOfSpace(wanted, Math.max(spare, 0));
   }
 
-  async #write(chunk: Extract<SnapshotRequest, { type: 'chunk' }>, incoming: Incoming): Promise<void> {
+  async #write(chunk: ChunkFrame, incoming: Incoming): Promise<void> {
     const { receiver, channel, offer } = incoming;
     if (receiver === null || receiver.hasEnded) return;
-    const { offset } = await receiver.write(chunk.offset, chunk.bytes);
+    const bytes = chunk.type === 'chunk' ? chunk.bytes : await decompressChunk(chunk.bytes).catch(reasonOf);
+    if (typeof bytes === 'string') {
+      channel.destroy(`the peer has sent a snapshot chunk that cannot be decompressed: ${bytes}`);
+      return;
+    }
+    const { offset } = await receiver.write(chunk.offset, bytes);
     this.#renewExpiry();
-    this.#options.metrics.snapshotReceivedBytes.inc(chunk.bytes.byteLength);
+    this.#options.metrics.snapshotReceivedBytes.inc(bytes.byteLength);
     channel.send({ type: 'progress', id: offer.id, offset });
   }
 

@@ -11,10 +11,11 @@ import { reasonOf } from '../../../common/process/reason.ts';
 import { printable } from '../../peers/handshake/handshake.ts';
 import type { PeerTransport, SnapshotChannel } from '../../peers/transport.ts';
 import type { SnapshotAnswer } from '../../peers/wire/snapshot-frame.ts';
-import type { Runtime } from '../../process/runtime.ts';
+import { pause, type Runtime } from '../../process/runtime.ts';
 import type { ConsensusMetrics } from '../metrics/consensus-metrics.ts';
 import type { Confirm, OpenSnapshot, SnapshotBuilds } from './builds.ts';
 import type { SnapshotLimits } from './limits.ts';
+import { RateLimit } from './rate-limit.ts';
 import { SnapshotTransfer, type TransferOutcome } from './transfer.ts';
 
 export interface SnapshotSenderOptions {
@@ -29,6 +30,8 @@ export interface SnapshotSenderOptions {
   /** Called once for each peer that `send` was called for, with the result. */
   readonly report: (peer: NodeId, result: 'sent' | 'failed') => void;
   readonly limits: SnapshotLimits;
+  /** The setting `snapshot_rate_limit`. Default: no limit. */
+  readonly bytesPerSecond?: number | undefined;
   readonly logger: Logger;
   readonly metrics: ConsensusMetrics;
 }
@@ -68,6 +71,7 @@ interface Task {
  */
 export class SnapshotSender {
   readonly #options: SnapshotSenderOptions;
+  readonly #rateLimit: RateLimit;
   readonly #tasks = new Map<NodeId, Task>();
   readonly #waiting: Task[] = [];
   /** After a failed transfer: the entries that must stay in the log, and until when, in milliseconds. */
@@ -83,6 +87,7 @@ export class SnapshotSender {
 
   constructor(options: SnapshotSenderOptions) {
     this.#options = options;
+    this.#rateLimit = new RateLimit(options.runtime, options.bytesPerSecond ?? 0);
   }
 
   /** Entries after this one must stay in the log for the snapshots that are being sent. null: none are needed. */
@@ -166,8 +171,9 @@ export class SnapshotSender {
     const { slowMs, chunkBytes, chunksAhead } = this.#options.limits;
     let last = 0;
     const timer = this.#options.runtime.every(slowMs, () => {
-      if (transfer.confirmed - last < chunkBytes * chunksAhead && this.#active.delete(task))
-        this.#startNext();
+      // More transfers would not help while the rate limit is exhausted.
+      const isSlow = transfer.confirmed - last < chunkBytes * chunksAhead && !transfer.isThrottled;
+      if (isSlow && this.#active.delete(task)) this.#startNext();
       last = transfer.confirmed;
     });
     return () => timer.cancel();
@@ -194,7 +200,8 @@ export class SnapshotSender {
     if (outcome.type === 'refused') builds.doubt();
     if (outcome.type === 'failed') task.repair?.onFailure();
     // The core would ask again after the next heartbeat, which is too soon for most problems.
-    if (outcome.type === 'failed' || outcome.type === 'refused') await this.#pause(this.#retryMs(peer));
+    if (outcome.type === 'failed' || outcome.type === 'refused')
+      await pause(runtime, this.#retryMs(peer), this.#stopping.signal);
     this.#tasks.delete(peer);
     if (!this.#stopping.signal.aborted) report(peer, outcome.type === 'sent' ? 'sent' : 'failed');
   }
@@ -241,6 +248,7 @@ export class SnapshotSender {
       reader,
       channel,
       limits,
+      rateLimit: this.#rateLimit,
       message: () => task.message,
       onSent: (count) => metrics.snapshotSentBytes.inc(count),
       signal: AbortSignal.any([this.#stopping.signal, task.abort.signal]),
@@ -260,18 +268,5 @@ export class SnapshotSender {
     const failures = this.#failures.get(peer) ?? 0;
     this.#failures.set(peer, failures + 1);
     return Math.min(retryMs * 2 ** failures, maxRetryMs);
-  }
-
-  #pause(ms: number): Promise<void> {
-    const { signal } = this.#stopping;
-    return new Promise((resolve) => {
-      const end = () => {
-        timer.cancel();
-        signal.removeEventListener('abort', end);
-        resolve();
-      };
-      const timer = this.#options.runtime.after(ms, end);
-      signal.addEventListener('abort', end);
-    });
   }
 }

@@ -65,6 +65,7 @@ export class Snapshots {
       membership: () => status().membership.membership,
       compacted: () => store.log.compacted.index,
       report: (peer, result) => node.peerEvents.snapshot(peer, result),
+      bytesPerSecond: settings.bytesPerSecond,
       limits,
       logger,
       metrics,

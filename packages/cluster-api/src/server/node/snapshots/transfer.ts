@@ -2,8 +2,10 @@ import { markHandled, type SnapshotReader } from '@metad/kv-store';
 import type { InstallSnapshot } from '@metad/raft-core';
 import type { SnapshotChannel } from '../../peers/transport.ts';
 import type { SnapshotAnswer } from '../../peers/wire/snapshot-frame.ts';
-import type { Runtime } from '../../process/runtime.ts';
+import { pause, type Runtime } from '../../process/runtime.ts';
+import { compressChunk, type WireChunk } from './compression.ts';
 import type { SnapshotLimits } from './limits.ts';
+import type { RateLimit } from './rate-limit.ts';
 
 export type TransferOutcome =
   /** The peer has received everything, and has passed the `InstallSnapshot` message to its Raft core. */
@@ -21,6 +23,7 @@ export interface TransferOptions {
   readonly reader: Pick<SnapshotReader, 'manifest' | 'read'>;
   readonly channel: SnapshotChannel;
   readonly limits: SnapshotLimits;
+  readonly rateLimit: RateLimit;
   /** Returns the newest message of the core, which the peer steps after it has received everything. */
   readonly message: () => InstallSnapshot;
   readonly onSent: (bytes: number) => void;
@@ -28,12 +31,21 @@ export interface TransferOptions {
   readonly signal: AbortSignal;
 }
 
+interface PreparedChunk {
+  /** The size before compression. */
+  readonly fileBytes: number;
+  readonly wire: WireChunk;
+}
+
 /** Sends one snapshot over one connection: the offer, the chunks within a window, and the end. */
 export class SnapshotTransfer {
+  /** Whether the next chunk is waiting for the rate limit. */
+  isThrottled = false;
   readonly #options: TransferOptions;
   readonly #answers: SnapshotAnswer[] = [];
-  readonly #window: SendWindow;
-  readonly #chunks: ReadAhead;
+  /** Null on a link with fragments, which paces the chunks itself. */
+  readonly #window: SendWindow | null;
+  readonly #chunks: ReadAhead<PreparedChunk>;
   readonly #closedOrAborted: AbortSignal;
   #wake: (() => void) | null = null;
   /** Offset of the next chunk. */
@@ -43,8 +55,8 @@ export class SnapshotTransfer {
 
   constructor(options: TransferOptions) {
     this.#options = options;
-    this.#window = new SendWindow(options.limits);
-    this.#chunks = new ReadAhead(options.reader, options.limits);
+    this.#window = options.channel.hasFragments ? null : new SendWindow(options.limits);
+    this.#chunks = new ReadAhead({ read: (offset, length) => this.#prepare(offset, length) }, options.limits);
     this.#closedOrAborted = AbortSignal.any([options.channel.closed, options.signal]);
   }
 
@@ -114,30 +126,45 @@ export class SnapshotTransfer {
       return this.#begin(offset);
     }
     this.#confirmed = offset;
-    this.#window.confirmed(offset, this.#options.runtime.now());
+    this.#window?.confirmed(offset, this.#options.runtime.now());
     return true;
   }
 
   #maySend(): boolean {
-    const { bytes } = this.#options.reader.manifest;
+    const { reader, channel, limits } = this.#options;
+    const { bytes } = reader.manifest;
+    if (channel.closed.aborted) return false;
     if (this.#next >= bytes) return this.#confirmed >= bytes && !this.#hasSentFinish;
-    return this.#next - this.#confirmed < this.#window.bytes;
+    return this.#next - this.#confirmed < (this.#window?.bytes ?? limits.maxUnwrittenBytes);
+  }
+
+  async #prepare(offset: number, length: number): Promise<PreparedChunk> {
+    const { reader, channel } = this.#options;
+    const bytes = await reader.read(offset, length);
+    const wire: WireChunk = channel.hasFragments ? await compressChunk(bytes) : { type: 'chunk', bytes };
+    return { fileBytes: bytes.byteLength, wire };
   }
 
   async #sendNext(): Promise<void> {
-    const { id, channel, reader, message, onSent } = this.#options;
+    const { id, channel, reader, message, onSent, runtime, rateLimit } = this.#options;
     if (this.#next >= reader.manifest.bytes) {
       this.#hasSentFinish = true;
       channel.send({ type: 'finish', id, message: { ...message(), snapshot: reader.manifest.meta } });
       return;
     }
     const offset = this.#next;
-    const [bytes] = await Promise.all([this.#chunks.next(offset), channel.quiet()]);
-    if (bytes.byteLength === 0) throw new Error('the snapshot file has become shorter');
-    channel.send({ type: 'chunk', id, offset, bytes });
-    onSent(bytes.byteLength);
-    this.#next = offset + bytes.byteLength;
-    this.#window.sent(this.#next, this.#options.runtime.now());
+    const [{ fileBytes, wire }] = await Promise.all([this.#chunks.next(offset), channel.quiet()]);
+    if (fileBytes === 0) throw new Error('the snapshot file has become shorter');
+    const waitMs = rateLimit.reserve(wire.bytes.byteLength);
+    if (waitMs > 0) {
+      this.isThrottled = true;
+      await pause(runtime, waitMs, this.#closedOrAborted);
+      this.isThrottled = false;
+    }
+    channel.send({ ...wire, id, offset });
+    onSent(fileBytes);
+    this.#next = offset + fileBytes;
+    this.#window?.sent(this.#next, runtime.now());
   }
 
   /** Waits for an answer of the peer. Returns null when there is one, or else how the transfer ends. */
@@ -166,20 +193,21 @@ export class SnapshotTransfer {
   }
 }
 
+interface ChunkReader<Chunk> {
+  read(offset: number, length: number): Promise<Chunk>;
+}
+
 /**
  * Reads a snapshot in chunks, several of them in advance. On a busy node a read takes a whole turn of the event loop.
  * Without reading ahead, only one chunk could be sent in each turn.
  */
-export class ReadAhead {
-  readonly #reader: Pick<SnapshotReader, 'read'>;
+export class ReadAhead<Chunk> {
+  readonly #reader: ChunkReader<Chunk>;
   readonly #limits: Pick<SnapshotLimits, 'chunkBytes' | 'chunksAhead'>;
   /** The pending reads, in order and without gaps. */
-  readonly #reads: { readonly offset: number; readonly bytes: Promise<Uint8Array> }[] = [];
+  readonly #reads: { readonly offset: number; readonly bytes: Promise<Chunk> }[] = [];
 
-  constructor(
-    reader: Pick<SnapshotReader, 'read'>,
-    limits: Pick<SnapshotLimits, 'chunkBytes' | 'chunksAhead'>,
-  ) {
+  constructor(reader: ChunkReader<Chunk>, limits: Pick<SnapshotLimits, 'chunkBytes' | 'chunksAhead'>) {
     this.#reader = reader;
     this.#limits = limits;
   }
@@ -188,7 +216,7 @@ export class ReadAhead {
    * Returns the chunk at `offset`, or an empty one at the end. It is fast if `offset` is the end of the previous
    * chunk.
    */
-  async next(offset: number): Promise<Uint8Array> {
+  async next(offset: number): Promise<Chunk> {
     if (this.#reads[0]?.offset !== offset) {
       await this.end();
       this.#read(offset);
@@ -196,7 +224,7 @@ export class ReadAhead {
     while (this.#reads.length <= this.#limits.chunksAhead) {
       this.#read((this.#reads.at(-1)?.offset ?? 0) + this.#limits.chunkBytes);
     }
-    return (await this.#reads.shift()?.bytes) ?? new Uint8Array();
+    return await (this.#reads.shift()?.bytes ?? this.#reader.read(offset, this.#limits.chunkBytes));
   }
 
   /** Resolves when all reads have ended. */

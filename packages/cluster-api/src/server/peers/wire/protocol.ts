@@ -16,7 +16,7 @@ export interface ProtocolRange {
  */
 export const PEER_PROTOCOL_VERSION = 4;
 
-/** The first version with fragments (bulk-queue.ts), and with a speed report in pongs. */
+/** The first version with fragments (bulk-queue.ts), compressed snapshot chunks, and a speed report in pongs. */
 export const FRAGMENTS_PROTOCOL = 4;
 
 /**

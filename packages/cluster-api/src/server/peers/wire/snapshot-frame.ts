@@ -19,6 +19,13 @@ export type SnapshotRequest =
       readonly checksum: string;
     }
   | { readonly type: 'chunk'; readonly id: number; readonly offset: number; readonly bytes: Uint8Array }
+  /** `bytes` is one zstd frame. `offset` refers to the uncompressed snapshot. */
+  | {
+      readonly type: 'compressedChunk';
+      readonly id: number;
+      readonly offset: number;
+      readonly bytes: Uint8Array;
+    }
   /** All bytes are sent. The receiver verifies them, and then passes `message` to its Raft core. */
   | { readonly type: 'finish'; readonly id: number; readonly message: InstallSnapshot };
 
@@ -35,7 +42,13 @@ export type SnapshotAnswer =
 export type SnapshotFrame = SnapshotRequest | SnapshotAnswer;
 
 export function isSnapshotRequest(frame: SnapshotFrame): frame is SnapshotRequest {
-  return frame.type === 'offer' || frame.type === 'chunk' || frame.type === 'finish';
+  return frame.type === 'offer' || isChunk(frame) || frame.type === 'finish';
+}
+
+export type ChunkFrame = Extract<SnapshotRequest, { type: 'chunk' | 'compressedChunk' }>;
+
+export function isChunk(frame: SnapshotFrame): frame is ChunkFrame {
+  return frame.type === 'chunk' || frame.type === 'compressedChunk';
 }
 
 const OFFER = 0;
@@ -44,6 +57,7 @@ const FINISH = 2;
 const PROGRESS = 3;
 const DONE = 4;
 const REFUSED = 5;
+const COMPRESSED_CHUNK = 6;
 
 /** Encoded as `[kind, id, …fields]`. */
 export function writeSnapshotFrame(frame: SnapshotFrame): unknown[] {
@@ -52,6 +66,8 @@ export function writeSnapshotFrame(frame: SnapshotFrame): unknown[] {
       return [OFFER, frame.id, frame.term, writeSnapshotMeta(frame.meta), frame.bytes, frame.checksum];
     case 'chunk':
       return [CHUNK, frame.id, frame.offset, frame.bytes];
+    case 'compressedChunk':
+      return [COMPRESSED_CHUNK, frame.id, frame.offset, frame.bytes];
     case 'finish':
       return [FINISH, frame.id, writeMessage(frame.message)];
     case 'progress':
@@ -84,6 +100,8 @@ export function readSnapshotFrame(reader: WireReader): SnapshotFrame {
     // Not copied: a chunk is nearly the whole frame, and is soon written to disk.
     return { type: 'chunk', id, offset: reader.integer(), bytes: reader.view() };
   }
+  if (kind === COMPRESSED_CHUNK && fields === 4)
+    return { type: 'compressedChunk', id, offset: reader.integer(), bytes: reader.view() };
   if (kind === FINISH && fields === 3) return { type: 'finish', id, message: readInstallSnapshot(reader) };
   if (kind === PROGRESS && fields === 3) return { type: 'progress', id, offset: reader.integer() };
   if (kind === DONE && fields === 2) return { type: 'done', id };

@@ -16,14 +16,30 @@ export interface SpeedReport {
   readonly isSlow: boolean;
   /** False while the voter could not do a leader's work, for example with a full disk or a damaged state. */
   readonly canLead: boolean;
+  /** The setting `leader_priority`. */
+  readonly priority: number;
+  /** Whether the rate limit would keep the voter from passing the leadership on. */
+  readonly isRateLimited: boolean;
 }
 
-export function writeSpeedReport({ delays, isSlow, canLead }: SpeedReport): unknown[] {
-  return [delays.disk, delays.network, delays.process, isSlow, canLead];
+export function writeSpeedReport({
+  delays,
+  isSlow,
+  canLead,
+  priority,
+  isRateLimited,
+}: SpeedReport): unknown[] {
+  return [delays.disk, delays.network, delays.process, isSlow, canLead, priority, isRateLimited];
 }
 
 export function readSpeedReport(reader: WireReader): SpeedReport {
-  reader.tuple(5);
+  reader.tuple(7);
   const delays = { disk: reader.integer(), network: reader.integer(), process: reader.integer() };
-  return { delays, isSlow: reader.boolean(), canLead: reader.boolean() };
+  return {
+    delays,
+    isSlow: reader.boolean(),
+    canLead: reader.boolean(),
+    priority: reader.integer(),
+    isRateLimited: reader.boolean(),
+  };
 }

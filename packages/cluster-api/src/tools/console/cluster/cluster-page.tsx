@@ -20,6 +20,7 @@ import {
   summarizeInvited,
 } from '../../shared/invited-learner-checks.ts';
 import { backupPlacesOf, lastBackupOf } from '../../shared/last-backup.ts';
+import { formatRoundTrip } from '../../shared/round-trips.ts';
 import { slowNoteOf } from '../../shared/slow-nodes.ts';
 import { formatBytes, formatSpan, printable } from '../../shared/text.ts';
 import { Badge, Card, Facts, PageHead, Table } from '../parts/layout.tsx';
@@ -129,7 +130,7 @@ function Members({ view }: { readonly view: ClusterView }) {
     <Card title="Members" actions={view.isChanging && <Badge tone="warn">the voters are changing</Badge>}>
       <Table
         label="All members"
-        heads={['Node', 'Role', 'Address', 'Links', 'Lag', 'Version', 'Free disk', 'Release']}
+        heads={['Node', 'Role', 'Address', 'Links', 'Lag', 'Round trip', 'Version', 'Free disk', 'Release']}
       >
         {members.map((member) => (
           <MemberRow key={member.id} member={member} view={view} />
@@ -262,11 +263,11 @@ function MemberRow({ member, view }: { readonly member: Member; readonly view: C
         <Text of={address} />
       </td>
       {missingStatus !== null ? (
-        <td colSpan={5} class={toneOf(member, view) === 'warn' ? 'warn' : 'muted'}>
+        <td colSpan={6} class={toneOf(member, view) === 'warn' ? 'warn' : 'muted'}>
           {printable(missingStatus)}
         </td>
       ) : status === null ? (
-        <td colSpan={5} class="bad">
+        <td colSpan={6} class="bad">
           {member.isConnected ? 'connected, but does not answer' : 'not connected'}
         </td>
       ) : (
@@ -275,6 +276,7 @@ function MemberRow({ member, view }: { readonly member: Member; readonly view: C
           <td class={lag === null || hasCaughtUp(member) ? '' : 'warn'}>
             {lag?.toLocaleString('en') ?? '–'}
           </td>
+          <td>{formatRoundTrip(member, view) ?? '–'}</td>
           <td>{status.version ?? '–'}</td>
           <td class={status.disk_short ? 'bad' : ''}>
             {status.disk_free_bytes === null ? '–' : formatBytes(status.disk_free_bytes)}

@@ -15,6 +15,7 @@ import {
 } from '../../shared/invited-learner-checks.ts';
 import { backupPlacesOf, describeBackup, describePlace, lastBackupOf } from '../../shared/last-backup.ts';
 import { isServing } from '../../shared/member-checks.ts';
+import { formatRoundTrip, roundTripOf } from '../../shared/round-trips.ts';
 import { slowNoteOf, slownessOf } from '../../shared/slow-nodes.ts';
 import { formatBytes, printable } from '../../shared/text.ts';
 import { formatDocument, formatTable, type OutputForm } from '../framework/output.ts';
@@ -30,7 +31,19 @@ interface StatusOptions {
   readonly isWorking: boolean;
 }
 
-const HEADINGS = ['NODE', 'ADDRESS', 'ROLE', 'VERSION', 'APPLIED', 'LAG', 'LEVEL', 'RELEASE', 'FREE', ''];
+const HEADINGS = [
+  'NODE',
+  'ADDRESS',
+  'ROLE',
+  'VERSION',
+  'APPLIED',
+  'LAG',
+  'LEVEL',
+  'RELEASE',
+  'FREE',
+  'RTT',
+  '',
+];
 
 /** Formats the output of `metadctl status`. */
 export function formatStatus(view: ClusterView, layout: StatusOptions): string {
@@ -48,7 +61,7 @@ export function formatStatus(view: ClusterView, layout: StatusOptions): string {
     last_comparison: lastComparisonOf(view),
     last_backup: lastBackupOf(view),
     backup_places: backupPlacesOf(view),
-    members: all.map((member) => documentOf(member, lastEraseVersion)),
+    members: all.map((member) => documentOf(member, view, lastEraseVersion)),
   };
   return formatDocument(document, layout.output, {
     table: () => tableOf(view, lastEraseVersion, layout),
@@ -89,7 +102,7 @@ function describeComparison(view: ClusterView): string {
 }
 
 /** Returns one member as `-o json` prints it. */
-function documentOf(member: Member, lastEraseVersion: number) {
+function documentOf(member: Member, view: ClusterView, lastEraseVersion: number) {
   const { id, address, role, isVoter, isConnected, status, lag, isStale } = member;
   return {
     id,
@@ -100,6 +113,8 @@ function documentOf(member: Member, lastEraseVersion: number) {
     version: status?.version ?? null,
     applied: status?.last_applied?.index ?? null,
     lag,
+    round_trip_ms: roundTripOf(member, view),
+    leader_priority: status?.leader_priority ?? null,
     stale: status && isStale,
     slow: slownessOf(member),
     delays_ms: status?.delays_ms ?? null,
@@ -143,6 +158,7 @@ function rowOf(member: Member, view: ClusterView, lastEraseVersion: number): str
       '-',
       '-',
       '-',
+      '-',
       absence ?? '',
     ];
   const slowNote = slowNoteOf(member);
@@ -155,7 +171,9 @@ function rowOf(member: Member, view: ClusterView, lastEraseVersion: number): str
     max > level ? `${level}, allows ${max}` : String(level),
     status.release,
     status.disk_free_bytes === null ? '-' : formatBytes(status.disk_free_bytes),
+    formatRoundTrip(member, view) ?? '-',
     [
+      ...(member.isVoter && status.leader_priority ? [`priority ${status.leader_priority}`] : []),
       ...(absence === null ? [] : [absence]),
       ...(status.stuck_threads ?? []).map((name) => `${name} thread stuck`),
       ...(status.dropped_log_lines ? [`${status.dropped_log_lines} log lines dropped`] : []),

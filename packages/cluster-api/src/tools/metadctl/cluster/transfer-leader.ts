@@ -46,7 +46,15 @@ export function transferLeaderCommand(options: ProgramOptions): Command {
         const slowNote = leader?.status?.slow && slowNoteOf(leader);
         if (slowNote)
           warn(
-            `node ${next} has a ${slowNote}, so it will transfer the leadership to a faster voter, unless avoid_slow_leader is false`,
+            `node ${next} has a ${slowNote}, so it will transfer the leadership to a faster voter, unless avoid_slow_leader is false. After a recent automatic transfer, that can take up to 8 minutes`,
+          );
+        const priority = leader?.status?.leader_priority ?? Number.POSITIVE_INFINITY;
+        const preferred = view?.members.find(
+          ({ isVoter, status }) => isVoter && (status?.leader_priority ?? 0) > priority,
+        );
+        if (preferred)
+          warn(
+            `node ${preferred.id} has a higher leader_priority than node ${next}, so the leadership will soon move again if node ${preferred.id} is healthy. To keep node ${next} as the leader, give it the highest leader_priority`,
           );
       }),
     );

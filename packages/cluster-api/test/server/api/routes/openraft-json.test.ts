@@ -171,7 +171,7 @@ describe('metrics', () => {
           dataChecks: { status: () => NO_COMPARISON } as never,
           syncProbe: { fault: null },
           delayMeter: { delays: { disk: 0, network: 0, process: 0 } },
-          slownessWatch: { slowness: null },
+          slownessWatch: { slowness: null, roundTripsMs: () => ({}) },
           strays: { list: () => [] },
           learners: { describe: () => ({}), links: { refused: { list: () => [] } } as never },
           now: () => null,

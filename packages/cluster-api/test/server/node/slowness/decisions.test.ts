@@ -4,11 +4,12 @@ import { expect, test } from 'vitest';
 import {
   decideTransfer,
   explain,
-  isOnlyDistant,
+  faultOf,
   type LeaderSituation,
   NOT_SLOW,
   nextVerdict,
   nodesToAvoid,
+  outrankedVoters,
   type TransferAttempt,
 } from '../../../../src/server/node/slowness/decisions.ts';
 
@@ -18,16 +19,22 @@ const voter = (id: number, ms: number, more = {}) => ({
   delays: disk(ms),
   isSlow: false,
   canLead: true,
+  priority: 0,
+  isRateLimited: false,
+  hasPassedProbation: true,
   ...more,
 });
+const at = (network: number, diskMs = 1, priority = 0) =>
+  voter(2, 0, { delays: { disk: diskMs, network, process: 0 }, priority });
 const times = (count: number, ms: number): number[] => Array(count).fill(ms);
 const isSlowAfter = (own: number[], fastest: number) =>
-  own.reduce((verdict, ms) => nextVerdict(verdict, disk(ms), disk(fastest)), NOT_SLOW).isSlow;
+  own.reduce((verdict, ms) => nextVerdict(verdict, voter(1, ms), [voter(2, fastest)]), NOT_SLOW).isSlow;
 
 const SLOW_LEADER: LeaderSituation = {
   now: 60_000,
   leadingSince: 0,
   lastAttempt: null,
+  avoidsSlowLeader: true,
   own: voter(1, 200, { isSlow: true }),
   voters: [voter(2, 9), voter(3, 2)],
 };
@@ -58,7 +65,11 @@ test('the cause is the delay that differs most, and a usual distance is not a fa
   const fastest = { disk: 400, network: 2, process: 0 };
   const distant = explain({ ...fastest, network: 300 }, fastest);
   expect(distant).toEqual({ cause: 'network', delayMs: 300, fastestMs: 2 });
-  expect([distant, { ...distant, delayMs: 400 }].map(isOnlyDistant)).toEqual([true, false]);
+  expect([at(300), at(400), at(300, 100)].map((own) => faultOf(own, [at(2)])?.cause)).toEqual([
+    undefined,
+    'network',
+    'disk',
+  ]);
 });
 
 test.for<[string, Partial<LeaderSituation>, number | undefined]>([
@@ -89,4 +100,57 @@ test('the pause between attempts doubles up to eight minutes, and is reset after
   }
   expect(seconds).toEqual([10, 40, 100, 220, 460, 940, 1420]);
   expect(decideTransfer({ ...SLOW_LEADER, now: 3_000_000, lastAttempt })?.attempt.pauseMs).toBe(30_000);
+});
+
+test.for([
+  ['a distant voter', at(300), at(30), true],
+  ['a distant voter with a higher priority', at(300, 1, 1), at(30), false],
+  ['a preferred voter with a slow link', at(800, 1, 1), at(30), true],
+  ['a preferred voter with a slow disk, among distant voters', at(100, 200, 1), at(100), true],
+  ['a voter whose disk costs less than the distance of the other voter', at(30, 100), at(300), false],
+] as const)('whether %s is slow', ([, own, other, isSlow]) => {
+  expect(times(7, 0).reduce((last) => nextVerdict(last, own, [other]), NOT_SLOW).isSlow).toBe(isSlow);
+});
+
+const preferred = (more = {}) => ({ ...at(300, 1, 5), ...more });
+
+test.for<[string, Partial<LeaderSituation>, number | undefined]>([
+  ['transfers to a distant voter with a higher priority', {}, 2],
+  ['does so without avoid_slow_leader, too', { avoidsSlowLeader: false }, 2],
+  ['chooses the highest priority', { voters: [voter(3, 1, { priority: 4 }), preferred()] }, 2],
+  ['stays at an equal priority', { own: voter(1, 1, { priority: 5 }) }, undefined],
+  ['stays during its pause', { lastAttempt: { at: 50_000, pauseMs: 30_000 } }, undefined],
+  ['skips a slow voter', { voters: [preferred({ isSlow: true })] }, undefined],
+  ['skips a voter that is becoming slow', { voters: [at(1, 200, 5)] }, undefined],
+  ['skips a voter on probation', { voters: [preferred({ hasPassedProbation: false })] }, undefined],
+  ['skips a voter that could not transfer back', { voters: [preferred({ isRateLimited: true })] }, undefined],
+])('a healthy leader %s', ([, changes, to]) => {
+  expect(
+    decideTransfer({ ...SLOW_LEADER, own: voter(1, 1), voters: [preferred()], ...changes })?.to.node,
+  ).toBe(to);
+});
+
+test('a stopping leader passes over voters with a lower priority than a healthy voter', () => {
+  expect(outrankedVoters([preferred(), voter(3, 1)])).toEqual([3]);
+  expect(outrankedVoters([preferred({ isSlow: true }), voter(3, 1)])).toEqual([]);
+});
+
+test('with constant delays, the leadership never returns to a voter that has given it away', () => {
+  const ms = fc.constantFrom(1, 30, 60, 150, 300, 400, 900);
+  const clusters = fc.array(fc.tuple(ms, ms, fc.nat(2)), { minLength: 2, maxLength: 5 });
+  fc.assert(
+    fc.property(clusters, (figures) => {
+      const measured = figures.map((one, index) => ({ ...at(...one), node: nodeId(index + 1) }));
+      const all = measured.map((one) => ({
+        ...one,
+        isSlow: nextVerdict(NOT_SLOW, one, measured).contradictingChecks > 0,
+      }));
+      const leaders: number[] = [];
+      for (let own = all[0]; own !== undefined; ) {
+        expect(leaders).not.toContain(own.node);
+        leaders.push(own.node);
+        own = decideTransfer({ ...SLOW_LEADER, own, voters: all.filter((one) => one !== own) })?.to;
+      }
+    }),
+  );
 });

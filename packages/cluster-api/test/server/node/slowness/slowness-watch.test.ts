@@ -22,6 +22,7 @@ function setUp(avoidsSlowLeader: boolean) {
     ping: vi.fn(),
     isDiskShort: () => false,
     avoidsSlowLeader,
+    priority: 0,
     metrics: { slow: metric, delaySeconds: metric, slowLeaderTransfers: metric } as never,
     logger: pino({ enabled: false }),
   });
@@ -31,7 +32,13 @@ function setUp(avoidsSlowLeader: boolean) {
       if (hasBacklog) watch.backlog();
       for (const id of [2, 3]) {
         const delays = { disk: id === 2 ? 400 : 1, network: 1, process: 0 };
-        watch.pong(nodeId(id), runtime.now() - roundTripMs, { delays, isSlow: id === 2, canLead: true });
+        watch.pong(nodeId(id), runtime.now() - roundTripMs, {
+          delays,
+          isSlow: id === 2,
+          canLead: true,
+          priority: 0,
+          isRateLimited: false,
+        });
       }
       vi.advanceTimersByTime(500);
     }

@@ -10,6 +10,7 @@ import {
 } from '@metad/raft-core';
 import { pino } from 'pino';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { waitFor } from '../../../../../../test/wait-for.ts';
 import { ConsensusMetrics } from '../../../../src/server/node/metrics/consensus-metrics.ts';
 import { DEFAULT_SNAPSHOT_LIMITS } from '../../../../src/server/node/snapshots/limits.ts';
 import { SnapshotSender } from '../../../../src/server/node/snapshots/sender.ts';
@@ -26,7 +27,8 @@ const membership = { configs: [IDS.slice(0, 5)], nodes: new Map(IDS.map((id) => 
 beforeEach(() => vi.useFakeTimers());
 afterEach(() => vi.useRealTimers());
 
-function leader() {
+function leader({ bytesPerSecond = 0, hasFragments = false } = {}) {
+  const chunks: { node: NodeId; end: number }[] = [];
   /** The peers in the order of their offers, each with the id of its transfer. */
   const offers = new Map<number, number>();
   const opened: LogIndex[] = [];
@@ -41,7 +43,11 @@ function leader() {
       levels: { known: 4, allowed: 4 },
     },
     closed: new AbortController().signal,
-    send: (frame) => frame.type === 'offer' && offers.set(node, frame.id),
+    hasFragments,
+    send: (frame) => {
+      if (frame.type === 'offer') offers.set(node, frame.id);
+      else if ('offset' in frame) chunks.push({ node, end: frame.offset + LIMITS.chunkBytes });
+    },
     quiet: () => Promise.resolve(),
     destroy: () => undefined,
   });
@@ -53,8 +59,12 @@ function leader() {
   });
   const open = async (index: LogIndex) => {
     opened.push(index);
-    const manifest = { meta: metaAt(index), bytes: 1, checksum: '' };
-    return { manifest, close: async () => void closed.push(index) } as unknown as SnapshotReader;
+    const manifest = { meta: metaAt(index), bytes: 2 ** 30, checksum: '' };
+    return {
+      manifest,
+      read: async () => new Uint8Array(LIMITS.chunkBytes),
+      close: async () => void closed.push(index),
+    } as unknown as SnapshotReader;
   };
   const sender = new SnapshotSender({
     runtime: SYSTEM_RUNTIME,
@@ -64,6 +74,7 @@ function leader() {
     compacted: () => logIndex(10),
     report: () => undefined,
     limits: LIMITS,
+    bytesPerSecond,
     logger: pino({ level: 'silent' }),
     metrics: new ConsensusMetrics('test'),
   });
@@ -84,7 +95,13 @@ function leader() {
       sender.receive({ type: 'done', id: offers.get(peer) ?? 0 }, channels.get(peer) ?? channelOf(peer));
     return vi.advanceTimersByTimeAsync(0);
   };
-  return { sender, ask, finish, offered: () => [...offers.keys()], opened, closed };
+  const confirmAll = () => {
+    for (const [peer, id] of offers) {
+      const offset = chunks.findLast(({ node }) => node === peer)?.end ?? 0;
+      sender.receive({ type: 'progress', id, offset }, channels.get(nodeId(peer)) as SnapshotChannel);
+    }
+  };
+  return { chunks, confirmAll, sender, ask, finish, offered: () => [...offers.keys()], opened, closed };
 }
 
 test('voters wait for no learner, and learners for all voters', async () => {
@@ -121,4 +138,24 @@ test('a rewrite of the files ends the transfers to invited learners, and they ge
   await finish(2);
   await ask(7);
   expect(opened).toEqual([10, 10, 20]);
+});
+
+test('all transfers share the rate limit, and keep their turns while it holds them back', async () => {
+  const { ask, chunks, confirmAll, offered } = leader({ bytesPerSecond: LIMITS.chunkBytes });
+  await ask(6, 7, 8);
+  for (let step = 0; step < 650; step += 1) {
+    confirmAll();
+    await vi.advanceTimersByTimeAsync(15);
+  }
+  expect(chunks.map(({ node }) => node)).toEqual([6, 7, 6, 7, 6, 7, 6, 7, 6, 7]);
+  expect(offered()).toEqual([6, 7]);
+});
+
+test('on a link with fragments, a transfer waits for confirmations only at the limit of the receiver', async () => {
+  const { ask, chunks, confirmAll, sender } = leader({ hasFragments: true });
+  await ask(6);
+  vi.useRealTimers();
+  confirmAll();
+  await waitFor(() => expect(chunks.at(-1)?.end).toBe(LIMITS.maxUnwrittenBytes));
+  sender.stop();
 });

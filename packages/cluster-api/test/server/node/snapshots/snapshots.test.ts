@@ -1,4 +1,5 @@
 import { readFileSync, writeFileSync } from 'node:fs';
+import { zstdCompressSync } from 'node:zlib';
 import { encodeCommand, StateDatabase } from '@metad/kv-store';
 import { type NodeId, nodeId } from '@metad/raft-core';
 import { afterEach, expect, test } from 'vitest';
@@ -101,6 +102,29 @@ test('after a broken connection the same snapshot continues where it stopped', a
   const offsets = chunksTo(follower.id).map(({ offset }) => offset);
   // No received chunk was sent twice.
   expect(offsets).toEqual([...new Set(offsets)]);
+});
+
+test.for([
+  ['is not zstd', Buffer.from('damaged')],
+  ['expands beyond the limit', zstdCompressSync(Buffer.alloc(2 * 1024 * 1024))],
+] as const)('a compressed snapshot resumes after a chunk that %s', async ([, bytes]) => {
+  let chunks = 0;
+  cluster = new NodeCluster(3, {
+    settings: SHORT_LOG,
+    limits: { chunkBytes: 16_384 },
+    tamper: (frame) => (frame.type === 'compressedChunk' && ++chunks === 3 ? { ...frame, bytes } : frame),
+  });
+  cluster.wires.hasFragments = true;
+  const leader = await cluster.leader();
+  const follower = other(leader);
+  await leaveBehind(leader, follower);
+  cluster.heal();
+  await agree(leader, follower);
+  const offers = framesTo(follower.id).filter((frame) => frame.type === 'offer');
+  const sent = framesTo(follower.id).filter((frame) => frame.type === 'compressedChunk');
+  expect(offers).toHaveLength(2);
+  expect(sent.filter(({ offset }) => offset === 0)).toHaveLength(1);
+  expect(sent.reduce((sum, chunk) => sum + chunk.bytes.length, 0)).toBeLessThan((offers[0]?.bytes ?? 0) / 3);
 });
 
 test('bytes that are damaged during the transfer are detected and sent again', async () => {

@@ -143,13 +143,23 @@ test.for<[PeerFrame, string]>([
   [{ type: 'fragment', isBacklogged: true, bytes: new Uint8Array([7]) }, '930fc3c40107'],
   [{ type: 'fragmentReceived' }, '9110'],
   [
+    { type: 'snapshot', frame: { type: 'compressedChunk', id: 1, offset: 2, bytes: Uint8Array.of(7) } },
+    '920494060102c40107',
+  ],
+  [
     {
       type: 'pong',
       sentAt: 1,
       time: 2,
-      speed: { delays: { disk: 3, network: 4, process: 5 }, isSlow: true, canLead: false },
+      speed: {
+        delays: { disk: 3, network: 4, process: 5 },
+        isSlow: true,
+        canLead: false,
+        priority: 6,
+        isRateLimited: true,
+      },
     },
-    '9406010295030405c3c2',
+    '9406010297030405c3c206c3',
   ],
 ])('the frames that version 4 has added keep their bytes, case %#', ([frame, hex]) => {
   expect(encodeFrame(frame).subarray(4).toString('hex')).toBe(hex);
@@ -284,7 +294,9 @@ const ERRORS: { readonly [T in Exclude<CallError['type'], 'forbidden'>]: Extract
   unreachable: { type: 'unreachable', message: 'm' },
 };
 
-const SNAPSHOT_FRAMES: { readonly [T in SnapshotFrame['type']]: Extract<SnapshotFrame, { type: T }> } = {
+const SNAPSHOT_FRAMES: {
+  readonly [T in Exclude<SnapshotFrame['type'], 'compressedChunk'>]: Extract<SnapshotFrame, { type: T }>;
+} = {
   offer: {
     type: 'offer',
     id: 1,
