@@ -1,5 +1,5 @@
-import { existsSync, renameSync } from 'node:fs';
-import { basename, dirname, join } from 'node:path';
+import { existsSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import type { LogId } from '@metad/raft-core';
 import Database from 'better-sqlite3';
 import { decodePosition, type PositionRow, READ_POSITION } from './apply/tables/position.ts';
@@ -17,6 +17,7 @@ import {
   databasesIn,
   removeDatabase,
   removeSideFiles,
+  renameDurably,
   syncDirectory,
   syncFile,
 } from './files/durable-file.ts';
@@ -36,6 +37,9 @@ import { COPY_PART } from './state-copy.ts';
 export function stateFileName(generation: number): string {
   return generation === 1 ? 'state.db' : `state-${generation}.db`;
 }
+
+/** The generation of a restored state. A new log.db has generation 1, and `LogStore.restore` needs a higher one. */
+export const RESTORED_GENERATION = 2;
 
 /** The generations of all state files in a data directory, complete or not. */
 export function stateGenerations(dataDir: string): number[] {
@@ -184,13 +188,25 @@ function reasonOf(error: unknown, stateFile: string): string {
 
 /**
  * Throws if the state that log.db names is missing, but a later one exists. Then log.db is older than the state. A
- * crash during the installation of a snapshot can't be the cause, as it leaves both state files.
+ * crash during the installation of a snapshot can't be the cause, as it leaves both state files. An interrupted
+ * restore can, because it writes the state before the log.
  */
 function checkNoLaterState(dataDir: string, log: LogStore): void {
   const later = stateGenerations(dataDir).find((generation) => generation > log.stateGeneration);
+  const isNewLog = log.stateGeneration === 1 && log.lastLog.index === 0;
+  const restoreAdvice = 'empty this directory and run the restore again';
+  if (isNewLog && existsSync(join(dataDir, `${stateFileName(RESTORED_GENERATION)}.part`)))
+    throw new StoreError(
+      'damaged',
+      `${dataDir} is incomplete, because a restore was interrupted; ${restoreAdvice}`,
+    );
   if (later === undefined) return;
   const what = `log.db belongs to ${stateFileName(log.stateGeneration)}, but there is only ${stateFileName(later)}`;
-  throw mismatch(dataDir, `${what}: log.db was lost or replaced by an older one`);
+  const ifRestored =
+    isNewLog && later === RESTORED_GENERATION
+      ? `if a restore was interrupted, ${restoreAdvice}. Otherwise, `
+      : '';
+  throw mismatch(dataDir, `${what}: ${ifRestored}log.db was lost or replaced by an older one`);
 }
 
 /**
@@ -226,8 +242,7 @@ function restoreLostState(stateFile: string, log: LogStore, snapshots: SnapshotS
   namingFile(copy, () => copyPrivately(newest.file, copy));
   syncFile(copy);
   verifySnapshot(copy);
-  namingFile(stateFile, () => renameSync(copy, stateFile));
-  syncDirectory(dirname(stateFile));
+  namingFile(stateFile, () => renameDurably(copy, stateFile));
 }
 
 /** Throws unless the state and the log belong together. */

@@ -83,7 +83,16 @@ export { RowHasher } from './compare/row-hasher.ts';
 export { findDifferences, type StateDifference, type StateDifferences } from './compare/state-differences.ts';
 export { DAMAGED_STATE } from './damaged-state.ts';
 export type { FileSpace } from './files/database-size.ts';
-export { createDirectory, syncDirectory } from './files/durable-file.ts';
+export {
+  createDirectory,
+  createSynced,
+  type FilePermissions,
+  removeDurably,
+  renameDurably,
+  syncDirectory,
+  syncFileAsync,
+  writeDurably,
+} from './files/durable-file.ts';
 export type { ClientKind } from './state/grant-texts.ts';
 export type { Preview, PreviewOptions } from './state/preview.ts';
 export type { AccessChange, HostAccess } from './state/version-effects.ts';

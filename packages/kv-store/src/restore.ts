@@ -1,4 +1,4 @@
-import { readdirSync, renameSync } from 'node:fs';
+import { readdirSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { logIndex, type Membership, term } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
@@ -14,12 +14,14 @@ import {
 import { DROP_MANIFEST, STATE_FORMAT } from './apply/tables/state-schema.ts';
 import type { Setting } from './commands/state-content.ts';
 import { VERSION_STEP, type Version, version } from './commands/version.ts';
-import { stateFileName } from './data-directory.ts';
+import { RESTORED_GENERATION, stateFileName } from './data-directory.ts';
 import { openForWriting } from './files/database.ts';
 import {
   copyPrivately,
   createDirectory,
+  createPrivately,
   removeDatabase,
+  renameDurably,
   syncDirectory,
   syncFile,
 } from './files/durable-file.ts';
@@ -74,23 +76,20 @@ export function restoreBackup(plan: RestorePlan): {
   } catch (error) {
     // Unfinished files would make the next attempt fail too. Locked ones belong to a node that has started meanwhile.
     const isLocked = error instanceof StoreError && error.code === 'locked';
-    const state = stateFileName(STATE_GENERATION);
+    const state = stateFileName(RESTORED_GENERATION);
     if (!isLocked) for (const name of ['log.db', state, `${state}.part`]) removeDatabase(join(dataDir, name));
     throw error;
   }
 }
 
-/** The number of the restored state file. A new log.db names file 1, and `LogStore.restore` needs a higher number. */
-const STATE_GENERATION = 2;
-
 function writeFiles(dataDir: string, plan: RestorePlan): Version {
-  const position = writeState(join(dataDir, stateFileName(STATE_GENERATION)), plan);
+  const position = writeState(join(dataDir, stateFileName(RESTORED_GENERATION)), plan);
   const log = LogStore.open(join(dataDir, 'log.db'));
   try {
     const { applied } = position;
     const hardState = { term: applied.term, votedFor: applied.leader, committed: applied.index };
     const batch = { entries: [], hardState, sync: true };
-    log.restore(batch, { last: applied, stateGeneration: STATE_GENERATION }, plan.identity);
+    log.restore(batch, { last: applied, stateGeneration: RESTORED_GENERATION }, plan.identity);
   } finally {
     log.close();
   }
@@ -103,6 +102,9 @@ function writeFiles(dataDir: string, plan: RestorePlan): Version {
  */
 function writeState(stateFile: string, plan: RestorePlan): Position {
   const part = `${stateFile}.part`;
+  // Make the name durable first: it keeps a node from starting an empty cluster here after a power failure.
+  namingFile(part, () => createPrivately(part));
+  syncDirectory(dirname(part));
   namingFile(part, () => copyPrivately(plan.backup, part));
   verifySnapshot(part);
   const db = openForWriting(part, STATE_FORMAT, RESTORE_CONNECTION);
@@ -114,8 +116,7 @@ function writeState(stateFile: string, plan: RestorePlan): Position {
     db.close();
   }
   syncFile(part);
-  namingFile(stateFile, () => renameSync(part, stateFile));
-  syncDirectory(dirname(stateFile));
+  namingFile(stateFile, () => renameDurably(part, stateFile));
   return position;
 }
 

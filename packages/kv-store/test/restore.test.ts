@@ -183,6 +183,16 @@ test('an unfinished restore is not opened as a node', async () => {
   expect(() => Store.open(dataDir)).toThrow(/there is only state-2\.db/);
 });
 
+test('the partial file of an interrupted restore prevents a new node, but not an existing one', () => {
+  const [interrupted, used] = [temporaryDirectory(), temporaryDirectory()];
+  filledStore(used).close();
+  for (const dataDir of [interrupted, used]) writeFileSync(join(dataDir, 'state-2.db.part'), '');
+  // The first attempt creates log.db, which must not make the second attempt succeed.
+  for (let attempt = 0; attempt < 2; attempt += 1)
+    expect(() => Store.open(interrupted)).toThrow('a restore was interrupted');
+  expect(openStore(used).state.version).toBeGreaterThan(0);
+});
+
 test.each([
   [0, 1],
   [4, 1],

@@ -3,15 +3,20 @@ import {
   closeSync,
   copyFileSync,
   existsSync,
+  fchmodSync,
+  fchownSync,
   fsyncSync,
+  linkSync,
   mkdirSync,
   openSync,
   readdirSync,
+  renameSync,
   rmSync,
   statSync,
+  writeFileSync,
 } from 'node:fs';
 import { open } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { isSystemError, namingFile, namingFileAsync, StoreError } from './store-error.ts';
 
 /**
@@ -51,6 +56,69 @@ export function syncDirectory(directory: string): void {
   } catch (error) {
     if (!['EINVAL', 'ENOTSUP', 'ENOSYS'].includes(Object(error).cause?.code)) throw error;
   }
+}
+
+export interface FilePermissions {
+  /** Default: only the owner can read and write the file. */
+  readonly mode?: number;
+  readonly ignoresUmask?: boolean;
+  readonly owner?: { readonly uid: number; readonly gid: number };
+}
+
+/** Creates a file and syncs its content, but not its name. Fails if the file exists. Leaves no incomplete file after an error. */
+export function createSynced(
+  file: string,
+  text: string,
+  { mode = PRIVATE_FILE, ignoresUmask, owner }: FilePermissions,
+): void {
+  const handle = openSync(file, 'wx', mode);
+  try {
+    if (owner !== undefined) fchownSync(handle, owner.uid, owner.gid);
+    if (ignoresUmask) fchmodSync(handle, mode);
+    writeFileSync(handle, text);
+    fsyncSync(handle);
+  } catch (error) {
+    rmSync(file);
+    throw error;
+  } finally {
+    closeSync(handle);
+  }
+}
+
+interface WriteOptions extends FilePermissions {
+  /** If false, the write fails if the file exists. */
+  readonly replaces?: boolean;
+  /** The temporary file. Concurrent writers need different ones. */
+  readonly part?: string;
+}
+
+/** Writes a small file atomically. Once this returns, the file survives a power failure. */
+export function writeDurably(
+  file: string,
+  text: string,
+  { replaces = true, part = `${file}.part`, ...permissions }: WriteOptions = {},
+): void {
+  rmSync(part, { force: true });
+  createSynced(part, text, permissions);
+  try {
+    if (replaces) renameSync(part, file);
+    else linkSync(part, file);
+  } finally {
+    rmSync(part, { force: true });
+  }
+  syncDirectory(dirname(file));
+}
+
+/** Renames a file, and makes the new name durable. The content must already be synced. */
+export function renameDurably(from: string, to: string): void {
+  renameSync(from, to);
+  syncDirectory(dirname(to));
+}
+
+/** Removes a file if it exists, so that it does not return after a power failure. */
+export function removeDurably(file: string): void {
+  rmSync(file, { force: true });
+  syncDirectory(dirname(file));
 }
 
 /** Removes a database with its side files. Missing files are ignored. */
@@ -106,11 +174,11 @@ export function copyPrivately(from: string, to: string): void {
   chmodSync(to, PRIVATE_FILE);
 }
 
-/** Creates a directory and its missing parents for this user only, and makes their names durable. */
-export function createDirectory(directory: string, title = 'the data directory'): void {
-  for (const missing of missingLevels(directory)) {
+/** Creates a directory and its missing parents, by default for this user only, and makes their names durable. */
+export function createDirectory(directory: string, title = 'the data directory', mode = 0o700): void {
+  for (const missing of missingLevels(resolve(directory))) {
     try {
-      makeLevel(missing);
+      makeLevel(missing, mode);
       syncDirectory(dirname(missing));
     } catch (error) {
       const reason = refusalReason(missing, error);
@@ -129,9 +197,9 @@ function missingLevels(directory: string): string[] {
   return missing;
 }
 
-function makeLevel(directory: string): void {
+function makeLevel(directory: string, mode: number): void {
   try {
-    mkdirSync(directory, { mode: 0o700 });
+    mkdirSync(directory, { mode });
   } catch (error) {
     // Another process may have created it in the meantime.
     if (!isDirectory(directory)) throw error;

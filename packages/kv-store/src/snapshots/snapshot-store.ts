@@ -1,7 +1,7 @@
-import { mkdirSync, renameSync } from 'node:fs';
+import { renameSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { assert, compareLogId, type LogId } from '@metad/raft-core';
-import { databasesIn, removeDatabase, syncDirectory } from '../files/durable-file.ts';
+import { createDirectory, databasesIn, removeDatabase, syncDirectory } from '../files/durable-file.ts';
 import { namingFile, StoreError } from '../files/store-error.ts';
 import { decodeLogId } from '../log/entry-codec.ts';
 import { runSnapshotJob, runSnapshotWorker, type SnapshotJob } from './snapshot-jobs.ts';
@@ -55,7 +55,7 @@ export class SnapshotStore {
   /** Creates the directory if it does not exist, and removes unfinished files. */
   static open(directory: string, onStep: (step: SnapshotStep) => void): SnapshotStore {
     const snapshots: SnapshotFile[] = [];
-    namingFile(directory, () => mkdirSync(directory, { recursive: true, mode: 0o700 }));
+    createDirectory(directory, 'the snapshot directory');
     for (const file of databasesIn(directory)) {
       const last = logIdOfName(basename(file));
       if (last !== null) snapshots.push({ file, last });

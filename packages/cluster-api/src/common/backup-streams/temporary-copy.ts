@@ -2,6 +2,7 @@ import { lstatSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { StoreError } from '@metad/kv-store';
+import { removeDurably } from '@metad/kv-store/internal';
 import { isRunning } from '../process/pid-file.ts';
 import { reasonOf } from '../process/reason.ts';
 
@@ -25,7 +26,10 @@ export async function withTemporaryCopy<T>(
   const remove = (): void => rmSync(directory, { recursive: true, force: true });
   process.once('exit', remove);
   try {
-    return await use(file);
+    const result = await use(file);
+    // The copy is not encrypted, so a power failure must not bring it back.
+    removeDurably(file);
+    return result;
   } catch (error) {
     if (error instanceof StoreError && error.code !== 'io')
       error.message = error.message.split(file).join(name);

@@ -9,9 +9,9 @@ import {
 } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { namingFile, StoreError } from '@metad/kv-store';
+import { writeDurably } from '@metad/kv-store/internal';
 import { type NodeId, nodeId } from '@metad/raft-core';
 import { z } from 'zod';
-import { writeDurably } from '../../common/files/text-file.ts';
 
 // Voters and invited learners (untrusted read replicas that join by an invitation) authenticate each other with Ed25519
 // keys. The replicated state has only the public keys.
@@ -46,14 +46,17 @@ export class KeyPair {
     this.publicKey = createPublicKey(this.#privateKey).export({ format: 'jwk' }).x ?? '';
   }
 
-  /** Reads the key from a file. Creates the file with a new key if it is missing. Throws a StoreError. */
-  static inFile(file: string): KeyPair {
+  /**
+   * Reads the key from a file. Creates the file with a new key if it is missing. Throws a StoreError, whose message
+   * ends with `remedy` if the file is damaged.
+   */
+  static inFile(file: string, remedy: string): KeyPair {
     const secret = namingFile(file, () => {
       if (!existsSync(file)) writeDurably(file, `${newSecret()}\n`);
       return readFileSync(file, 'utf8').trim();
     });
     if (KEY.safeParse(secret).success) return new KeyPair(secret);
-    throw new StoreError('damaged', `${file} is damaged: it does not contain a key`);
+    throw new StoreError('damaged', `${file} is damaged: it does not contain a key; ${remedy}`);
   }
 
   sign(statement: Statement): string {

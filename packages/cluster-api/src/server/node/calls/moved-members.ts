@@ -1,10 +1,10 @@
-import { existsSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { StoreError } from '@metad/kv-store';
+import { removeDurably, writeDurably } from '@metad/kv-store/internal';
 import { assert, type Membership, type NodeId, nodeId } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import { z } from 'zod';
-import { writeDurably } from '../../../common/files/text-file.ts';
 import { trustedNodes } from '../consensus/members.ts';
 import type { Node } from '../consensus/node.ts';
 import type { CallRouter } from './call-router.ts';
@@ -137,7 +137,7 @@ export class NewAddresses {
 
   #save(moves: readonly Move[]): void {
     this.#moves = moves;
-    if (moves.length === 0) rmSync(this.#file, { force: true });
+    if (moves.length === 0) removeDurably(this.#file);
     else writeDurably(this.#file, `${JSON.stringify({ format: 1, moves })}\n`);
   }
 }

@@ -40,7 +40,10 @@ export interface InvitedLearnersOptions
 
 /** Reads or makes the key of a trusted node. Null: its disk is full, which must not keep it from starting. */
 export function openNodeKey(dataDir: string): KeyPair | null {
-  return unlessFull(() => KeyPair.inFile(join(dataDir, NODE_KEY_FILE)), null);
+  const remedy =
+    'delete the file and start the node again, which generates a new key. ' +
+    'If this node is the only voter, its invited learners then need a new invitation';
+  return unlessFull(() => KeyPair.inFile(join(dataDir, NODE_KEY_FILE), remedy), null);
 }
 
 /** Learners dial at least every two seconds. So after this time all running learners have reached a restarted voter. */

@@ -7,12 +7,12 @@ import {
   BACKUP_SETTING,
   KEPT_SESSIONS_LEVEL,
   restoredIssuerSettings,
+  writeDurably,
 } from '@metad/kv-store/internal';
 import { restoredGatewayKeys, restoredSessionSettings } from '@metad/metad-api/internal';
 import type { NodeId } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import { type BackupInput, inputName, withBackupFile } from '../../../common/backup-streams/backup-input.ts';
-import { writeDurably } from '../../../common/files/text-file.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
 import { replaceAdvice } from '../../peers/handshake/repair-advice.ts';
 

@@ -1,8 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { namingFile, StoreError, unlessFull } from '@metad/kv-store';
-import { createDirectory } from '@metad/kv-store/internal';
-import { writeDurably } from '../../../common/files/text-file.ts';
+import { createDirectory, writeDurably } from '@metad/kv-store/internal';
 import { LEARNER_KEY_FILE } from '../../config/invited-start.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
 import type { Invitation } from '../../invitations/invitation-text.ts';
@@ -21,7 +20,9 @@ const VOTER_LIST_FILE = 'voters.json';
 /** Reads the key of an invited learner, and makes it at the first start. Throws a StoreError. */
 export function openLearnerKey(dataDir: string): KeyPair {
   createDirectory(dataDir);
-  return KeyPair.inFile(join(dataDir, LEARNER_KEY_FILE));
+  const remedy =
+    'remove this learner with metadctl member remove, and start it with an empty data directory and a new invitation';
+  return KeyPair.inFile(join(dataDir, LEARNER_KEY_FILE), remedy);
 }
 
 /** Gives an invited learner the id of its key. Returns any other configuration as it is. Throws a StoreError. */

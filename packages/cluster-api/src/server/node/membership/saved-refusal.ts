@@ -1,7 +1,7 @@
-import { existsSync, readFileSync, rmSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { namingFile, unlessFull } from '@metad/kv-store';
-import { writeDurably } from '../../../common/files/text-file.ts';
+import { removeDurably, writeDurably } from '@metad/kv-store/internal';
 
 /** A file of its own, which earlier releases ignore. */
 const REFUSAL_FILE = 'refused.txt';
@@ -41,9 +41,7 @@ export class SavedRefusal {
     if (this.#isSaved) return;
     const [file, reason] = [this.#file, this.#reason];
     this.#isSaved = unlessFull(() => {
-      namingFile(file, () =>
-        reason === null ? rmSync(file, { force: true }) : writeDurably(file, `${reason}\n`),
-      );
+      namingFile(file, () => (reason === null ? removeDurably(file) : writeDurably(file, `${reason}\n`)));
       return true;
     }, false);
   }

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
-import { mkdir, open, readdir, readFile, rm } from 'node:fs/promises';
+import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import type { SigningAlgorithm } from '@metad/kv-store/internal';
+import { type SigningAlgorithm, syncFileAsync } from '@metad/kv-store/internal';
 import type { Logger } from 'pino';
 import { reasonOf } from '../../../common/process/reason.ts';
 import type { CryptoQueue } from './crypto-queue.ts';
@@ -76,8 +76,8 @@ export class OwnKeys {
   /** A crash may leave a part of the file. The key is not published then, so the next start deletes it. */
   async #save(id: string, text: string): Promise<void> {
     await mkdir(this.#folder, { recursive: true, mode: 0o700 });
-    await synced(this.#fileOf(id), text);
-    for (const folder of [this.#folder, dirname(this.#folder)]) await synced(folder);
+    await writeFile(this.#fileOf(id), text, { flag: 'wx', mode: 0o600, flush: true });
+    for (const folder of [this.#folder, dirname(this.#folder)]) await syncFileAsync(folder);
   }
 
   #fileOf(id: string): string {
@@ -91,16 +91,5 @@ export class OwnKeys {
       this.#logger.warn({ folder: this.#folder }, `${failure}: ${reasonOf(error)}`);
       return null;
     }
-  }
-}
-
-/** Syncs a path. With a text, it first creates the file, for this user only. */
-async function synced(path: string, text?: string): Promise<void> {
-  const handle = await open(path, text === undefined ? 'r' : 'wx', 0o600);
-  try {
-    if (text !== undefined) await handle.writeFile(text);
-    await handle.sync();
-  } finally {
-    await handle.close();
   }
 }

@@ -1,6 +1,13 @@
-import { lstatSync, mkdirSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, lstatSync, mkdirSync, rmdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { ROOT } from '@metad/kv-store';
+import {
+  createDirectory,
+  removeDurably,
+  syncDirectory,
+  syncFileAsync,
+  writeDurably,
+} from '@metad/kv-store/internal';
 import { BOOT_FILES, bootPathOf } from '@metad/kv-store/internal/host-model';
 import { readUserText } from '../../../common/files/user-file.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
@@ -24,7 +31,7 @@ export interface ExportFlags {
 
 /** Writes the cluster's content as files that `apply` reads. */
 export async function exportTo(folder: string, flags: ExportFlags, session: ManageSession): Promise<void> {
-  withWriteErrors(folder, () => mkdirSync(folder, { recursive: true, mode: 0o700 }));
+  createDirectory(folder, 'the folder');
   const old = listFolder(folder).files.map((names) => names.join('/'));
   const foreign = old.find((name) => !isExported(name));
   if (foreign !== undefined)
@@ -47,8 +54,18 @@ export async function exportTo(folder: string, flags: ExportFlags, session: Mana
   const actual = withoutEnrolled(all);
   expectKnownFields(actual);
   const files = filesOf(actual, exclude);
-  withWriteErrors(folder, () => replaceFiles(folder, files, old));
-  withWriteErrors(folder, () => protectLineEnds(folder, files, session));
+  try {
+    // `apply` refuses a folder with this marker, so create it first and remove it after all files are synced.
+    const marker = join(folder, UNFINISHED);
+    createFile(marker, '');
+    syncDirectory(folder);
+    replaceFiles(folder, files, old);
+    await syncFiles(folder, [...files.keys()], old);
+    protectLineEnds(folder, files, session);
+    removeDurably(marker);
+  } catch (error) {
+    throw new CommandError(`cannot write to ${folder}: ${reasonOf(error)}`);
+  }
 
   const { version } = actual;
   const enrolled = all.hosts.size - actual.hosts.size;
@@ -131,23 +148,37 @@ function expectKnownFields({ hosts, profiles, ranges, networks }: ActualState): 
     }
 }
 
+function createFile(file: string, content: string | Uint8Array): void {
+  // Removing the file first ensures that it gets the private mode, and that the write follows no symbolic link.
+  rmSync(file, { force: true });
+  writeFileSync(file, content, { mode: 0o600, flag: 'wx' });
+}
+
 function replaceFiles(folder: string, files: FolderContent, old: readonly string[]): void {
-  const marker = join(folder, UNFINISHED);
-  const create = (file: string, content: string | Uint8Array): void => {
-    // Removing the file first ensures that it gets the private mode, and that the write follows no symbolic link.
-    rmSync(file, { force: true });
-    writeFileSync(file, content, { mode: 0o600, flag: 'wx' });
-  };
-  create(marker, '');
   for (const name of old) if (!files.has(name)) removeWithEmptyFolders(folder, name);
   const folders = new Set<string>();
   for (const [name, content] of files) {
     const file = join(folder, name);
     if (!folders.has(dirname(file))) mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
     folders.add(dirname(file));
-    create(file, content);
+    createFile(file, content);
   }
-  rmSync(marker);
+}
+
+/** Concurrent syncs share the commits of the file system's journal. */
+const CONCURRENT_SYNCS = 32;
+
+/** Syncs the written files, and every folder in which a name was added or removed. */
+async function syncFiles(folder: string, written: readonly string[], old: readonly string[]): Promise<void> {
+  for (let start = 0; start < written.length; start += CONCURRENT_SYNCS)
+    await Promise.all(
+      written.slice(start, start + CONCURRENT_SYNCS).map((name) => syncFileAsync(join(folder, name))),
+    );
+  const parents = new Set([...written, ...old].map(dirname));
+  for (const parent of parents) {
+    parents.add(dirname(parent));
+    if (existsSync(join(folder, parent))) syncDirectory(join(folder, parent));
+  }
 }
 
 /**
@@ -157,7 +188,7 @@ function replaceFiles(folder: string, files: FolderContent, old: readonly string
 function protectLineEnds(folder: string, files: FolderContent, { warn }: ManageSession): void {
   const [file, line] = [join(folder, '.gitattributes'), `${CLOUD_INIT}/** -text`];
   const found = lstatSync(file, { throwIfNoEntry: false });
-  if (found === undefined) writeFileSync(file, `${line}\n`, { mode: 0o600, flag: 'wx' });
+  if (found === undefined) writeDurably(file, `${line}\n`);
   else if ([...files.keys()].some((name) => name.startsWith(CLOUD_INIT)))
     if (!found.isFile() || !readUserText(file).includes(line))
       warn(`add the line "${line}" to ${file}, or Git may change the line ends of boot files`);
@@ -169,13 +200,5 @@ function removeWithEmptyFolders(folder: string, name: string): void {
     for (let up = dirname(name); up !== '.'; up = dirname(up)) rmdirSync(join(folder, up));
   } catch {
     return; // The folder has other files.
-  }
-}
-
-function withWriteErrors(folder: string, write: () => void): void {
-  try {
-    write();
-  } catch (error) {
-    throw new CommandError(`cannot write to ${folder}: ${reasonOf(error)}`);
   }
 }

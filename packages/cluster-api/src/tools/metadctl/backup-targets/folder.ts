@@ -1,9 +1,9 @@
 import { closeSync, constants, openSync, readSync, statSync } from 'node:fs';
-import { readdir, rename, rm, writeFile } from 'node:fs/promises';
+import { readdir, writeFile } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { join, resolve } from 'node:path';
 import { Readable } from 'node:stream';
-import { createDirectory, syncDirectory } from '@metad/kv-store/internal';
+import { createDirectory, removeDurably, renameDurably, syncDirectory } from '@metad/kv-store/internal';
 import { isPlaceName } from '@metad/metad-api/internal';
 import { withTemporaryCopy } from '../../../common/backup-streams/temporary-copy.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
@@ -55,6 +55,7 @@ export class Folder implements BackupTarget {
       for (let count = 2; recorded.includes(name); count += 1) name = toPlaceName(`${stem}#${count}`);
       try {
         await writeFile(file, `${name}\n`, { flag: 'wx', flush: true });
+        syncDirectory(this.location);
         return name;
       } catch (error) {
         if (Object(error).code !== 'EEXIST') throw error;
@@ -85,8 +86,7 @@ export class Folder implements BackupTarget {
       withFileErrors(file, async () => {
         await writePrivately(part, content);
         const { size } = statSync(part);
-        await rename(part, file);
-        syncDirectory(this.location);
+        renameDurably(part, file);
         return size;
       }),
     );
@@ -94,7 +94,7 @@ export class Folder implements BackupTarget {
 
   async remove(name: string): Promise<'removed'> {
     const file = this.location + name;
-    await withFileErrors(file, () => rm(file, { force: true }), 'remove');
+    await withFileErrors(file, () => removeDurably(file), 'remove');
     return 'removed';
   }
 }

@@ -1,9 +1,9 @@
-import { renameSync, statSync } from 'node:fs';
+import { statSync } from 'node:fs';
 import { dirname } from 'node:path';
 import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { isatty } from 'node:tty';
-import { syncDirectory } from '@metad/kv-store/internal';
+import { renameDurably } from '@metad/kv-store/internal';
 import { isStream, openOutput, writerOf } from '../../../common/backup-streams/descriptors.ts';
 import { withTemporaryCopy } from '../../../common/backup-streams/temporary-copy.ts';
 import { withFileErrors } from '../backup-targets/backup-target.ts';
@@ -88,8 +88,7 @@ async function backUpToFile(cluster: BackupSource, options: BackUpOptions): Prom
     await withFileErrors(file, () => {
       // Another job may have finished meanwhile.
       refuseExisting(options);
-      renameSync(part, file);
-      syncDirectory(dirname(file));
+      renameDurably(part, file);
     });
     print(report(file, { ...taken, bytes, startedMs }, options));
   });

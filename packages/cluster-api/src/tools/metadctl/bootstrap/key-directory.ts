@@ -1,11 +1,11 @@
 import { createPrivateKey, type KeyObject, randomBytes, X509Certificate } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, rmSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmdirSync, rmSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join, relative } from 'node:path';
+import { createDirectory, removeDurably, writeDurably } from '@metad/kv-store/internal';
 import { nodeId } from '@metad/raft-core';
 import { issueAuthority, issueNode, issueServer } from '../../../common/certificates/issue.ts';
 import { namesHost } from '../../../common/certificates/names.ts';
-import { writeDurably } from '../../../common/files/text-file.ts';
 import { readUserText } from '../../../common/files/user-file.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { isSignedBy, readCertificates } from '../../../server/for-tools.ts';
@@ -104,7 +104,7 @@ export class KeyDirectory {
 
   /** Writes the record, and the members' addresses in their files. */
   save(record: ClusterRecord): void {
-    this.#writing(() => mkdirSync(this.path, { recursive: true, mode: 0o700 }));
+    createDirectory(this.path, 'the key directory');
     this.#pathToChange(RECORD_FILE);
     writeRecord(this.path, record);
     for (const node of record.cluster === undefined ? [] : record.nodes) {
@@ -199,7 +199,7 @@ export class KeyDirectory {
   /** Makes the authority and the tokens of a new cluster. */
   async makeSharedKeys(): Promise<void> {
     if (!this.has('ca.crt')) await this.#makeAuthority();
-    this.#writing(() => rmSync(this.#pathToChange('ca.new'), { force: true }));
+    this.#writing(() => removeDurably(this.#pathToChange('ca.new')));
     for (const name of TOKENS)
       writeIfMissing(this.#pathToChange(name), `${randomBytes(32).toString('hex')}\n`, PRIVATE);
   }

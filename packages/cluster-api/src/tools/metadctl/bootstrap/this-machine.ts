@@ -1,8 +1,9 @@
 import { once } from 'node:events';
-import { existsSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { readIdentity } from '@metad/kv-store';
+import { renameDurably, syncDirectory } from '@metad/kv-store/internal';
 import { readUserText } from '../../../common/files/user-file.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { formatAddress, type ListenAddress, parseAddress } from '../../../common/values/address.ts';
@@ -31,6 +32,8 @@ import { run, runOrFail } from './run-program.ts';
 // and is kept. The settings are written last, and only if `metad --check` accepts them.
 
 const START_PATIENCE_MS = 60_000;
+/** `systemctl enable` creates a link here, but does not sync it. */
+const ENABLED_UNITS = '/etc/systemd/system/multi-user.target.wants';
 const SEE_LOG = 'to see why, run journalctl --unit metad';
 
 /** Throws a CommandError unless this is root, on a machine with the Debian package. */
@@ -94,7 +97,7 @@ export async function installNode(
     rmSync(draft, { force: true });
     writeIfMissing(draft, own, { mode: 0o640, owner: { ...owner, uid: 0 } });
     await checkSettings(draft, signal);
-    renameSync(draft, SETTINGS_FILE);
+    renameDurably(draft, SETTINGS_FILE);
   } else await checkSettings(SETTINGS_FILE, signal);
   const kept = differingFiles({ ...file.files, 'metad.yaml': own });
   for (const path of kept) print(`kept ${path}, which differs from the node's file`);
@@ -102,6 +105,7 @@ export async function installNode(
     print('to replace the certificate, run metadctl cluster renew');
 
   await runOrFail(['systemctl', 'enable', '--now', 'metad'], { signal, failure: 'cannot start the service' });
+  if (existsSync(ENABLED_UNITS)) syncDirectory(ENABLED_UNITS);
   const settings = presentSettings() ?? new Map();
   const manage = addressIn(settings, 'listen_manage');
   if (manage !== null) await waitForPort(manage, signal);

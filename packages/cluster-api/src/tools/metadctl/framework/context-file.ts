@@ -1,10 +1,10 @@
-import { existsSync, mkdirSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { createDirectory, writeDurably } from '@metad/kv-store/internal';
 import { loadAll } from 'js-yaml';
 import type { Document } from 'yaml';
 import { z } from 'zod';
 import { homeFolder } from '../../../common/files/home-folder.ts';
-import { writeDurably } from '../../../common/files/text-file.ts';
 import { readUserText } from '../../../common/files/user-file.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { CommandError, EXIT } from './command-error.ts';
@@ -90,7 +90,7 @@ export class ContextFile {
     const document = parsed.contents === null ? new yaml.Document({}, options) : parsed;
     edit(document);
     try {
-      mkdirSync(dirname(this.path), { recursive: true });
+      createDirectory(dirname(this.path), 'the folder', 0o777);
       writeDurably(this.path, document.toString());
     } catch (error) {
       throw new CommandError(`cannot write ${this.path}: ${reasonOf(error)}`);

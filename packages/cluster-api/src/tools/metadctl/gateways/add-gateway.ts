@@ -1,11 +1,10 @@
 import { createPublicKey, generateKeyPairSync, randomUUID } from 'node:crypto';
-import { existsSync, linkSync, rmSync } from 'node:fs';
-import { ASSIGNMENTS_LEVEL } from '@metad/kv-store/internal';
+import { existsSync } from 'node:fs';
+import { ASSIGNMENTS_LEVEL, removeDurably, writeDurably } from '@metad/kv-store/internal';
 import { networkNameOf } from '@metad/kv-store/internal/host-model';
 import type { ManagedGateway, NewGateway } from '@metad/metad-api/client';
 import { load } from 'js-yaml';
 import { z } from 'zod';
-import { writeDurably } from '../../../common/files/text-file.ts';
 import { readUserText } from '../../../common/files/user-file.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { printable } from '../../shared/text.ts';
@@ -73,7 +72,7 @@ export async function addGateway(plan: GatewayPlan, session: Session): Promise<A
     )
     .catch((error: unknown) => {
       // The key may be registered all the same. Without the file it is useless, and the command can be repeated.
-      if (!plan.resumes) rmSync(file, { force: true });
+      if (!plan.resumes) removeDurably(file);
       throw statusOf(error) === 404 ? new CommandError(NEEDS_UPGRADE) : error;
     });
   return { ...gateway, file, createdNetworks: await createNetworks(networks, `${file} is ready`, session) };
@@ -126,16 +125,14 @@ function writeNewFile(plan: GatewayPlan): string {
     privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
   });
   const { file } = plan;
-  const whole = `${file}.${randomUUID()}`;
   try {
-    writeDurably(whole, formatFile(plan, privateKey));
-    // Unlike a rename, a link never replaces a file.
-    linkSync(whole, file);
+    writeDurably(file, formatFile(plan, privateKey), {
+      replaces: false,
+      part: `${file}.${randomUUID()}.part`,
+    });
   } catch (error) {
     if (!existsSync(file)) throw new CommandError(`cannot write ${file}: ${reasonOf(error)}`);
     throw new CommandError(`${file} exists; remove it, or name another file with --out`, EXIT.conflict);
-  } finally {
-    rmSync(whole, { force: true });
   }
   return publicKey;
 }

@@ -1,6 +1,6 @@
-import { existsSync, mkdirSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { SIGNING_ALGORITHMS } from '@metad/kv-store/internal';
+import { createDirectory, SIGNING_ALGORITHMS, writeDurably } from '@metad/kv-store/internal';
 import type { Discovery } from '@metad/metad-api/client';
 import { CONFIGURATION_PATH, KEY_SET_PATH } from '@metad/metad-api/internal';
 import type { Command } from 'commander';
@@ -43,10 +43,9 @@ export function exportCommand(options: ProgramOptions): Command {
 
 /** Replaces a file in one step, so that the server never shows a part of it. */
 function publish(file: string, document: object): string {
+  createDirectory(dirname(file), 'the folder', 0o777);
   try {
-    mkdirSync(dirname(file), { recursive: true });
-    writeFileSync(`${file}.part`, `${JSON.stringify(document, null, 2)}\n`);
-    renameSync(`${file}.part`, file);
+    writeDurably(file, `${JSON.stringify(document, null, 2)}\n`, { mode: 0o666 });
     return file;
   } catch (error) {
     throw new CommandError(`cannot write ${file}: ${reasonOf(error)}`);

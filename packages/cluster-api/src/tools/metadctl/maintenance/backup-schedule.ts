@@ -1,5 +1,5 @@
-import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { createDirectory } from '@metad/kv-store/internal';
 import { printable } from '../../shared/text.ts';
 import { isUrl } from '../backup-targets/backup-target.ts';
 import { encrypterFor, recipientsOf } from '../backups/age-encryption.ts';
@@ -198,7 +198,7 @@ async function workingToken(cluster: KnownCluster): Promise<string> {
 /** Takes a backup into the folder `backups` of the key directory. */
 export async function backUpBesideKeys(occasion: string, cluster: KnownCluster): Promise<void> {
   const folder = cluster.keys.shown('backups');
-  mkdirSync(folder, { recursive: true, mode: 0o700 });
+  createDirectory(folder, 'the folder');
   const file = join(
     folder,
     `${new Date().toISOString().replace(/[-:]|\.\d+/g, '')}-${occasion.replaceAll('/', '')}.backup`,

@@ -237,6 +237,9 @@ async function stage(
     throw new CommandError(
       `${first.address}: can't read the restored data in ${FOLDER}; check that /var/tmp has free space`,
     );
-  await machine.run('mv -T "$FOLDER" "$FOLDER-$CLUSTER"', { FOLDER, CLUSTER: data.cluster });
+  await machine.run('mv -T "$FOLDER" "$FOLDER-$CLUSTER"; sync -f "$FOLDER-$CLUSTER"', {
+    FOLDER,
+    CLUSTER: data.cluster,
+  });
   return data;
 }

@@ -1,17 +1,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import {
-  closeSync,
-  existsSync,
-  fchmodSync,
-  fsyncSync,
-  mkdirSync,
-  openSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
+import { existsSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
+import { createDirectory, createSynced, renameDurably } from '@metad/kv-store/internal';
 import type { Credentials } from '../../../common/certificates/sign.ts';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { CommandError } from '../framework/command-error.ts';
@@ -79,49 +69,26 @@ export function writeCredentials(
   { replaces, advice }: WriteOptions,
 ): void {
   const parts = { certificate: `${files.certificate}.part`, key: `${files.key}.part` };
-  withFileErrors(dirname(files.key), (dir) => mkdirSync(dir, { recursive: true }));
+  createDirectory(dirname(files.key), 'the directory', 0o777);
   if (existsSync(parts.key)) {
     throw new CommandError(
       `${parts.key} exists: another command is writing it, or was killed; then remove it`,
     );
   }
   withFileErrors(parts.key, (part) =>
-    create(part, String(key.export({ type: 'pkcs8', format: 'pem' })), 0o600),
+    createSynced(part, String(key.export({ type: 'pkcs8', format: 'pem' })), { ignoresUmask: true }),
   );
   try {
     const existing = [files.certificate, files.key].find((file) => existsSync(file));
     if (existing !== undefined && !replaces) throw new CommandError(`${existing} exists: ${advice}`);
     rmSync(parts.certificate, { force: true });
-    withFileErrors(parts.certificate, (part) => create(part, certificate.toString(), 0o644));
+    withFileErrors(parts.certificate, (part) =>
+      createSynced(part, certificate.toString(), { mode: 0o644, ignoresUmask: true }),
+    );
     withFileErrors(files.key, (file) => renameSync(parts.key, file));
-    withFileErrors(files.certificate, (file) => renameSync(parts.certificate, file));
-    withFileErrors(dirname(files.key), sync);
+    withFileErrors(files.certificate, (file) => renameDurably(parts.certificate, file));
   } finally {
     for (const part of Object.values(parts)) rmSync(part, { force: true });
-  }
-}
-
-/** Creates a file with exactly this mode, whatever the umask is. Fails if it exists, and leaves nothing else behind. */
-function create(file: string, text: string, mode: number): void {
-  const handle = openSync(file, 'wx', mode);
-  try {
-    fchmodSync(handle, mode);
-    writeFileSync(handle, text);
-    fsyncSync(handle);
-  } catch (error) {
-    rmSync(file);
-    throw error;
-  } finally {
-    closeSync(handle);
-  }
-}
-
-function sync(directory: string): void {
-  const handle = openSync(directory, 'r');
-  try {
-    fsyncSync(handle);
-  } finally {
-    closeSync(handle);
   }
 }
 
