@@ -110,6 +110,7 @@ const LONG: Patterns = {
   'mixed-releases': ['test/faults/mixed-releases'],
   'bit-flips': ['test/faults/bit-flips'],
   'slow-nodes': ['test/faults/{narrow-links,slow-*}'],
+  'power-loss': ['test/faults/power/*'],
   faults: ['test/faults/**/*'],
   cluster: ['test/e2e/{failures,learners,membership}/*'],
   api: ['test/{conformance,console,garbage}/**/*', 'test/e2e/{api,identity,proxies,security}/*'],

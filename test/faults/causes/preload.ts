@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 const CACHE = fileURLToPath(new URL('../../../node_modules/.cache/', import.meta.url));
 
 /** A library that changes system calls of a process. */
-export type Preload = 'failing-disk' | 'jumping-clock' | 'slow-disk';
+export type Preload = 'failing-disk' | 'jumping-clock' | 'slow-disk' | 'sync-trap';
 
 /** The path for LD_PRELOAD, or the reason why there is none. The test must then be skipped. */
 export type Compiled = { readonly library: string } | { readonly missing: string };
@@ -26,10 +26,19 @@ export function compile(name: string, ...flags: readonly string[]): string {
 export function compilePreload(name: Preload): Compiled {
   if (process.platform !== 'linux') return { missing: `LD_PRELOAD is for Linux, not ${process.platform}` };
   try {
-    return { library: compile(name, '-shared', '-fPIC', '-ldl') };
+    return { library: requirePreload(name) };
   } catch (error) {
     const isAbsent = error instanceof Error && 'code' in error && error.code === 'ENOENT';
     if (isAbsent) return { missing: 'there is no C compiler (cc)' };
     throw error;
   }
+}
+
+const libraries = new Map<Preload, string>();
+
+/** Like `compilePreload`, for a test that has already checked that there is a compiler. */
+export function requirePreload(name: Preload): string {
+  const library = libraries.get(name) ?? compile(name, '-shared', '-fPIC', '-ldl');
+  libraries.set(name, library);
+  return library;
 }

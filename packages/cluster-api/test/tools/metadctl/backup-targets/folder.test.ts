@@ -33,7 +33,7 @@ test("a share that can't sync a folder takes backups, but an I/O error is a fail
   folder.create();
   expect([await store('one'), readdirSync(folder.location)]).toEqual([3, ['one']]);
   failSyncs('EIO');
-  await expect(store('two')).rejects.toThrow(/backups\/: EIO; check this disk/);
+  await expect(store('two')).rejects.toThrow(/backups: EIO; check this disk/);
 });
 
 test('a name that a crash has left empty is replaced, and then stays', async () => {
