@@ -4465,6 +4465,16 @@ paths:
           in: query
         - schema:
             type: string
+            enum:
+              - "true"
+              - "false"
+            description: Read in pages, and include hidden values, as /v1/changes does
+          required: false
+          description: Read in pages, and include hidden values, as /v1/changes does
+          name: hidden
+          in: query
+        - schema:
+            type: string
             description: Format JSON with line breaks; "false" turns it off
           required: false
           description: Format JSON with line breaks; "false" turns it off
@@ -5007,6 +5017,16 @@ paths:
             type: string
           required: false
           name: cursor
+          in: query
+        - schema:
+            type: string
+            enum:
+              - "true"
+              - "false"
+            description: Read in pages, and include hidden values, as /v1/changes does
+          required: false
+          description: Read in pages, and include hidden values, as /v1/changes does
+          name: hidden
           in: query
         - schema:
             type: string
@@ -5555,6 +5575,16 @@ paths:
             type: string
           required: false
           name: cursor
+          in: query
+        - schema:
+            type: string
+            enum:
+              - "true"
+              - "false"
+            description: Read in pages, and include hidden values, as /v1/changes does
+          required: false
+          description: Read in pages, and include hidden values, as /v1/changes does
+          name: hidden
           in: query
         - schema:
             type: string
@@ -6130,6 +6160,16 @@ paths:
             type: string
           required: false
           name: cursor
+          in: query
+        - schema:
+            type: string
+            enum:
+              - "true"
+              - "false"
+            description: Read in pages, and include hidden values, as /v1/changes does
+          required: false
+          description: Read in pages, and include hidden values, as /v1/changes does
+          name: hidden
           in: query
         - schema:
             type: string

@@ -65,6 +65,16 @@ components:
         }
       X-Metad-Stale:
         { description: '"true" if the node is out of touch with the leader', schema: { type: string } }
+      X-Metad-Port:
+        {
+          description: '"metadata" if the path begins with /v1/, like those of the manage port',
+          schema: { type: string },
+        }
+      X-Metad-Warning:
+        {
+          description: A JSON list with a message if a long poll has an invalid prev_version,
+          schema: { type: string },
+        }
       X-Metad-Last-State:
         { description: '"true" if the node has had no leader since its start', schema: { type: string } }
     readHeaders: &readHeaders

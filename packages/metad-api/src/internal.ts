@@ -51,6 +51,7 @@ export { isAmong, PrefixSet } from './http/prefix-set.ts';
 export { INTERNAL_ERROR } from './http/problem.ts';
 export { readBody } from './http/read-body.ts';
 export type { GatewayStream } from './http/stream-exchange.ts';
+export { warningHeaders } from './http/warning-list.ts';
 export { HOST_IDENTITY } from './identity/host-identity.ts';
 export { CONFIGURATION_PATH, KEY_SET_PATH, keyLeadTimeMs, keysInSigningOrder } from './identity/issuer.ts';
 export { spacedBarriers } from './identity/spaced-barriers.ts';

@@ -141,6 +141,8 @@ export interface MetadDependencies extends DeliveryOptions {
   readonly onUnidentified?: (peer: string, reason: string) => void;
   /** Called for each metadata read whose `wait` is neither `true` nor `false`. `value` is the client's text. */
   readonly onIgnoredWait?: (client: string | null, value: string) => void;
+  /** Called for each long poll whose `prev_version` is not a version. `value` is the client's text. */
+  readonly onIgnoredVersion?: (client: string | null, value: string) => void;
   /**
    * Responses are marked as stale when no read barrier has succeeded for this long. Default: no limit, and the node
    * passes no periodic read barriers.
@@ -256,6 +258,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     streams: opener,
     observer,
     recorder: deliveryTracker.recorder,
+    onIgnoredVersion: dependencies.onIgnoredVersion,
     onIgnoredWait: dependencies.onIgnoredWait,
   });
   const { recorder } = deliveryTracker;

@@ -60,6 +60,20 @@ test('a wait that is not "true" is answered at once, counted, and logged a few t
   expect(lines()?.[0]).toContain('wait=%1B%5B2J%0A5m ');
 });
 
+test('a long poll with an invalid prev_version gets a warning, which is also logged', async () => {
+  const poll = (value: string) =>
+    cluster.metadata(1, `/kept?wait=true&timeout=0.01&prev_version=${value}`, client);
+  expect(await poll('undefined%0A')).toMatchObject({
+    status: 200,
+    headers: { 'x-metad-warning': expect.stringContaining('prev_version') },
+  });
+  for (const value of ['', '0', '1'])
+    expect((await poll(value)).headers).not.toHaveProperty('x-metad-warning');
+  await expect
+    .poll(() => cluster.process(1).log.match(/ignored prev_version=\S* from [\d.]+/g))
+    .toEqual([`ignored prev_version=undefined%0A from ${client}`]);
+});
+
 describe('the KV API', () => {
   const bad: readonly (readonly [what: string, body: string, status: number, reason: RegExp])[] = [
     ['cut JSON', '{"Put":{"key":"a"', 400, /JSON/i],

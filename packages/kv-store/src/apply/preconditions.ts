@@ -1,6 +1,7 @@
 import { unreachable } from '@metad/raft-core';
 import type Database from 'better-sqlite3';
 import type { ConditionKind, Precondition } from '../commands/command.ts';
+import { VISIBLE_EQUALS_LEVEL } from '../commands/feature-level.ts';
 import { parentOf, ROOT, rangeBelow } from '../commands/path.ts';
 import { profilePathOf } from '../commands/profile.ts';
 import { clientAt, dataPathOf, networkAt, networkNameOf, networkPath } from '../commands/registry.ts';
@@ -73,8 +74,10 @@ export class Preconditions {
         return resultOf(!this.#hasValue(tree, path));
       case 'present':
         return resultOf(this.#exists(tree, path));
-      case 'equals':
-        return resultOf(this.#trees[tree].equals.get(condition.value, path) === 1);
+      case 'equals': {
+        const hidden = this.#trees[tree].hiddenIfEqual.get(path, condition.value);
+        return resultOf(hidden === 0 || (hidden === 1 && position.featureLevel < VISIBLE_EQUALS_LEVEL));
+      }
       case 'unchangedSince':
         return this.#checkUnchanged(tree, condition, position);
       default:
@@ -203,8 +206,10 @@ function prepareTree(db: Database.Database, table: TreeName) {
     anyBetween: db.prepare<[from: string, to: string], unknown>(
       `SELECT 1 FROM ${table} WHERE path >= ? AND path < ? LIMIT 1`,
     ),
-    equals: db
-      .prepare<[value: string, path: string], 0 | 1>(`SELECT value = ? FROM ${table} WHERE path = ?`)
+    hiddenIfEqual: db
+      .prepare<[path: string, value: string], 0 | 1>(
+        `SELECT hidden FROM ${table} WHERE path = ? AND value = ?`,
+      )
       .pluck(),
   };
 }

@@ -80,7 +80,7 @@ export type Precondition =
   | { readonly type: 'absent'; readonly tree: ConditionKind; readonly path: string }
   /** There is a value at or below the path. Always holds for the root, which reads find in an empty tree too. */
   | { readonly type: 'present'; readonly tree: ConditionKind; readonly path: string }
-  /** The path itself has this value, even if the value is hidden (as `/a` is while `/a/b` exists). */
+  /** The path itself has this value. From `VISIBLE_EQUALS_LEVEL` on, the value must not be hidden. */
   | {
       readonly type: 'equals';
       readonly tree: TreeName | 'setting';

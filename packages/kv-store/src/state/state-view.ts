@@ -101,6 +101,14 @@ export class StateView {
     return this.#open().trees[tree].value.get(path);
   }
 
+  /**
+   * Whether the path has a value, and also values below it.
+   * @internal
+   */
+  isHidden(tree: TreeName, path: string): boolean {
+    return this.#open().trees[tree].hidden.get(path) === 1;
+  }
+
   /** The leaves at or below `path`, with absolute paths in UTF-8 byte order. Does not include hidden values. */
   leaves(tree: TreeName, path: string): Leaf[] {
     const { from, to } = rangeBelow(path);
@@ -401,6 +409,7 @@ function prepareTree(db: Database.Database, table: TreeName) {
   return {
     value: db.prepare<[path: string], string>(`SELECT value FROM ${table} WHERE path = ?`).pluck(),
     leaves: db.prepare<[path: string, from: string, to: string], Leaf>(leaves).raw(),
+    hidden: db.prepare<[path: string], 0 | 1>(`SELECT hidden FROM ${table} WHERE path = ?`).pluck(),
     firstPage: db
       .prepare<[path: string, from: string, to: string, limit: number], Leaf>(
         `${leaves} LIMIT ${LIMIT_PARAMETER}`,

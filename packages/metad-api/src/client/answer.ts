@@ -79,6 +79,13 @@ export function isStale(result: NodeAnswer | NoAnswer): boolean {
   return result.type === 'answer' && result.headers['x-metad-stale'] !== undefined;
 }
 
+/** For the manage client: refuses a response of the metadata port, whose 404 would look like missing data. */
+export function refuseMetadataPort({ headers }: NodeAnswer): AttemptResult<never> | null {
+  if (headers['x-metad-port'] !== 'metadata') return null;
+  const message = 'an endpoint is a metadata port; use the manage port of that node (9611 by default)';
+  return { type: 'refused', error: new MetadError('invalid', message) };
+}
+
 /** Classifies an answer with an error status as a final refusal, or as a failure that may be retried. */
 export function classifyProblem<T>(answer: NodeAnswer): AttemptResult<T> {
   const { status } = answer;

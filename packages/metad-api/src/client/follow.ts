@@ -1,4 +1,11 @@
-import { type AttemptResult, classifyProblem, documentOf, done, unusable } from './answer.ts';
+import {
+  type AttemptResult,
+  classifyProblem,
+  documentOf,
+  done,
+  refuseMetadataPort,
+  unusable,
+} from './answer.ts';
 import { Attempts, READ_PATIENCE_MS } from './attempts.ts';
 import { type Attempt, type Connection, isIdleClose } from './connection.ts';
 import { type ChangePage, type HistoryTree, isChangePage } from './documents.ts';
@@ -87,7 +94,7 @@ async function readPage(connection: Connection, path: string, options: FollowOpt
 function classify(attempt: Attempt): AttemptResult<ChangePage> {
   const { result } = attempt;
   if (result.type === 'failed') return unusable(result.reason);
-  if (lacksRoute(attempt)) return unusable('has no /v1/changes; upgrade it');
+  if (lacksRoute(attempt)) return refuseMetadataPort(result) ?? unusable('has no /v1/changes; upgrade it');
   if (result.status !== 200) return classifyProblem(result);
   const document = documentOf(result);
   return isChangePage(document) ? done(document) : unusable('sent a body that is not a page of changes');

@@ -8,6 +8,7 @@ import {
   isManagedValue,
   isString,
   type MetadataState,
+  refuseMetadataPort,
   tooOld,
   unusable,
   versionOf,
@@ -309,6 +310,7 @@ export class ManageCalls {
     const guard = async (endpoint: URL) => this.#beforeWriteTo?.(endpoint);
     return call(this.#connection, {
       ...plan,
+      classify: (answer) => refuseMetadataPort(answer) ?? plan.classify(answer),
       ...(isGuarded ? { choosesNode: true, guard } : {}),
       outgoing: { ...outgoing, timeLimitMs: attemptTimeoutMs },
       timeoutMs: options.timeoutMs ?? this.#timeoutMs,

@@ -46,6 +46,8 @@ export type SwapResult =
 export interface LeavesOptions extends ManageReadOptions {
   /** Leaves per request: at most 1000, the default. */
   readonly pageSize?: number | undefined;
+  /** Includes hidden values, as `follow` does. Fails with `invalid` at a node before release 0.9.0. */
+  readonly includeHidden?: boolean | undefined;
 }
 
 export interface FirstLeaves {
@@ -124,22 +126,24 @@ export class ManagedTree {
   /** Reads the first page of `leaves`, which shows one version. Pass that version in `onlyIf` to write only if the path is unchanged. */
   async firstLeaves(
     path = '/',
-    { pageSize: limit = MAX_PAGE_LEAVES, consistency, ...options }: LeavesOptions = {},
+    { pageSize: limit = MAX_PAGE_LEAVES, consistency, includeHidden, ...options }: LeavesOptions = {},
   ): Promise<FirstLeaves> {
-    const { document, version } = await this.#calls.read(this.#target(path, { consistency, limit }), options);
+    const query = { consistency, limit, hidden: includeHidden ? 'true' : undefined };
+    const { document, version } = await this.#calls.read(this.#target(path, query), options);
     if (document === null) return { leaves: [], isComplete: true, version };
-    const { leaves, cursor } = expectDocument(document, isLeafPage, 'a page of a tree');
+    const { leaves, cursor } = expectLeafPage(document, query);
     return { leaves: Object.entries(leaves), isComplete: cursor === null, version };
   }
 
   async *#leavesFrom(
     path: string,
     first: string | null,
-    { pageSize, consistency, ...options }: LeavesOptions,
+    { pageSize, consistency, includeHidden, ...options }: LeavesOptions,
   ): AsyncGenerator<readonly [path: string, value: string], void, undefined> {
+    const hidden = includeHidden ? 'true' : undefined;
     let cursor = first;
     do {
-      const query = { consistency, limit: pageSize ?? MAX_PAGE_LEAVES, cursor };
+      const query = { consistency, limit: pageSize ?? MAX_PAGE_LEAVES, cursor, hidden };
       const page = await this.#page(path, query, options);
       if (page === null) return;
       yield* Object.entries(page.leaves);
@@ -297,8 +301,9 @@ export class ManagedTree {
 
   /**
    * Replaces the content of a path if it has not changed since `expected`: the version of an earlier answer, or `absent`.
-   * If the result says `swapped: false`, read the path again and decide anew. Rejects with `preconditionFailed` only if
+   * If the result says `swapped: false`, read the path again and retry. Rejects with `preconditionFailed` only if
    * `expected` is `absent`, the path has content, and an earlier attempt of this call may still be applied.
+   * After a read with `found: false`, pass `absent`: the version of that read never matches, and is rejected with `invalid`.
    */
   async compareAndSet(
     path: string,
@@ -313,18 +318,43 @@ export class ManagedTree {
       const isDefinitelyNotSwapped =
         error instanceof MetadError && error.kind === 'preconditionFailed' && !error.mayHaveApplied;
       if (!isDefinitelyNotSwapped) throw error;
+      if (expected !== 'absent' && (await this.#isStillMissing(path, expected, options)))
+        throw new MetadError(
+          'invalid',
+          `${path} did not exist at version ${expected}, so nothing was written; to create it, pass expected: 'absent'`,
+        );
       return { swapped: false, version: error.version };
+    }
+  }
+
+  /** Whether the path is missing both now and at `version`. False if that is unknown, for example without the scope `read`. */
+  async #isStillMissing(path: string, version: number, options: CallOptions): Promise<boolean> {
+    try {
+      if ((await this.#page(path, { limit: 1 }, options)) !== null) return false;
+      return !(await this.get(path, { ...options, atVersion: version })).found;
+    } catch (error) {
+      if (error instanceof MetadError) return false;
+      throw error;
     }
   }
 
   async #page(path: string, query: Query, options: CallOptions): Promise<LeafPage | null> {
     const { document } = await this.#calls.read(this.#target(path, query), options);
-    return document === null ? null : expectDocument(document, isLeafPage, 'a page of a tree');
+    return document === null ? null : expectLeafPage(document, query);
   }
 
   #target(path: string, query: Query = {}): string {
     return targetOf(this.#prefix, path, { ...query, network: this.#network });
   }
+}
+
+function expectLeafPage(document: unknown, query: Query): LeafPage {
+  const page = expectDocument(document, isLeafPage, 'a page of a tree');
+  if (query.hidden === undefined || page.includesHidden) return page;
+  throw new MetadError(
+    'invalid',
+    'the node does not support includeHidden; upgrade it to release 0.9.0 or later',
+  );
 }
 
 /** Returns the cursor of a page that ended with this path. */

@@ -6,6 +6,7 @@ import {
   isMetadataValue,
   isStale,
   type MetadataState,
+  refuseMetadataPort,
   unusable,
   versionOf,
 } from './answer.ts';
@@ -335,6 +336,8 @@ function classify(
   { tree }: WatchSettings,
 ): AttemptResult<MetadataState | Unchanged> {
   if (result.type === 'failed') return { type: 'failed', reason: result.reason, mayHaveApplied: false };
+  const refusal = tree === undefined ? null : refuseMetadataPort(result);
+  if (refusal !== null) return refusal;
   if (result.status !== 304)
     return classifyState(result, minVersion, tree === undefined ? isMetadataValue : isManagedValue);
   const version = versionOf(result);

@@ -49,9 +49,7 @@ function findHiding(view: StateView, identity: Identity, operations: Operations)
 function foreignValueAbove(view: StateView, identity: Identity, path: string): string | null {
   for (let up = parentOf(path); up !== null; up = parentOf(up)) {
     if (allows(identity, 'write', up) || view.value('data', up) === undefined) continue;
-    const [first] = view.leavesPage('data', up, { after: null, limit: 1 });
-    // A value is visible if it is a leaf itself.
-    if (first?.[0] === up) return up;
+    if (!view.isHidden('data', up)) return up;
   }
   return null;
 }

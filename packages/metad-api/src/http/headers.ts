@@ -22,6 +22,9 @@ export const STALE_HEADER = 'X-Metad-Stale';
 /** `true` on the 503 for a guest that must wait for its registration. Every node would answer the same. */
 export const UNREGISTERED_HEADER = 'X-Metad-Unregistered';
 
+/** `metadata` on responses of the metadata port below `/v1/`, so that a manage client can detect the wrong port. */
+export const PORT_HEADER = 'X-Metad-Port';
+
 /** Returns the CORS headers that let pages of `origin` read an answer. Names and values alternate. */
 export type CrossOrigin = (origin: string | undefined) => readonly string[];
 

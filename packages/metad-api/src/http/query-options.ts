@@ -47,6 +47,12 @@ export function readPreviousVersion(query: URLSearchParams): Version | null {
   return readVersion(query.get('prev_version') ?? query.get('pre_version'));
 }
 
+/** Returns the value of `prev_version` if it is not a version, else null. A first long poll may send 0 or an empty value. */
+export function findIgnoredVersion(query: URLSearchParams): string | null {
+  const text = query.get('prev_version') ?? query.get('pre_version') ?? '';
+  return /^0*$/.test(text) || readVersion(text) !== null ? null : text;
+}
+
 /**
  * Whether the query has `prev_version=0`: the client wants the current state soon, even if nothing changes. confd asks
  * like this after it switches nodes.

@@ -26,6 +26,7 @@ import {
 } from '../http/problem.ts';
 import {
   asksForFreshness,
+  findIgnoredVersion,
   findIgnoredWait,
   isLinearizable,
   isPretty,
@@ -55,6 +56,7 @@ import { readEnvelope } from './envelope.ts';
 import type { GuestConsistency } from './guest-consistency.ts';
 import { type GuestReports, REPORTS_OFF, reportPartAt } from './guest-reports.ts';
 import type { IdentityTokens } from './identity-tokens.ts';
+import { IGNORED_VERSION, WRONG_PORT } from './mistake-fields.ts';
 import { OpenWait } from './open-wait.ts';
 import type { RecheckedAnswers } from './rechecked-answers.ts';
 import { errorAnswer, Reply, type ReplyContext } from './reply.ts';
@@ -89,6 +91,7 @@ interface MetadataParts {
   readonly observer: Observer;
   readonly recorder: Recorder;
   readonly settings: MetadSettings;
+  readonly onIgnoredVersion: ((client: string | null, value: string) => void) | undefined;
   readonly onIgnoredWait: ((client: string | null, value: string) => void) | undefined;
 }
 
@@ -155,6 +158,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
     if (target.type === 'ok') {
       reply.path = target.value.path;
       reply.query = target.value.query;
+      if (reply.path.startsWith('/v1/')) reply.mistakeFields = WRONG_PORT;
     }
     const admitted = this.#parts.admission.admit(reply);
     if (!(admitted instanceof Promise)) return this.#answer(reply, admitted, target);
@@ -338,6 +342,11 @@ export class MetadataApi implements WaitListener<HeldRead> {
     if (timeoutMs.type === 'problem') return this.#problem(timeoutMs.problem, form);
     const jitterMs = readJitterMs(query, settings);
     if (jitterMs.type === 'problem') return this.#problem(jitterMs.problem, form);
+    const ignored = findIgnoredVersion(query);
+    if (ignored !== null) {
+      reply.mistakeFields = IGNORED_VERSION;
+      this.#parts.onIgnoredVersion?.(client, ignored);
+    }
     const since = readPreviousVersion(query) ?? (etagVersion === 'any' ? null : etagVersion);
     const problem = await this.#parts.consistency.ensure(reply, timeoutMs.value);
     if (problem !== null) return this.#problem(problem, form);
@@ -453,9 +462,10 @@ export class MetadataApi implements WaitListener<HeldRead> {
     const fields = this.#crossOriginFields(reply.request);
     const isStale = this.#isStale(reply);
     const { isStopping } = this.#freshness;
-    if (!isStale && !isStopping) return fields;
+    if (!isStale && !isStopping && reply.mistakeFields === null) return fields;
     return [
       ...fields,
+      ...(reply.mistakeFields ?? []),
       ...(isStale ? [STALE_HEADER, 'true'] : []),
       ...(this.#freshness.isLastState ? [LAST_STATE_HEADER, 'true'] : []),
       ...(isStopping ? ['Connection', 'close'] : []),

@@ -75,6 +75,8 @@ export class Reply implements TrackedRequest, EnvelopeNotes {
    */
   isLinearizable = false;
   hasEnvelope = false;
+  /** Additional header fields: see mistake-fields.ts. */
+  mistakeFields: readonly string[] | null = null;
   /** Set by the `Enroller`, for the request log and the gateway. */
   notEnrolled: EnrollmentRefusal | null = null;
   /** The field `access` of the envelope. The code that makes the answer sets it, so that both are from one version. */

@@ -27,6 +27,7 @@ const LATER_PARAMETERS = [
   'reach',
   'profile',
   'conditions',
+  'hidden',
 ];
 /**
  * These parameters must not be empty, or an unset shell variable would select the wrong hosts. Other empty parameters

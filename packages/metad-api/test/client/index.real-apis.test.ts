@@ -205,6 +205,56 @@ describe('a cluster that is founded anew at the same address', () => {
 });
 
 describe('the manage API', () => {
+  test.for([0, 1])('compareAndSet rejects the version of a missing path (version %i)', async (version) => {
+    const {
+      manage: { data },
+    } = await start();
+    if (version > 0) await data.merge('/other', 'x');
+    expect(await data.get('/a')).toEqual({ found: false, version });
+    const swap = (expected: number) => data.compareAndSet('/a', { expected, value: 'new' });
+    await expect(swap(version)).rejects.toMatchObject({
+      kind: 'invalid',
+      message: expect.stringContaining("'absent'"),
+    });
+    // A concurrent creation or deletion is an ordinary conflict.
+    const created = await data.merge('/a', 'x');
+    expect(await swap(version)).toMatchObject({ swapped: false });
+    await data.delete('/a');
+    expect(await swap(created.version)).toMatchObject({ swapped: false });
+  });
+
+  test('the manage client refuses the metadata port, where guests can still read /v1', async () => {
+    const { node, client, manage } = await start();
+    await manage.data.merge('/', { a: '1', v1: { b: '2' } });
+    await manage.rules.set({ [here]: [{ path: '/', mode: 1 }] });
+    const wrong = new MetadManageClient({ endpoints: [await serve(node.apps.metadataListener)] });
+    onTestFinished(() => wrong.close());
+    for (const call of [
+      () => wrong.data.get('/a'),
+      () => wrong.data.names().next(),
+      () => wrong.data.watch('/a').next(),
+      () => wrong.data.merge('/a', '2'),
+      () => wrong.hosts.get('web'),
+      () => wrong.follow('/').next(),
+    ])
+      await expect(call()).rejects.toThrow('is a metadata port');
+    expect(await client.get('/v1/b')).toMatchObject({ value: '2' });
+    expect((await client.watch('/v1/b').next()).value).toMatchObject({ value: '2' });
+  });
+
+  test('lists hidden values on request', async () => {
+    const {
+      manage: { data },
+    } = await start();
+    const stored = { '/a': '1', '/a/b': '2' };
+    await data.merge('/', stored);
+    expect((await data.firstLeaves('/a')).leaves).toEqual([['/a/b', '2']]);
+    const listed = [];
+    for await (const leaf of data.leaves('/a', { includeHidden: true, pageSize: 1 })) listed.push(leaf);
+    expect(listed).toEqual(Object.entries(stored));
+    expect((await data.firstLeaves('/', { includeHidden: true })).leaves).toEqual(Object.entries(stored));
+  });
+
   test('swaps only content that has not changed', async () => {
     const { manage } = await start();
     const created = await manage.data.compareAndSet('/a', { expected: 'absent', value: '1' });

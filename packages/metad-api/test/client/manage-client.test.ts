@@ -162,6 +162,15 @@ describe('a write', () => {
   });
 });
 
+test('includeHidden fails at a node that ignores the parameter', async () => {
+  const node = await StubNode.start((_, response) =>
+    show(response, 8, { leaves: { '/a/b': '1' }, cursor: null }),
+  );
+  await expect(clientOf([node.url]).data.leaves('/', { includeHidden: true }).next()).rejects.toThrow(
+    'upgrade',
+  );
+});
+
 describe('compareAndSet', () => {
   test('returns whether it has swapped, and throws other errors', async () => {
     const node = await StubNode.start((_, response) => show(response, 8, OK));

@@ -85,12 +85,6 @@ export function withHidden(view: Pick<StateView, 'value' | 'values'>): LeafPages
   };
 }
 
-/** Whether the path has a value, and values below it. */
-export function isHidden(view: Pick<StateView, 'value' | 'leavesPage'>, path: string): boolean {
-  if (view.value('data', path) === undefined) return false;
-  return view.leavesPage('data', path, { after: null, limit: 1 })[0]?.[0] !== path;
-}
-
 /** Lists the hidden values at and below a path. */
 export function* readHidden(
   view: Pick<StateView, 'hiddenPage' | 'value'>,

@@ -29,6 +29,7 @@ import { type Document, record } from '../../render/document.ts';
 import { resultOfLeaves } from '../../render/read-result.ts';
 import { formKeyOf } from '../../render/render.ts';
 import type { RequestVariables, Result } from '../../routing/context.ts';
+import { SWITCH } from '../../routing/schemas.ts';
 import type { Steps } from '../../steps.ts';
 import { LeafReader, type ReadLimits } from '../../view/leaf-reader.ts';
 import type { NamedChange } from '../../wait/change-window.ts';
@@ -46,6 +47,7 @@ import { findReadLack } from '../base/permissions.ts';
 import type { TreeKind } from '../commands/tree-commands.ts';
 import { type Branch, describeLimits, readPastTree } from '../history/past-tree.ts';
 import { catchUpWithTags, findUnchanged, waitForChange } from './conditional-read.ts';
+import { withHidden } from './data-search.ts';
 import { showLayers } from './mapping-answer.ts';
 
 /** Maximum and default number of leaves in a page. */
@@ -56,6 +58,7 @@ export const TREE_QUERY = z.object({
   version: VERSION.optional(),
   limit: LIMIT.optional(),
   cursor: z.string().optional(),
+  hidden: SWITCH.describe('Read in pages, and include hidden values, as /v1/changes does'),
   ...READ_QUERY,
 });
 
@@ -65,6 +68,7 @@ interface Page {
   readonly limit: number;
   /** The last path of the previous page. Null for the first page. */
   readonly after: string | null;
+  readonly includesHidden: boolean;
 }
 
 interface ReadOptions {
@@ -105,8 +109,12 @@ export class TreeReads {
     if (lag !== null) return lag;
     if (selection === null) return NOT_FOUND;
     const { concerns } = selection;
-    if (search !== null && isWait(search)) await waitForChange(http, { format, concerns }, this.#parts);
-    const unchanged = (version: Version) => findUnchanged(http, feed, { version, format, concerns });
+    // The notifications behind ETags and long polls omit changes of hidden values.
+    const isConditional = !page?.includesHidden;
+    if (isConditional && search !== null && isWait(search))
+      await waitForChange(http, { format, concerns }, this.#parts);
+    const unchanged = (version: Version) =>
+      isConditional ? findUnchanged(http, feed, { version, format, concerns }) : null;
     const ask = (view: StateView, version: Version): TreeQuestion => ({
       key: `${formKeyOf(form)} ${JSON.stringify(page)} ${selection.key}`,
       form,
@@ -194,10 +202,13 @@ function* show(
 function* readPage(
   view: StateView,
   branch: Branch,
-  { limit, after }: Page,
+  { limit, after, includesHidden }: Page,
   form: Form,
 ): Steps<TreeReadOutcome> {
-  const reader = new LeafReader(view, { maxLeaves: limit, maxBytes: MAX_PAGE_BYTES });
+  const reader = new LeafReader(includesHidden ? withHidden(view) : view, {
+    maxLeaves: limit,
+    maxBytes: MAX_PAGE_BYTES,
+  });
   const leaves = yield* reader.read({ ...branch, as: null, after });
   const last = leaves.at(-1);
   if (last === undefined && after === null && branch.path !== ROOT) return refuse(NOT_FOUND);
@@ -208,6 +219,7 @@ function* readPage(
   const document = record({
     leaves: new Map<string, Document>(leaves),
     ...(layers.size === 0 ? {} : { layers }),
+    ...(includesHidden && { includesHidden }),
     cursor: reader.isOverLimit && last !== undefined ? cursorOf(last[0]) : null,
   });
   const version = view.version();
@@ -215,16 +227,22 @@ function* readPage(
   return { type: 'made', answer: documentAnswer(document, form, { version, headers }) };
 }
 
-function readOptions({ limit, cursor, version }: ReadRequest['query'], path: string): Checked<ReadOptions> {
+function readOptions(
+  { limit, cursor, version, hidden }: ReadRequest['query'],
+  path: string,
+): Checked<ReadOptions> {
   const after = cursor === undefined ? ok(null) : readCursor(cursor, path);
   if (after.type === 'problem') return after;
-  if (limit === undefined && after.value === null) {
+  const includesHidden = hidden === 'true';
+  if (limit === undefined && after.value === null && !includesHidden) {
     return ok({ page: null, at: version === undefined ? null : versionOf(version) });
   }
   if (version !== undefined)
-    return refuse(badRequest('"version" can\'t be combined with "limit" or "cursor"; read smaller branches'));
+    return refuse(
+      badRequest('"version" can\'t be combined with "limit", "cursor" or "hidden"; read smaller branches'),
+    );
   return ok({
-    page: { limit: Math.min(limit ?? MAX_PAGE_LEAVES, MAX_PAGE_LEAVES), after: after.value },
+    page: { limit: Math.min(limit ?? MAX_PAGE_LEAVES, MAX_PAGE_LEAVES), after: after.value, includesHidden },
     at: null,
   });
 }

@@ -18,14 +18,7 @@ import {
   READ_QUERY,
 } from '../base/common.ts';
 import { findReadLack } from '../base/permissions.ts';
-import {
-  isHidden,
-  type PageRequest,
-  readHidden,
-  readNames,
-  search,
-  withHidden,
-} from '../read/data-search.ts';
+import { type PageRequest, readHidden, readNames, search, withHidden } from '../read/data-search.ts';
 import { readCursor } from '../read/tree-reads.ts';
 
 const MAX_PAGE_ITEMS = 1000;
@@ -149,8 +142,8 @@ function* hiddenAmong(view: StateView, paths: readonly string[]): Steps<string[]
   const meter = new StepMeter();
   const hidden: string[] = [];
   for (const path of paths) {
-    if (isHidden(view, path)) hidden.push(path);
-    if (meter.shouldYieldAfter(2 * QUERY_COST)) yield;
+    if (view.isHidden('data', path)) hidden.push(path);
+    if (meter.shouldYieldAfter(QUERY_COST)) yield;
   }
   return hidden;
 }

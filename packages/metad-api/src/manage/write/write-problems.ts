@@ -111,7 +111,7 @@ function describeFailure(condition: Precondition, now: Version): string {
     case 'present':
       return `${name} does not exist`;
     case 'equals':
-      return `${name} has another value`;
+      return `${name} has another value, is a branch, or does not exist`;
     default:
       return unreachable(condition);
   }

@@ -223,7 +223,11 @@ describe('batch', () => {
       ],
       do: [{ put: '/v1/data/b', value: '1' }],
     };
-    expect(await batch(node, body)).toEqual([412, 1, 'if[1]: /a has another value']);
+    expect(await batch(node, body)).toEqual([
+      412,
+      1,
+      'if[1]: /a has another value, is a branch, or does not exist',
+    ]);
     expect(await shown(node, '/v1/data')).toEqual({ a: '1' });
   });
 

@@ -3,6 +3,11 @@ import type { Logger } from '../../process/logger.ts';
 
 const MAX_SHOWN_CHARACTERS = 32;
 
+/** Escapes a client's text, so that it cannot control a terminal. */
+function printable(value: string): string {
+  return encodeURIComponent(value.slice(0, MAX_SHOWN_CHARACTERS).toWellFormed());
+}
+
 /** Logs requests that are answered, but probably not as their sender has meant. */
 export class ClientMistakes {
   readonly #logger: Logger;
@@ -25,11 +30,18 @@ export class ClientMistakes {
    */
   noteIgnoredWait(address: string | null, value: string): void {
     if (!this.#limit.allows('ignored wait')) return;
-    // The value is the client's text, and must not control a terminal.
-    const shown = encodeURIComponent(value.slice(0, MAX_SHOWN_CHARACTERS).toWellFormed());
     this.#logger.warn(
       { address },
-      `ignored wait=${shown} from ${address ?? 'an unknown client'}, and answered at once; a long poll needs wait=true&prev_version=VERSION&timeout=SECONDS`,
+      `ignored wait=${printable(value)} from ${address ?? 'an unknown client'}, and answered at once; a long poll needs wait=true&prev_version=VERSION&timeout=SECONDS`,
+    );
+  }
+
+  /** Logs a long poll whose `prev_version` is not a version. */
+  noteIgnoredVersion(address: string | null, value: string): void {
+    if (!this.#limit.allows('ignored prev_version')) return;
+    this.#logger.warn(
+      { address },
+      `ignored prev_version=${printable(value)} from ${address ?? 'an unknown client'}, so its long polls can miss changes; the client must pass the X-Metad-Version of the previous response`,
     );
   }
 

@@ -35,6 +35,7 @@ import {
   type RequestVariables,
   response,
   WRITE_HEADERS,
+  warningHeaders,
 } from '@metad/metad-api/internal';
 import { assert, unreachable } from '@metad/raft-core';
 import { z } from 'zod';
@@ -159,6 +160,10 @@ function readAllRoute(app: PortApp, { node, state }: KvDeps): void {
 
 const ALL_KEYS = z.object({ OK: z.array(z.object({ k: z.string(), v: z.string() })) });
 
+const HIDDEN_WARNING = warningHeaders([
+  'the value is stored but hidden from guests and from /v1/data, because there are keys below this key; delete those keys, or use another key',
+]);
+
 /**
  * Handles `POST /write`, for the route and for fast-write.ts: checks the request, encodes it as one command, and has
  * the leader propose it.
@@ -196,7 +201,9 @@ export async function writeKey(
   deps.trace.begin(command, { stage: 'http', since: exchange.startedAt });
   return deps.router.execute({ type: 'propose', command }).then((outcome) => {
     deps.trace.answered(command);
-    return outcome.type === 'done' ? writeAnswer(outcome.result) : problemOf(outcome);
+    if (outcome.type !== 'done') return problemOf(outcome);
+    const isHidden = 'Put' in body && state.read((view) => view.isHidden('data', path.value));
+    return writeAnswer(outcome.result, isHidden ? HIDDEN_WARNING : {});
   });
 }
 
@@ -227,16 +234,16 @@ export function parseKvKey(key: string, limits: PathLimits): Checked<string> {
     : refuse(badRequest(`invalid key: ${describePathExcess(excess, limits)}`));
 }
 
-function writeAnswer(result: WriteResult): Answer | Problem {
+function writeAnswer(result: WriteResult, headers: Readonly<Record<string, string>>): Answer | Problem {
   assert(
     result.type !== 'undoRefused' && result.type !== 'hostConflict',
     'the KV API has no undo and no hosts',
   );
   switch (result.type) {
     case 'applied':
-      return confirmation(result.version, result.isFinal ? { 'X-Metad-Undo': 'none' } : {});
+      return confirmation(result.version, result.isFinal ? { ...headers, 'X-Metad-Undo': 'none' } : headers);
     case 'repeated':
-      return confirmation(result.version, { 'Idempotency-Replayed': 'true' });
+      return confirmation(result.version, { ...headers, 'Idempotency-Replayed': 'true' });
     case 'keyReused':
     case 'preconditionFailed':
       return {

@@ -406,6 +406,7 @@ function createApps(
       metrics.ignoredWaits.inc();
       mistakes.noteIgnoredWait(client, value);
     },
+    onIgnoredVersion: (client, value) => mistakes.noteIgnoredVersion(client, value),
     onUnidentified: (peer, reason) => mistakes.noteUnidentified(peer, reason),
     onAudit: auditLog(logger),
     onAccess: config.accessLog ? accessLog(logger) : undefined,
