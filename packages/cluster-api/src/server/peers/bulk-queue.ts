@@ -8,8 +8,9 @@ const MIN_FRAGMENT_BYTES = 2 * 1024;
 const MAX_FRAGMENT_BYTES = 128 * 1024;
 /** The window limits the unconfirmed bytes. Its minimum fits the buffer of a narrow line, where a lost packet would stall heartbeats. */
 const MIN_WINDOW_BYTES = 2 * MIN_FRAGMENT_BYTES;
-/** After an idle time, a distant link keeps this much, because each step of its window's growth takes long. */
-const DISTANT_WINDOW_BYTES = 16 * 1024;
+/** After an idle time, a distant link keeps up to this much, because each step of its window's growth takes long. */
+const DISTANT_WINDOW_BYTES = 128 * 1024;
+const MIN_BURST_BYTES = 16 * 1024;
 const MAX_WINDOW_BYTES = 16 * 1024 * 1024;
 /** The largest factor by which the window grows in one round trip. A distant link must keep ahead of TCP's slow start. */
 const MAX_GROWTH = 4;
@@ -124,7 +125,7 @@ export class BulkQueue {
     this.#confirmedAt = now;
     const targetMs = this.#baseMs + targetDelayMs;
     // A burst causes a queue even on a line that is mostly idle. A short burst says too little about the line's rate.
-    const isLongBurst = this.#isDistant && bytesInFlight >= DISTANT_WINDOW_BYTES;
+    const isLongBurst = this.#isDistant && bytesInFlight >= MIN_BURST_BYTES;
     const burstFactor = isLongBurst
       ? Math.min(MAX_GROWTH, (BURST_SHARE * targetMs) / (this.#busyMs - busyMs))
       : 0;

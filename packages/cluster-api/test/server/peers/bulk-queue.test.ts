@@ -84,6 +84,16 @@ test('holds nothing back on a distant line that has spare capacity', () => {
   expect(new Set(waiting.slice(100))).toEqual(new Set([0]));
 });
 
+test('after an idle time, a distant line carries 1 MiB in three bursts, and may still have become narrow', () => {
+  const { line, run, queues } = lineOf(100, 300);
+  run(8, 0.1);
+  run(0.7, 0.01);
+  expect(queues[0]?.waitingBytes).toBe(0);
+  run(3, 0);
+  line.mbits = 2;
+  expect(run(10).longestWaitMs).toBeLessThan(900);
+});
+
 test('starts slowly after an idle time, in which the line may have become narrow', () => {
   const { line, run } = lineOf(1000, 1);
   run(2, 0.1);
