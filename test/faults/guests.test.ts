@@ -27,12 +27,15 @@ function useStory(releases: Releases, faults: readonly Fault[], isChecked = (_ro
   const cluster = useCluster();
   return async () => {
     await using site = new Site(cluster, releases);
-    await site.open();
+    const isCurrent = releases.nodes === undefined && releases.gateway === undefined;
+    await site.open(() => (isCurrent ? ['--share_boot_barriers'] : []));
     const history = await play(site, faults, Number(process.env.FAULTS_SEED ?? SEED));
     const served = history.addresses.flatMap(({ route, sightings }) =>
       sightings.filter(showsState).map(({ kind }) => `${route} ${kind}`),
     );
     expect(new Set(served).size, 'each kind of request on each route').toBe(16);
+    const sightings = history.addresses.flatMap((address) => address.sightings);
+    expect(sightings.some((one) => one.bootBeganAt !== undefined && one.status === 200)).toBe(true);
     const violations = findViolations({
       ...history,
       addresses: history.addresses.filter(({ route }) => isChecked(route)),

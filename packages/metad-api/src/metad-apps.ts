@@ -27,6 +27,7 @@ import { IsolationWarnings } from './manage/isolation/isolation-warnings.ts';
 import { createManageApp } from './manage/manage-app.ts';
 import type { MetricsPage } from './manage/routes/node-routes.ts';
 import { Admission } from './metadata/admission.ts';
+import { BootBarriers } from './metadata/boot-barriers.ts';
 import { BootsInProgress } from './metadata/boots-in-progress.ts';
 import { type BudgetAccounts, createBudgetAccounts } from './metadata/budget-accounts.ts';
 import { Enroller } from './metadata/enroller.ts';
@@ -251,7 +252,16 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     ...parts,
     reports,
     unregistered: new UnregisteredGuests({ networks, owners }),
-    admission: new Admission({ ...parts, callers, enroller, clock, boots: new BootsInProgress(clock) }),
+    admission: new Admission({
+      ...parts,
+      callers,
+      enroller,
+      clock,
+      boots: new BootsInProgress(clock),
+      bootBarriers: settings.sharesBootBarriers
+        ? new BootBarriers({ callers, owners, barriers, clock })
+        : null,
+    }),
     tokens: new IdentityTokens({ ...parts, callers, clock, signer: dependencies.signer }),
     feedCatchUp,
     waiters,

@@ -16,6 +16,8 @@ export interface MetadSettings {
    * false.
    */
   readonly listsEc2Versions?: boolean;
+  /** Whether the boot files of a guest behind a gateway may share a recent read barrier. Default: false. */
+  readonly sharesBootBarriers?: boolean;
   /** Maximum size of one request body. */
   readonly maxBodyBytes: number;
   /** Maximum size of all request bodies in memory. */

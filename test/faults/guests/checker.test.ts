@@ -25,6 +25,8 @@ test.each<[string, Route, Sighting[], Partial<History>]>([
   ['error', 'direct', [at(5, { named: 7, status: 503 })], {}],
   ['error', 'gateway', [at(5, { named: 7, status: 503, version: null })], {}],
   ['boot', 'direct', [at(5, { kind: 'boot' })], {}],
+  ['', 'gateway', [at(5, { kind: 'boot', bootBeganAt: 2.5 })], {}],
+  ['boot', 'gateway', [at(3, { kind: 'boot', bootBeganAt: 2.5 })], {}],
   ['unknown', 'direct', [at(1)], {}],
   ['floor', 'gateway', [EARLIER, at(5, STALE)], {}],
   ['floor', 'gateway', [EARLIER, at(5)], LOSS],

@@ -14,6 +14,8 @@ export interface Sighting {
   /** The version that the request names; 0 for none. */
   readonly named: number;
   readonly sentAt: number;
+  /** Set for a file that may share a read barrier: when the first request of its boot was sent. */
+  readonly bootBeganAt?: number;
   readonly endedAt: number;
   /** 0 without a response. */
   readonly status: number;
@@ -74,7 +76,7 @@ export function findViolations(history: History): Partial<Record<Rule, string>> 
 }
 
 function* rulesBrokenBy(sighting: Sighting, address: Address, history: History): Generator<Rule> {
-  const { kind, named, sentAt, endedAt, status, text, isStale } = sighting;
+  const { kind, named, sentAt, endedAt, status, text, isStale, bootBeganAt = sentAt } = sighting;
   const { route, writes } = address;
   const isPlain = kind === 'read' || kind === 'boot';
   const outage = history.outages.find(({ from, until }) => from < sentAt && endedAt < until);
@@ -89,7 +91,7 @@ function* rulesBrokenBy(sighting: Sighting, address: Address, history: History):
   // A handover ends a poll or a stream with 404.
   if (status === 200 ? text !== written : isPlain && written !== undefined) yield 'content';
   if (version < named) yield 'named';
-  if (!isStale && writes.some((write) => write.ackedAt < sentAt && write.version > version)) {
+  if (!isStale && writes.some((write) => write.ackedAt < bootBeganAt && write.version > version)) {
     if (kind === 'boot') yield 'boot';
     else if (written === undefined) yield 'unknown';
   }

@@ -5,6 +5,8 @@ import { type Address, type Sighting, showsState } from './checker.ts';
 
 const VALUE = '/self/node/value';
 const BOOT_FILES = ['/openstack/latest/user_data', '/latest/user-data', '/nocloud/user-data'];
+/** Each of these keys of `meta-data` has the same text as the user-data. */
+export const META_DATA_KEYS = ['a', 'b', 'c', 'd', 'e', 'f'];
 const PAUSE_MS = 300;
 /** A stream is opened anew after this time, so that it visits other nodes. */
 const STREAM_MS = 1500;
@@ -68,6 +70,24 @@ export class Guest {
     await Promise.all([loop('poll'), loop('read'), loop('stream'), loop('boot')]);
   }
 
+  /**
+   * Boots again and again, and reads files that may share a barrier. Some boots skip the listing, so that they meet the
+   * barrier of an earlier boot, like a boot that changes nodes.
+   */
+  async crawl(): Promise<void> {
+    const { random, signal } = this.#around;
+    for (; !signal.aborted; await sleep(random.below(2 * PAUSE_MS))) {
+      const [first] = await this.ask('boot');
+      if (first?.status !== 200 || first.isStale) continue;
+      if (random.chance(0.5)) await this.#send({ path: '/latest/meta-data/' }, false, () => undefined);
+      for (const key of random.shuffled(META_DATA_KEYS).slice(0, 2)) {
+        await sleep(random.below(PAUSE_MS));
+        const path = `/latest/meta-data/${key}`;
+        await this.#record({ path }, { kind: 'boot', named: 0, bootBeganAt: first.sentAt });
+      }
+    }
+  }
+
   /** Only waits, like an idle agent. Its gateway keeps its long polls open at a node. */
   async idle(): Promise<void> {
     for (let version = 0; !this.#around.signal.aborted; ) {
@@ -82,9 +102,16 @@ export class Guest {
     const naming =
       version > 0 && (kind === 'poll' || kind === 'stream') ? random.pick(ways[kind]) : undefined;
     const request = naming?.(version) ?? { path: kind === 'boot' ? random.pick(BOOT_FILES) : VALUE };
+    return await this.#record(request, { kind, named: naming ? version : 0 });
+  }
+
+  async #record(
+    request: Request,
+    facts: Pick<Sighting, 'kind' | 'named' | 'bootBeganAt'>,
+  ): Promise<Sighting[]> {
     const sightings: Sighting[] = [];
-    const asked = { kind, named: naming ? version : 0, sentAt: performance.now() };
-    await this.#send(request, kind === 'stream', (seen) => {
+    const asked = { ...facts, sentAt: performance.now() };
+    await this.#send(request, facts.kind === 'stream', (seen) => {
       sightings.push({ ...asked, ...seen, endedAt: performance.now() });
     });
     this.address.sightings.push(...sightings);

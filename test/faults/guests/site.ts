@@ -39,7 +39,8 @@ export class Site implements AsyncDisposable {
     this.#releases = releases;
   }
 
-  async open(): Promise<void> {
+  /** `flagsOf` returns further flags for all starts of a node. */
+  async open(flagsOf: (id: number) => readonly string[] = () => []): Promise<void> {
     const { cluster } = this;
     const program = await buildFleet(this.#releases.gateway);
     const tls = await writeManageCertificate(cluster.scratch('tls'));
@@ -47,7 +48,7 @@ export class Site implements AsyncDisposable {
       const [port = 0] = await cluster.ports(1);
       this.#addresses.set(id, `127.0.0.1:${port}`);
       const flags = ['--advertise_cluster', `127.0.0.1:${port}`, '--trusted_proxies', '127.0.0.1'];
-      const { ports } = await cluster.add(id, ...tls.flags, ...flags);
+      const { ports } = await cluster.add(id, ...tls.flags, ...flags, ...flagsOf(id));
       await this.network.route(id, port, ports.cluster);
       if (this.#releases.nodes) cluster.install(id, buildRelease(this.#releases.nodes));
     }

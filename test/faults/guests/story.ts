@@ -7,7 +7,7 @@ import { type GuestFleet, macOf } from '../../harness/guest-fleet.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { SLOW_CAUSES, type Slowness } from '../causes/slow-nodes.ts';
 import { type Address, type History, type Route, showsState } from './checker.ts';
-import { Guest } from './guest.ts';
+import { Guest, META_DATA_KEYS } from './guest.ts';
 import { LEARNER, type Site, TENANTS, VOTERS } from './site.ts';
 
 const ROUTES: readonly Route[] = ['direct', 'nginx', 'haproxy', 'gateway'];
@@ -71,11 +71,13 @@ class Story {
   async begin(): Promise<void> {
     for (const route of [...ROUTES, 'direct', ...Array(FURTHER_NICS).fill('gateway')])
       this.#residents.push(await this.#addGuest(route));
+    const crawlers = this.#residents.filter(({ address }) => address.route === 'gateway');
     const idlers = [await this.#addGuest('gateway'), await this.#addGuest('gateway')];
     this.#residents.push(...idlers);
     await this.#write(this.#residents);
     this.#running.push(
       ...this.#residents.map((guest) => (idlers.includes(guest) ? guest.idle() : guest.live())),
+      ...crawlers.map((guest) => guest.crawl()),
     );
   }
 
@@ -194,9 +196,10 @@ class Story {
         this.#owners.set(address, this.#writes);
       const owner = this.#owners.get(address);
       const text = `owner ${owner}, write ${this.#writes}`;
+      const metaData = META_DATA_KEYS.map((key) => `${key}: ${text}\n`).join('');
       const value = {
         [address.route === 'gateway' ? 'macs' : 'addresses']: [address.name],
-        ...{ takeOver: true, data: { value: text }, cloudInit: { 'user-data': text } },
+        ...{ takeOver: true, data: { value: text }, cloudInit: { 'user-data': text, 'meta-data': metaData } },
       };
       return {
         address,

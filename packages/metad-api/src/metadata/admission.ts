@@ -3,6 +3,7 @@ import { type Checked, ok, refuse } from '../http/problem.ts';
 import type { Freshness, FreshnessResult } from '../read/freshness.ts';
 import { FAVICON } from '../view/mapping.ts';
 import type { Clock } from '../wait/deadlines.ts';
+import type { BootBarriers } from './boot-barriers.ts';
 import type { BootsInProgress } from './boots-in-progress.ts';
 import type { Enroller } from './enroller.ts';
 import type { GuestConsistency } from './guest-consistency.ts';
@@ -15,6 +16,8 @@ interface AdmissionParts {
   readonly enroller: Enroller;
   readonly freshness: Freshness;
   readonly boots: BootsInProgress;
+  /** Null unless `share_boot_barriers` is set. */
+  readonly bootBarriers: BootBarriers | null;
   readonly clock: Clock;
 }
 
@@ -32,8 +35,9 @@ export class Admission {
 
   /** Returns the caller at once, unless the request must wait or is refused. This is in the path of every read. */
   admit(reply: Reply): Caller | Promise<Checked<Caller>> {
-    const { callers, consistency } = this.#parts;
-    if (consistency.isBootAtAdmission(reply)) return this.#admitAfterBarrier(reply);
+    const { callers, consistency, bootBarriers } = this.#parts;
+    if (consistency.isBootAtAdmission(reply) && !bootBarriers?.tryShare(reply))
+      return this.#admitAfterBarrier(reply);
     const caller = callers.identify(reply.request);
     if (consistency.needsBarrierAtAdmission(reply, caller)) return this.#admitAfterBarrier(reply);
     const check = this.#check(reply, caller);
@@ -41,10 +45,11 @@ export class Admission {
   }
 
   async #admitAfterBarrier(reply: Reply): Promise<Checked<Caller>> {
-    const { callers, consistency, boots, clock } = this.#parts;
+    const { callers, consistency, boots, bootBarriers, clock } = this.#parts;
     const arrivedAt = clock.now();
     const problem = await consistency.passBarrier(reply);
     const caller = callers.identify(reply.request);
+    bootBarriers?.note(reply, caller, arrivedAt);
     const check = problem ?? boots.guard({ reply, caller, arrivedAt }, this.#check(reply, caller));
     return check === null ? ok(caller) : await this.#admitAfter(check, reply, caller);
   }

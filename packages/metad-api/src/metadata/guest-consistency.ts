@@ -36,7 +36,7 @@ export class GuestConsistency {
 
   /**
    * Whether the request is for a boot file. Each of these needs a barrier, because a node can't tell where a boot
-   * begins. This is in the path of every read.
+   * begins. `BootBarriers` has the exceptions. This is in the path of every read.
    */
   isBoot(reply: Reply): boolean {
     const { request, path, query } = reply;

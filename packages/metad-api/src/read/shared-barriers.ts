@@ -42,8 +42,12 @@ export class SharedBarriers {
    * `BARRIER_PATIENCE_MS`, and at once if this node is stale or its last barrier has failed.
    */
   pass(): Promise<boolean> {
+    return this.isFailing ? FAILED : this.#join();
+  }
+
+  get isFailing(): boolean {
     const { staleness } = this.#parts;
-    return staleness.isStale || staleness.hasLastBarrierFailed ? FAILED : this.#join();
+    return staleness.isStale || staleness.hasLastBarrierFailed;
   }
 
   async #begin(): Promise<boolean> {

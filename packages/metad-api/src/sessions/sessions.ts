@@ -25,7 +25,7 @@ export const TOKEN_PATH = '/latest/api/token';
 /** Each header also has the name that clients of Amazon EC2 send. */
 export const EC2_TOKEN_HEADER = 'x-aws-ec2-metadata-token';
 const TOKEN_HEADER = 'x-metad-token';
-const TOKEN_HEADERS = [TOKEN_HEADER, EC2_TOKEN_HEADER];
+export const TOKEN_HEADERS = [TOKEN_HEADER, EC2_TOKEN_HEADER];
 export const EC2_TTL_HEADER = 'X-aws-ec2-metadata-token-ttl-seconds';
 const TTL_HEADERS = ['X-Metad-Token-TTL-Seconds', EC2_TTL_HEADER] as const;
 const MAX_TTL_SECONDS = 6 * 60 * 60;

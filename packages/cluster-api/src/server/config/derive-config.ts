@@ -323,6 +323,7 @@ function nodeConfig(settings: Settings, derived: Derived): NodeConfig {
     secretFiles: [...TOKEN_FILES, ...TLS_FILES].flatMap((name) => settings[name] ?? []),
     xff: settings.xff,
     listsEc2Versions: settings.aws_versions,
+    sharesBootBarriers: settings.share_boot_barriers,
     trustedProxies: settings.trusted_proxies ?? [],
     insecure: settings.insecure,
     console: settings.console,

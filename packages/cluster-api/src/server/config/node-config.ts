@@ -95,6 +95,8 @@ export interface NodeConfig {
    * The setting `aws_versions`: whether `/` lists EC2's versions for requests with EC2's token header. Default: false.
    */
   readonly listsEc2Versions?: boolean;
+  /** The setting `share_boot_barriers`. Default: false. */
+  readonly sharesBootBarriers?: boolean;
   /** Whether the manage port serves the web console. Default: it does. */
   readonly console?: boolean;
   /** Maximum time between two comparisons of the nodes' rows; 0 = only on request. Default: six hours. */
@@ -168,6 +170,7 @@ export function metadSettings({
   allowedHosts,
   allowedOrigins,
   listsEc2Versions = false,
+  sharesBootBarriers = false,
   limits,
 }: NodeConfig): MetadSettings {
   const caches = cacheSizes(limits);
@@ -180,6 +183,7 @@ export function metadSettings({
     allowedHosts,
     allowedOrigins,
     listsEc2Versions,
+    sharesBootBarriers,
     maxBodyBytes: limits.maxBodyBytes,
     maxBodiesBytes: limits.maxUncommittedBytes,
     maxValueBytes: limits.maxValueBytes,

@@ -171,6 +171,12 @@ export const SETTINGS = z.object({
     'false',
     "List EC2's versions at / for requests with EC2's token header, as Ohai needs",
   ),
+  share_boot_barriers: clients(
+    flag(),
+    null,
+    'false',
+    'Let the boot files of a guest behind a gateway share a recent read barrier, which speeds up boots at a node far from the leader',
+  ),
   manage_token: secret(clients)(token().nullable(), '<token>', null, 'Secret of the manage port'),
   manage_token_file: clients(path().nullable(), '<path>', null, 'File with the manage token'),
   access_log: clients(flag(), null, 'false', 'Log each request to the metadata port, whatever the log level'),

@@ -66,6 +66,7 @@ const EXAMPLES: Readonly<Record<SettingName, Example>> = {
     words: ['--xff', '--trusted_proxies', '10.0.0.0/8'],
     metad: { xff: true, trustedProxies: ['10.0.0.0/8'] },
   },
+  share_boot_barriers: { words: ['--share_boot_barriers'], metad: { sharesBootBarriers: true } },
   aws_versions: { words: ['--aws_versions'], metad: { listsEc2Versions: true } },
   manage_token: { words: ['--manage_token', 'secret'], metad: { manageTokens: ['secret'] } },
   manage_token_file: {
