@@ -147,8 +147,8 @@ suites (default: ${DEFAULT_SUITES.join(', ')})
               (if it is on the PATH); needs cc
   slow-links  a write of 8 MiB with retries, while all links have 2 Mbit/s
   slow-all    leadership transfers in ten minutes of full load on a busy machine, and in ten with all disks slow; needs cc
-  sites       a learner joins over a line with delay and limited bandwidth, compared with etcd 3.6 or later (if it is on
-              the PATH)
+  sites       nodes behind lines with delay and limited bandwidth: joins of a learner, requests and boots, and a restart
+              of the preferred voter, compared with etcd 3.6 or later (if it is on the PATH); needs Go
   release-cluster  writes and crash failover of three healthy nodes, compared with two clusters of release 0.8.0
   overwrites  file sizes during a million overwrites of a thousand keys
   core        raft-core alone

@@ -59,7 +59,9 @@ const TABLES = {
     'slow-election': ['a crash beside a slow disk', 'metad'],
     'slow-all': ['equally slow', 'busy-machine', 'all-disks-200ms'],
   }),
-  sites: ['a learner joins', 'snapshot-300ms, metad', 'log-300ms, metad', "the voters' writes"],
+  ...(missingGo === null && {
+    sites: ['snapshot-300ms, metad', "the voters' writes", 'first boot, OpenStack', 'after SIGKILL'],
+  }),
   'slow-links': ['a large write', 'at-leader', 'at-follower'],
   ...(whyNoReleases() === null && { 'release-cluster': ['one client', 'large values', 'crash failover'] }),
   waits: [
