@@ -20,6 +20,9 @@ var (
 	laterFile = regexp.MustCompile(`^/openstack/[^/]+/(?:user_data|(?:vendor_data2?|network_data)\.json)$`)
 )
 
+// This release repeats a request after a 503 without a limit, but gives up after six dropped connections.
+var retries503 = regexp.MustCompile(`^Cloud-Init/24\.4\.1\b`)
+
 // This is longer than all of cloud-init's tries for the later files.
 const maxBootTime = 5 * time.Minute
 
@@ -54,7 +57,7 @@ func (p *Port) forwardWithDeadline(ctx context.Context, incoming *http.Request, 
 			return err != nil || resp.StatusCode == http.StatusServiceUnavailable
 		}
 	case r.method == http.MethodGet && laterFile.MatchString(incoming.URL.Path) && p.isBooting():
-		return p.forwardOrDrop(ctx, r.within(p.relay.limits.bootTimeout), incoming.Context().Done())
+		return p.forwardOrDrop(ctx, r.within(p.relay.limits.bootTimeout), incoming)
 	default:
 		r.deadline = time.Now().Add(p.relay.limits.bootTimeout)
 	}
@@ -72,17 +75,20 @@ func (p *Port) isBooting() bool {
 
 // forwardOrDrop forwards a request for a later file of a boot. cloud-init takes an error for "no such file", and never asks again.
 // But all its releases try six times if the connection breaks. So in an outage the request is held, and ends with errDropped.
-func (p *Port) forwardOrDrop(ctx context.Context, r *request, hungUp <-chan struct{}) (*response, error) {
+func (p *Port) forwardOrDrop(ctx context.Context, r *request, incoming *http.Request) (*response, error) {
 	hasFailed := func(resp *response, err error) bool {
 		return err != nil || resp.StatusCode >= http.StatusInternalServerError && !resp.isUnregistered()
 	}
-	resp, err := p.forwardWhile(ctx, r, hasFailed, hungUp)
+	resp, err := p.forwardWhile(ctx, r, hasFailed, incoming.Context().Done())
 	if !hasFailed(resp, err) {
 		return resp, nil
 	}
 	if err == nil {
 		err = failures{{resp.node.url, resp.message()}}
 		resp.close()
+	}
+	if retries503.MatchString(incoming.UserAgent()) {
+		return nil, err
 	}
 	// For the operator, this is a 503 like any other in an outage.
 	p.relay.metrics.countResponse(noNode.status, noNode.reason)

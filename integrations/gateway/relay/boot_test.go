@@ -127,6 +127,8 @@ func TestAnOutageAfterMetaDataHoldsAFileAndThenDropsTheConnection(t *testing.T) 
 		g.relay.limits.probeInterval = never
 		for _, file := range []string{"user_data", "vendor_data.json", "vendor_data2.json", "network_data.json"} {
 			g.send(get(folder + file)).expectEnd()
+			g.send(get(folder+file, "User-Agent: Cloud-Init/24.4-0ubuntu1")).expectEnd()
+			g.send(get(folder+file, "User-Agent: Cloud-Init/24.4.1-0ubuntu0~24.04.2")).expect(503, unavailable)
 		}
 		for _, path := range []string{"/openstack", folder + "meta_data.json", "/latest/user-data"} {
 			g.send(get(path)).expect(503, unavailable)

@@ -60,6 +60,7 @@ async function startProxies(id: number) {
     holdOnlyLaterFiles: () =>
       Promise.all([
         ...LATER_FILES.map((name) => answer(name, /held/)),
+        answer('user_data', /503$/, { agent: 'Cloud-Init/24.4.1-0ubuntu0~24.04.2' }),
         answer('meta_data.json', /50[23]$/),
         answer('user_data', /50[23]$/, { agent: 'Ignition/2.20.0' }),
       ]),

@@ -7,6 +7,8 @@ import type { Reply } from './reply.ts';
 
 const FIRST_FILE = /^\/openstack\/[^/]+\/meta_data\.json$/;
 const LATER_FILE = /^\/openstack\/[^/]+\/(?:user_data|(?:vendor_data2?|network_data)\.json)$/;
+/** This release repeats a request after a 503 without a limit, but gives up after six dropped connections. */
+const RETRIES_503 = /^Cloud-Init\/24\.4\.1\b/;
 
 /** Longer than all of cloud-init's tries for the later files. */
 const BOOT_MS = 300_000;
@@ -46,6 +48,7 @@ export class BootsInProgress {
     if (via !== 'connection' || client === null || path === null) return check;
     if (FIRST_FILE.test(path)) return this.#begin(client, check);
     if (check === null || !LATER_FILE.test(path) || refusesStale(request)) return check;
+    if (RETRIES_503.test(request.header('user-agent') ?? '')) return check;
     const begunAt = this.#begunAt.get(client);
     return begunAt !== undefined && this.#clock.now() - begunAt < BOOT_MS
       ? this.#hold(check, arrivedAt + HOLD_MS)

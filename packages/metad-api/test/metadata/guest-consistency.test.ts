@@ -245,6 +245,8 @@ test('maxLag never gives way, and after meta_data.json its refusal is a dropped 
   node.clock.advance(2000);
   // In this process, a dropped connection looks like an empty 503.
   expect(await shown(await node.after(8000, USER_DATA))).toBe('503 ');
+  const headers = { 'user-agent': 'Cloud-Init/24.4.1-0ubuntu0~24.04.2' };
+  expect(await shown(await node.metadata(USER_DATA, { headers }))).toBe('503 no quorum, stale');
   for (const path of ['/openstack/latest/meta_data.json', USER_DATA])
     expect(await shown(await node.metadata(path, STRANGER))).toBe('503 no quorum, stale');
   node.clock.advance(300_000);
