@@ -60,6 +60,10 @@ export function* bootWarningsByFile(files: Files, owner: Owner = NO_HOST): Steps
       found.push(
         'the file has a static address, which every host of the profile would get; give each host its own file',
       );
+    if (owner === 'profile' && /^(?:user|vendor)-data$/.test(name) && unpackedText(bytes)?.trim() === '')
+      found.push(
+        `the file is empty, so new VMs get no ${name} from this profile, and without merge none from earlier profiles either; if that is a mistake, write the intended file`,
+      );
     for (const text of check(bytes, files)) {
       if (text !== null) found.push(text);
       if (found.length < MAX_WARNINGS_PER_FILE) yield;

@@ -4,6 +4,8 @@ import { MAX_PARTS, whyUnknown, withRealType } from './faults.ts';
 import { HEAD_BYTES, typeByFirstLine, unpack } from './format.ts';
 import { type MimePart, mimeParts } from './mime.ts';
 import { findOtherAgentsFault, isForOtherAgent } from './other-agents.ts';
+import { nameParts, originalNameOf, type SplitFile } from './part-names.ts';
+import { hasTopLevelKey } from './top-level-keys.ts';
 
 // Joins the `user-data` or the `vendor-data` of several owners into one multi-part file. cloud-init merges the parts,
 // because only the guest can render their templates. All nodes must make the same bytes.
@@ -39,22 +41,11 @@ export function joinFiles(name: string, files: readonly Buffer[]): Buffer | unde
   if (files.length <= 1) return files[0];
   const all = files.map(split);
   const joined = all.slice(all.findLastIndex(({ obstacle }) => obstacle !== null) + 1);
-  // Scripts run in the order of their names. A guest that includes both files keeps all their scripts in one folder.
-  const prefix = name === 'vendor-data' ? 'part-a' : 'part-b';
-  const parts = joined.flatMap((file, at) =>
-    file.parts.map((part, i) => {
-      const own = (part.filename ?? 'part').replace(/[^\w.-]/g, '_').slice(0, 64);
-      return { ...part, filename: `${prefix}${twoDigits(at)}-${own}-${twoDigits(i)}` };
-    }),
-  );
+  const parts = nameParts(name, joined);
   if (joined.length <= 1 || parts.length === 0) return files.at(-1);
   // Boothooks run in the order of the parts.
   const ordered = [...parts.filter(isBoothook), ...parts.filter((part) => !isBoothook(part)).reverse()];
   return Buffer.from(`${HEAD}${ordered.map(render).join('')}--${BOUNDARY}--\n`);
-}
-
-function twoDigits(index: number): string {
-  return String(index + 1).padStart(2, '0');
 }
 
 function isBoothook({ type, content }: MimePart): boolean {
@@ -83,7 +74,8 @@ function render({ type, filename, content }: MimePart): string {
 const split = cachedByContent(
   (bytes) => {
     const found = partsOf(bytes);
-    return typeof found === 'string' ? { parts: [], obstacle: found } : { parts: found, obstacle: null };
+    if (typeof found === 'string') return { parts: [], hasRuncmd: false, obstacle: found };
+    return { parts: found, hasRuncmd: found.some((part) => hasTopLevelKey(part, 'runcmd')), obstacle: null };
   },
   ({ parts }) => sizeOf(parts),
 );
@@ -93,7 +85,7 @@ function sizeOf(parts: readonly MimePart[]): number {
 }
 
 /** Returns the parts of a file that are not blank, or why it can't be joined. */
-function partsOf(bytes: Buffer): MimePart[] | string {
+function partsOf(bytes: Buffer): SplitFile['parts'] | string {
   const content = unpack(bytes);
   if (content === 'damaged') return 'it is a damaged gzip file';
   if (content === 'tooLarge' || content.length > MAX_JOINED_BYTES) return TOO_LARGE;
@@ -107,16 +99,19 @@ function partsOf(bytes: Buffer): MimePart[] | string {
     if (parts.length > MAX_PARTS || sizeOf(parts) > MAX_JOINED_BYTES || unpack(found.content) === 'tooLarge')
       return TOO_LARGE;
   }
-  const filled = parts.filter((part) => part.content.toString().trim() !== '');
+  const filled = parts
+    .map((part, i) => ({ ...part, originalName: originalNameOf(part, i) }))
+    .filter((part) => part.content.toString().trim() !== '');
   return filled.map(findPartObstacle).find((obstacle) => obstacle !== null) ?? filled;
 }
 
-function findPartObstacle({ type, content }: MimePart): string | null {
+function findPartObstacle(part: MimePart): string | null {
+  const { type, content } = part;
   const text = content.toString();
   if (!isUtf8(content)) return 'it is not UTF-8 text';
   if (type === 'text/plain' && !isForOtherAgent(content)) return `it ${whyUnknown(text)}`;
   if (!JOINABLE.test(type) || (type === 'text/jinja2' && findOtherAgentsFault(text) !== undefined))
     return OTHER_FORMAT;
-  const hasOwnRules = /config|jinja/.test(type) && /^["']?merge_(?:how|type)["']? *:/m.test(text);
+  const hasOwnRules = hasTopLevelKey(part, 'merge_how') || hasTopLevelKey(part, 'merge_type');
   return hasOwnRules ? 'its merge_how or merge_type would change the order of the files' : null;
 }

@@ -14,7 +14,7 @@ import {
 } from '@metad/kv-store/internal';
 import { BOOT_FILES } from '@metad/kv-store/internal/host-model';
 import { findJoinObstacle } from '../../boot/user-data/join.ts';
-import { listsIn } from '../../boot/user-data/lists.ts';
+import { emptyKeysIn, listsIn } from '../../boot/user-data/lists.ts';
 import { allows, type Identity } from '../../credentials/credential.ts';
 import { countEnrolled } from '../../delivery/gateways/refused-vms.ts';
 import { type Network, type Networks, parseNetwork, readNetwork } from '../../hosts/networks.ts';
@@ -40,6 +40,8 @@ interface Profile {
   readonly joinable: ReadonlySet<string>;
   /** The boot files that the sender may read, each with the keys that have a list. */
   readonly files: ReadonlyMap<string, ReadonlySet<string>>;
+  /** For each of `files`, the top-level keys that have no value. */
+  readonly emptyKeys: ReadonlyMap<string, ReadonlySet<string>>;
 }
 
 export function mayAffectNextVms(operations: Operations): boolean {
@@ -132,17 +134,18 @@ function readProfile(
   after: (kind: RecordKind, name: string) => string | null,
 ): Profile {
   const [path, files] = [profilePathOf(name), new Map<string, Set<string>>()];
-  const joinable = new Set<string>();
+  const [joinable, emptyKeys] = [new Set<string>(), new Map<string, Set<string>>()];
   for (const file of allows(sender, 'read', bootPathOf(path)) ? BOOT_FILES : []) {
     // The `meta-data` of all profiles are merged.
     const base64 = file === 'meta-data' ? null : after('file', `${path}/${file}`);
     if (base64 === null) continue;
     const bytes = Buffer.from(base64, 'base64');
     files.set(file, new Set(listsIn(bytes)));
+    emptyKeys.set(file, new Set(emptyKeysIn(bytes)));
     if (JOINED_FILES.includes(file) && findJoinObstacle(bytes) === null) joinable.add(file);
   }
   const { tenant = '', merge = false } = JSON.parse(after('profile', name) ?? '{}');
-  return { name, files, joinable, tenant, merge };
+  return { name, files, emptyKeys, joinable, tenant, merge };
 }
 
 function* checkHosts(
@@ -192,6 +195,9 @@ function* checkProfiles(
     having(file).filter((_, at, all) =>
       all.slice(at + 1).every((later) => later.merge || !enroll.includes(later.name)),
     );
+  for (const file of JOINED_FILES)
+    for (const { key, earlier, later } of findDroppedLists(file, winners(file), enroll))
+      yield `${vmWith(earlier, later)} loses ${quote(key)} in the ${file} of the profile ${quote(earlier.name)}, because that key is empty in the profile ${quote(later.name)}; remove the empty key, or write null if you mean to drop the entries`;
   for (const vendor of winners('vendor-data'))
     for (const user of winners('user-data')) {
       const lost = [...(vendor.files.get('vendor-data') ?? [])].filter((key) =>
@@ -200,4 +206,23 @@ function* checkProfiles(
       if (lost.length > 0 && user !== vendor)
         yield `${vmWith(vendor, user)} loses ${quote(lost.join(', '))} in the vendor-data of ${quote(vendor.name)}, because the user-data of ${quote(user.name)} has that list too; put all entries into one file`;
     }
+}
+
+/** Finds the empty keys that drop a list of an earlier profile. Every VM gets the profiles in `enroll`. */
+function findDroppedLists(file: string, profiles: readonly Profile[], enroll: readonly string[]) {
+  const owners = new Map<string, Profile>();
+  const dropped = new Map<string, { key: string; earlier: Profile; later: Profile }>();
+  for (const later of profiles.filter(({ joinable }) => joinable.has(file))) {
+    for (const key of later.emptyKeys.get(file) ?? []) {
+      const earlier = owners.get(key);
+      if (earlier && later.merge) dropped.set(key, { key, earlier, later });
+    }
+    for (const path of later.files.get(file) ?? []) {
+      const key = path.replace(/\..*/, '');
+      if (enroll.includes(later.name) || !owners.has(key)) owners.set(key, later);
+      // An empty key is harmless unless it is the last value.
+      if (enroll.includes(later.name)) dropped.delete(key);
+    }
+  }
+  return [...dropped.values()].slice(0, MAX_WARNINGS);
 }

@@ -26,6 +26,9 @@ test.for<[reason: RegExp, file: unknown]>([
   [/no first line/, 'packages: [first]'],
   [/is base64/, btoa(FIRST)],
   [/merge_how/, `${FIRST}merge_how: list(append)`],
+  [/merge_how/, '#cloud-config\n{"packages": ["a"], "merge_how": "list(append)"}'],
+  [/merge_how/, '#cloud-config\r\n---\r\n  packages: [a]\r\n  merge_type: list(append)'],
+  [/merge_how/, '## template: jinja\n#cloud-config\n{% if a %}\n{merge_how: list(append)}\n{% endif %}'],
   [/damaged gzip/, { base64: gzipSync(FIRST).subarray(0, 15).toString('base64') }],
   [/when unpacked/, { base64: gzipSync(FIRST.padEnd(MAX_JOINED_BYTES + 1)).toString('base64') }],
 ])('each write that would join an unfit file is refused with %s', async ([reason, file]) => {
@@ -38,6 +41,33 @@ test.for<[reason: RegExp, file: unknown]>([
   await must(`PUT ${WEB}`, { merge: false });
   await must(`PUT ${BASE}`, having(file));
   await refused(400, reason, `PUT ${WEB}`, { merge: true });
+});
+
+test.for([
+  'write_files:\n- content: |\n    merge_how: list(append)',
+  '{"other": {"merge_how": "list(append)"}}',
+  '# merge_how: list(append)\npackages: [a]',
+])('merge_how is accepted unless it is a top-level key: %j', async (text) => {
+  const { must, served } = await stacked();
+  await must(`PUT ${BASE}`, having(`#cloud-config\n${text}`));
+  expect(await served()).toContain(text);
+});
+
+test.for([
+  [SECOND, ['10 b', '10a', 'setup.sh'], ['10a', '10 b', 'runcmd', 'setup.sh', 'later']],
+  [SECOND, ['install.sh'], ['install.sh', 'later', 'runcmd']],
+  [FIRST, ['setup.sh'], ['setup.sh', 'later', 'runcmd']],
+] as const)('with %j, the scripts %j sort as in their own file', async ([config, names, order]) => {
+  const { must, served } = await stacked();
+  const scripts = names.map(
+    (name) => `--b\nContent-Disposition: attachment; filename="${name}"\n\n#!/bin/sh\n${name}\n`,
+  );
+  const head = 'Content-Type: multipart/mixed; boundary=b\nMIME-Version: 1.0\n\n';
+  await must(`PUT ${BASE}`, having(`${head}${scripts.join('')}--b\n\n${config}--b--`));
+  await must(`PATCH ${HOST}`, { ...having('#!/bin/sh\nlater'), merge: true });
+  const parts = [...(await served()).matchAll(/filename="(.*)"\n.*\n\n#!.*\n(.*)/g)];
+  const folder = [['runcmd', 'runcmd'], ...parts.map((match) => match.slice(1))];
+  expect(folder.sort().map(([, line]) => line)).toEqual(order);
 });
 
 test('the check reaches the last of many hosts', async () => {

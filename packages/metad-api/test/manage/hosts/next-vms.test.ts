@@ -16,6 +16,13 @@ test.for<[profile: object, network: object, warning: RegExp]>([
     /"lan" loses "packages" in the vendor-data of "web"/,
   ],
   [{ ...having('user-data', 'packages: [b]'), merge: true }, CHOICE, /^$/],
+  [
+    { ...having('user-data', 'packages:'), merge: true },
+    CHOICE,
+    /tagged "web" loses "packages".*"base".*empty in the profile "web"/,
+  ],
+  [{ ...having('user-data', 'ntp:'), merge: true }, { enroll: ['base', 'web'] }, /"lan" loses "ntp"/],
+  [{ ...having('user-data', 'packages: null\nruncmd:'), merge: true }, CHOICE, /^$/],
   [having('vendor-data', 'ntp: {servers: [b]}'), CHOICE, /loses "ntp.servers"/],
   [{ tenant: 'red' }, { ...CHOICE, tenant: 'blue' }, /can read the profile "web" of the tenant "red"/],
   [
@@ -41,6 +48,13 @@ test.for<[profile: object, network: object, warning: RegExp]>([
     expect(await warningsOf('POST', '/v1/undo', { version: versionOf(await mend()) })).toMatch(warning);
   },
 );
+
+test.for(['', ' \n'])('giving a profile the user-data %j warns', async (text) => {
+  const cluster = new GatewayCluster();
+  await cluster.manage('PUT', '/v1/profiles/base', BASE);
+  const response = await cluster.manage('PUT', '/v1/profiles/base', { cloudInit: { 'user-data': text } });
+  expect(response.headers.get(WARNING_HEADER)).toContain('user-data: the file is empty');
+});
 
 test('a host shows a nested list that both of its files have', async () => {
   const cluster = new GatewayCluster();
