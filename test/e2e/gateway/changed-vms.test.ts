@@ -73,6 +73,23 @@ test('a VM with a new NIC shows it without a request', async () => {
   expect(await site.boot(vm)).toBe(host);
 });
 
+test.for([true, false])(
+  'the advice of host reattach fits the VM; with the snippet: %s',
+  async (hasSnippet) => {
+    const [vm, host] = await enrolled(hasSnippet ? { drive: 'snippet' } : {});
+    vm.uuid = site.fresh().uuid;
+    const afterUuid = await ok(commandsIn(await ok(`host show ${host}`)).join());
+    expect(afterUuid.includes('reboots need the cluster')).toBe(!hasSnippet);
+    expect(afterUuid).not.toContain('first boot');
+    vm.mac = site.fresh().mac;
+    const shown = await ok(`host show ${host}`);
+    expect(shown).toMatch(hasSnippet ? /causes a first boot/ : /pinned its old MAC/);
+    expect(/reset-report.*cloud-init clean --reboot/.test(await ok(commandsIn(shown).join()))).toBe(
+      hasSnippet,
+    );
+  },
+);
+
 test('a VM that has lost its host gets a new one with its profiles', async () => {
   const vm = site.create({ tags: 'web' });
   await site.ask(vm, '/self');

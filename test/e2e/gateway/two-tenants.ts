@@ -13,6 +13,7 @@ export interface Vm {
   /** Whether its hypervisor can prove which VM it is. */
   readonly hasProof: boolean;
   readonly tags: string;
+  readonly drive?: string;
   name: string;
   uuid: string;
   mac: string;

@@ -69,5 +69,7 @@ export interface HostCondition {
     readonly nics: readonly string[];
     /** False if it could be another VM that has copied a MAC address or the UUID. */
     readonly own: boolean;
+    /** Absent if the VM is stopped, or if the gateway sees no cloud-init drive. */
+    readonly drive?: DriveState;
   } | null;
 }

@@ -36,6 +36,8 @@ type Words = [message: string, remedy?: string, command?: string];
 const NAMED_GATEWAYS = 5;
 const OFFLINE =
   'If the guest is offline, cloud-init has pinned its old MAC address: give the NIC that address back, or see docs/operations/enrollment.md#a-new-nic';
+const SNIPPET_REFUSED =
+  "A new MAC address causes a first boot, in which the drive's snippet is refused. Once the VM has its host, set the guest up again as in docs/operations/drives.md#a-new-mac-address-or-uuid";
 const RESTORED =
   "that UUID is the host's instance id, so give that VM a UUID and a MAC address of its own. Only if it is a restore that replaces the host's VM, name both in metadctl host reattach HOST UUID NIC";
 
@@ -53,7 +55,15 @@ export function describeCondition(name: string, host: HostRecord, verdict: Verdi
     remedy,
     command,
     vm: vm
-      ? { gateway: vm.source.name, name: vm.name, uuid: vm.uuid, proof: vm.proof, nics: vm.nics, own }
+      ? {
+          gateway: vm.source.name,
+          name: vm.name,
+          uuid: vm.uuid,
+          proof: vm.proof,
+          nics: vm.nics,
+          own,
+          ...(vm.drive && { drive: vm.drive }),
+        }
       : null,
   };
 }
@@ -116,7 +126,7 @@ function wordsOfChange(name: string, host: HostRecord, vm: SeenVm, verdict: Verd
   const doubt = isOwn ? '' : '; nothing proves that it is the same VM';
   const message = `${titleOf(vm)} has ${added ? `the further NIC ${added}` : factsOf(vm)}${doubt}`;
   const hasOldMac = host.addresses.some((one) => vm.macs.some((mac) => one.startsWith(mac)));
-  const note = hasOldMac ? '' : `. ${OFFLINE}`;
+  const note = hasOldMac ? '' : `. ${vm.drive === 'snippet' ? SNIPPET_REFUSED : OFFLINE}`;
   if (vm.nics.length === 0) return [message, 'start the VM, and look again'];
   if (blocker !== undefined)
     return [

@@ -1,3 +1,4 @@
+import type { DriveState } from '../../client/delivery-vms.ts';
 import { Groups } from '../../compact-set.ts';
 import { MAX_FACTS } from '../../hosts/gateways.ts';
 import { addressOf } from '../../http/client-name.ts';
@@ -14,6 +15,7 @@ export interface SeenVm extends Readonly<ListedVm> {
   /** Present if the hypervisor has said that these NICs belong to one VM. */
   readonly key?: string | undefined;
   readonly tags?: readonly string[] | undefined;
+  readonly drive?: DriveState | undefined;
 }
 
 /** Finds the VMs that have one of these UUIDs, MAC addresses or proofs. */
@@ -32,10 +34,10 @@ function runningVmsOf(source: SeenVm['source'], { served }: GatewayReport): Seen
     key ? `${key} ${uuid}` : `${uuid || nic} ${name}`,
   );
   return [...groups.values()].map((rows) => {
-    const { name = '', uuid = '', key, proof = '', tags } = rows[0]?.[1] ?? {};
+    const { name = '', uuid = '', key, proof = '', tags, drive } = rows[0]?.[1] ?? {};
     const nics = rows.slice(0, MAX_FACTS).map(([nic]) => nic);
     const listed = { name, proof, uuids: uuid ? [uuid] : [], macs: nics.map(addressOf), transient: false };
-    return { ...listed, source, uuid, nics, key, tags: tags?.split(',', MAX_FACTS) };
+    return { ...listed, source, uuid, nics, key, drive, tags: tags?.split(',', MAX_FACTS) };
   });
 }
 

@@ -13,7 +13,7 @@ import {
 } from '@metad/kv-store/internal';
 import { NO_GRANT } from '@metad/kv-store/internal/host-model';
 import { z } from 'zod';
-import { CONDITION_CODES, type HostCondition } from '../../client/delivery-vms.ts';
+import { CONDITION_CODES, DRIVE_STATES, type HostCondition } from '../../client/delivery-vms.ts';
 import type { HostMembers } from '../../client/host-members.ts';
 import type { Enrolled, HostIdentity, ManagedHost, UnnamedClient } from '../../client/managed-hosts.ts';
 import { conditionOf } from '../../delivery/gateways/conditions.ts';
@@ -68,6 +68,10 @@ export const CONDITION = z
         own: z
           .boolean()
           .describe('False if it could be another VM that has copied a MAC address or the UUID'),
+        drive: z
+          .enum(DRIVE_STATES)
+          .optional()
+          .describe('Its cloud-init drive. Absent if it has none, or is stopped'),
       })
       .nullable(),
   } satisfies ShapeOf<HostCondition>)

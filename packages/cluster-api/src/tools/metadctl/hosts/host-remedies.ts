@@ -71,9 +71,18 @@ async function planReattach(
   const warnings = vm
     ? []
     : [`no gateway has confirmed this UUID and these NICs; check them with metadctl host show ${name}`];
-  if (uuid !== enrolled.uuid && uuid !== instanceId)
+  // A guest that boots from a drive takes its instance id from there, and ignores the UUID.
+  const hasDrive = vm?.drive === 'snippet' || vm?.drive === 'plain';
+  const isDriveUnknown = vm === null || vm.drive === 'unknown';
+  if (uuid !== enrolled.uuid && uuid !== instanceId && !hasDrive)
     warnings.push(
-      'the instance id stays, so the guest is not set up anew. Its reboots need the cluster until you follow docs/operations/reboots.md#protect-existing-vms',
+      `the instance id stays, so the guest is not set up again. ${isDriveUnknown ? 'Unless it boots from a cloud-init drive, its' : 'Its'} reboots need the cluster until you follow docs/operations/reboots.md#protect-existing-vms`,
+    );
+  const macOf = (nic: string) => nic.split('@')[0];
+  const hasNewMac = nics.some((nic) => !macs.map(macOf).includes(macOf(nic)));
+  if (hasNewMac && (vm?.drive === 'snippet' || isDriveUnknown))
+    warnings.push(
+      `with Proxmox's cloud-init drive, a new MAC address causes a first boot. If the guest reports its boot, run metadctl host reset-report ${name}. If it has already started, also run cloud-init clean --reboot in the guest, because a reboot alone does not fetch its boot files; see docs/operations/drives.md#a-new-mac-address-or-uuid`,
     );
   return {
     warnings,
