@@ -1,21 +1,26 @@
 #part-handler
 """Vendor-data for a VM with a cloud-init drive: adds the boot files of the VM's host in metad.
 
+It passes the files to cloud-init's own handlers, so that they behave like the files of a data source.
+
 An #include-once would be shorter. But if it fails, cloud-init makes neither users nor SSH host keys.
 And it can't read a gzipped file back at the next boot.
 
 Don't edit this file: each upgrade of the package replaces it.
 """
 
+import glob
 import http.client
+import importlib
 import json
 import logging
 import os
+import re
 import sys
 import time
 import urllib.parse
 
-from cloudinit import safeyaml, util
+from cloudinit import safeyaml, stages, util
 
 ADDRESS = "169.254.169.254"
 REPORT_URL = "http://%s/phone-home" % ADDRESS
@@ -25,11 +30,9 @@ WAIT_SECONDS = 120
 REQUEST_SECONDS = 35
 PAUSE_SECONDS = 2
 FAILURE = "metad: this VM has only the settings of its drive. To ask again, run: cloud-init clean --reboot"
-# In place of the host's files. The script makes `cloud-init status` show an error.
+# Stored in place of the host's files after a failure. Guests keep this value across upgrades, so it must not change.
 FAILED = {"meta-data": b"{}", "vendor-data": b"", "user-data": ("#!/bin/sh\necho '%s' >&2\nexit 1\n" % FAILURE).encode()}
-FREQUENCIES = {"text/x-shellscript-" + name: name for name in ("per-boot", "per-instance", "per-once")}
-# This snippet is vendor-data too, and the next boot must run it.
-KEEP_SNIPPET = b'#cloud-config-jsonp\n[{"op": "add", "path": "/vendor_data", "value": {"enabled": true}}]'
+FIRST_BOOT = "once-per-instance"
 LOG = logging.getLogger("metad")
 
 # cloud-init reads these. It rebuilds its configuration at each boot, so each boot needs the files.
@@ -42,40 +45,48 @@ class Refused(Exception):
 
 
 def list_types():
-    return []
+    # No part has this type. However, cloud-init sends "__end__" only to a handler that has a type.
+    return ["text/x-metad"]
 
 
 def handle_part(cloud, content_type, _filename, _payload, occasion):
-    # A part handler in the host's user-data gets the same module name.
-    sys.modules.pop(__name__, None)
-    if content_type != "__begin__":
+    # At "__end__", cloud-init has written the drive's configuration, and won't overwrite our changes during this boot.
+    if content_type != "__end__":
         return
-    folder = os.path.join(cloud.get_ipath(), "metad")
-    if occasion == "once-per-instance":
-        os.makedirs(folder, mode=0o700, exist_ok=True)
+    path = os.path.join(cloud.get_ipath(), "metad", "files.json")
     # Without the folder, the VM was set up before it got this snippet. cloud-init would apply only some of the settings.
-    if os.path.isdir(folder):
-        files = load_once(os.path.join(folder, "files.json"))
+    if occasion != FIRST_BOOT and not os.path.isdir(os.path.dirname(path)):
+        return
+    try:
+        files = load_once(path)
         if files == FAILED:
-            LOG.warning(FAILURE)
-        # A data source from cloud-init's own cache has the files already.
-        if not getattr(cloud.datasource, "has_metad_files", False):
-            add_files(cloud.datasource, files)
-        name_host_in_report(cloud.datasource, json.loads(files["meta-data"]).get("instance-id"))
+            report_failure(cloud.datasource)
+        else:
+            apply_files(cloud.datasource, files, occasion)
+    except Exception as error:
+        util.logexc(LOG, "metad: cannot apply the host's boot files: %s", error)
+        report_failure(cloud.datasource)
+        # A later boot would apply only some of the settings, and then report success.
+        if occasion == FIRST_BOOT:
+            store(path, FAILED)
 
 
 def load_once(path):
     """Stores a failure too, so that no reboot waits for metad."""
     if not os.path.exists(path):
-        # Latin-1 keeps any bytes.
-        texts = {name: content.decode("latin-1") for name, content in fetch_all().items()}
-        with open(path + ".new", "w") as file:
-            json.dump(texts, file)
-            file.flush()
-            os.fsync(file.fileno())
-        os.rename(path + ".new", path)
+        os.makedirs(os.path.dirname(path), mode=0o700, exist_ok=True)
+        store(path, fetch_all())
     with open(path) as file:
         return {name: text.encode("latin-1") for name, text in json.load(file).items()}
+
+
+def store(path, files):
+    with open(path + ".new", "w") as file:
+        # Latin-1 keeps any bytes.
+        json.dump({name: content.decode("latin-1") for name, content in files.items()}, file)
+        file.flush()
+        os.fsync(file.fileno())
+    os.rename(path + ".new", path)
 
 
 def fetch_all():
@@ -109,64 +120,128 @@ def fetch(method, path, headers=None):
         connection.close()
 
 
-def add_files(source, files):
-    """cloud-init ranks the drive's user-data over vendordata2, and that over vendor-data."""
-    user_data = split(source, files["user-data"], "metad-2-")
-    vendor_parts = []
-    if allows_vendor_data(user_data):
-        vendor_parts = split(source, files["vendor-data"], "metad-1-").get_payload()
-    else:
-        user_data.attach(split(source, KEEP_SNIPPET, "metad-3-").get_payload(0))
-    source.vendordata2 = user_data
-    source.vendordata2_raw = files["user-data"]
-    # cloud-init is walking through this message, and comes to the new parts next.
-    for part in vendor_parts:
-        source.get_vendordata().attach(part)
-    source.metadata = {**json.loads(files["meta-data"]), **source.metadata}
-    source.has_metad_files = True
+def apply_files(source, files, occasion):
+    meta_data = json.loads(files["meta-data"])
+    user_data, vendor_data = split(source, files["user-data"]), split(source, files["vendor-data"])
+    source.metadata = {**meta_data, **source.metadata}
     # Jinja reads its variables from the file that this writes.
     source.persist_instance_data()
+    remove_legacy_files(source.paths)
+
+    init = new_init(source)
+    avoid_names_of_drive(source, user_data)
+    vendor_options = init.cfg["vendor_data"]
+    vendor_options.update(consume(init, user_data, init._default_handlers(), "cloud_config", occasion))
+    if util.is_true(vendor_options.get("enabled")):
+        consume_vendor_data(init, vendor_data, occasion, vendor_options.get("disabled_handlers"))
+
+    config = new_init(source).cfg
+    if occasion == FIRST_BOOT and glob.glob(source.paths.get_ipath_cur("vendor_scripts") + "/*"):
+        require_module(source, config, "cloud_final_modules", "scripts_vendor")
+    # phone_home posts the drive's instance id, which no node knows. So its URL gets the instance id of the host.
+    report, instance_id = config.get("phone_home"), meta_data.get("instance-id")
+    if instance_id and isinstance(report, dict) and report.get("url") == REPORT_URL:
+        url = REPORT_URL + "?" + urllib.parse.urlencode({"instance_id": instance_id})
+        override(source, "phone_home", {**report, "url": url})
 
 
-def name_host_in_report(source, instance_id):
-    """phone_home posts the drive's instance id, which no node knows. So its URL gets that of the host."""
-
-    def activate(cfg, is_new_instance):
-        # cloud-init pickles the source next, and can't pickle this function.
-        del source.activate
-        source.activate(cfg, is_new_instance)
-        report = cfg.get("phone_home")
-        if instance_id and isinstance(report, dict) and report.get("url") == REPORT_URL:
-            url = REPORT_URL + "?" + urllib.parse.urlencode({"instance_id": instance_id})
-            # This file ranks first, and cloud-init writes it anew at each boot.
-            path = source.paths.get_ipath_cur("cloud_config")
-            config = {**util.read_conf(path), "phone_home": {**report, "url": url}}
-            util.write_file(path, "#cloud-config\n" + safeyaml.dumps(config), 0o600)
-
-    # cloud-init calls it when all files are rendered and merged.
-    source.activate = activate
+def new_init(source):
+    """Returns cloud-init's object for running handlers. Its `cfg` merges the configuration files at the first access."""
+    init = stages.Init()
+    init.datasource = source
+    return init
 
 
-def allows_vendor_data(user_data):
-    """cloud-init has checked `vendor_data: {enabled: false}` before the host's user-data arrived."""
-    enabled = None
-    for part in user_data.get_payload():
-        text = util.fully_decoded_payload(part) if part.get_content_type() == "text/cloud-config" else ""
-        setting = util.load_yaml(text, default={}).get("vendor_data") if "vendor_data" in text else None
-        # In files that metad has joined, the first value stays.
-        if isinstance(setting, dict) and (enabled is None or "no_replace" not in part.get("Merge-Type", "")):
-            enabled = setting.get("enabled", enabled)
-    return enabled is None or util.is_true(enabled)
-
-
-def split(source, content, prefix):
-    """Returns a multi-part message. The scripts of both files share a folder, so their names get a prefix."""
+def split(source, content):
+    """Returns a multi-part message, with includes and archives expanded."""
     message = source.ud_proc.process(content)
-    for part in message.get_payload():
-        part.set_param("filename", prefix + part.get_filename(""), "Content-Disposition")
-        # cloud-init puts such scripts of a vendor into a folder that it never runs.
-        frequency_folder = FREQUENCIES.get(part.get_content_type())
-        if frequency_folder:
-            path = os.path.join(source.paths.get_cpath("scripts"), frequency_folder, util.clean_filename(part.get_filename()))
-            util.write_file(path, util.dos2unix(util.fully_decoded_payload(part)), 0o700)
+    for part in list(message.get_payload()):
+        # cloud-init skips other parts with invalid UTF-8, but such a handler would stop it in the middle of the file.
+        if part.get_content_type() == "text/part-handler" and re.search(r"[\udc80-\udcff]", util.fully_decoded_payload(part)):
+            LOG.warning("metad: skipping the part handler %s; save it as UTF-8, and encode the part as base64", part.get_filename())
+            message.get_payload().remove(part)
     return message
+
+
+def remove_legacy_files(paths):
+    """The snippet of 0.8.0 stored the host's files under other names. If they stayed, scripts would run twice."""
+    scripts = glob.glob(paths.get_cpath("scripts") + "/per-*/metad-[12]-*")
+    scripts += glob.glob(paths.get_ipath_cur("vendor_scripts") + "/metad-[12]-*")
+    for path in scripts + [os.path.join(paths.get_ipath_cur(), "vendor2-cloud-config.txt")]:
+        util.del_file(path)
+
+
+def avoid_names_of_drive(source, user_data):
+    """Renames each script of the host that would overwrite a script of the drive."""
+
+    def scripts_in(message):
+        return [part for part in message.walk() if re.search("shellscript|jinja", part.get_content_type())]
+
+    taken = {util.clean_filename(part.get_filename()) for part in scripts_in(source.get_userdata())}
+    for part in scripts_in(user_data):
+        if util.clean_filename(part.get_filename()) in taken:
+            part.set_param("filename", part.get_filename() + "-metad", "Content-Disposition")
+
+
+def consume_vendor_data(init, message, occasion, excluded):
+    # cloud-init puts a vendor's per-boot, per-instance and per-once scripts into a folder that it never runs.
+    # So these scripts go to the handlers for user-data, with a prefix that keeps their names apart.
+    for part in message.get_payload():
+        if part.get_content_type().startswith("text/x-shellscript-per-"):
+            part.set_param("filename", "00-vendor-" + util.clean_filename(part.get_filename()), "Content-Disposition")
+    by_frequency = [handler for handler in init._default_handlers() if hasattr(handler, "script_frequency")]
+    consume(init, message, by_frequency + init._default_vendordata_handlers(), "vendor_cloud_config", occasion, excluded)
+
+
+def consume(init, message, handlers, config_name, occasion, excluded=None):
+    """Runs the handlers, and merges the resulting cloud-config below the drive's. Returns its options for vendor-data."""
+    # cloud-init numbers the part handlers of each file from zero, so Python would reuse the modules of the previous file.
+    for name in [name for name in sys.modules if name.startswith("part-handler-")]:
+        del sys.modules[name]
+    importlib.invalidate_caches()
+    path = init.paths.get_ipath_cur(config_name)
+    config = util.read_conf(path)
+    try:
+        init._do_handlers(message, handlers, occasion, excluded)
+        host_config = util.read_conf(path)
+        # This snippet is vendor-data too. If these options were stored, they could disable it at the next boot.
+        options = host_config.pop("vendor_data", {})
+        if not isinstance(options, dict):
+            options = {"enabled": False}
+        if "prefix" in options:
+            host_config["vendor_data"] = {"prefix": options["prefix"]}
+        config = util.mergemanydict([config, host_config])
+        return options
+    finally:
+        write_config(path, config)
+
+
+def report_failure(source):
+    """cloud-init only logs a handler's exceptions. A failing command makes `cloud-init status` show an error."""
+    LOG.warning(FAILURE)
+    config = new_init(source).cfg
+    override(source, "bootcmd", [*(config.get("bootcmd") or []), "echo '%s' >&2; exit 1" % FAILURE])
+    require_module(source, config, "cloud_init_modules", "bootcmd")
+
+
+def require_module(source, config, stage, name):
+    """Adds a module to a stage that does not list it, before any module that runs scripts."""
+    modules = config.get(stage) or []
+    # An entry is a name, a list or a map, and the name may have hyphens.
+    entries = [str(module).replace("-", "_") for module in modules]
+    if not any(name in entry for entry in entries):
+        index = next((i for i, entry in enumerate(entries) if "scripts_" in entry), len(modules))
+        override(source, stage, [*modules[:index], name, *modules[index:]])
+
+
+def override(source, key, value):
+    """Sets a top-level key of the configuration for this boot."""
+    path = source.paths.get_ipath_cur("cloud_config")
+    # cloud-init validates the user's file, and might warn about values that we have copied from the image's configuration.
+    if key not in util.read_conf(path):
+        path = source.paths.get_ipath_cur("vendor_cloud_config")
+    write_config(path, {**util.read_conf(path), key: value})
+
+
+def write_config(path, config):
+    util.write_file(path, "#cloud-config\n" + safeyaml.dumps(config) if config else "", 0o600)

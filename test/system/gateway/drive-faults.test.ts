@@ -196,9 +196,31 @@ test("after a refused enrollment, a reboot does not help, but the manual's remed
   await all(guests, async (guest) => {
     expect(await guest.boot()).toMatchObject({
       applied: '',
-      warnings: [expect.stringContaining(REMEDY.trim())],
+      hasFailed: true,
+      warnings: expect.arrayContaining([expect.stringContaining(REMEDY.trim())]),
     });
     expect(await hostOf(guest)).toBeUndefined();
+    await guest.run(REMEDY);
+    await expectSetUp(guest);
+  });
+});
+
+test("after a new MAC address, the manual's remedy gives a guest its files and a new report", async () => {
+  await setNetworks({ holdUnregistered: false });
+  await all(await createGuests(), async (guest) => {
+    await expectSetUp(guest);
+    const host = await hostOf(guest);
+    const { uuid } = JSON.parse((await cluster.manage(VOTER, 'GET', `/v1/hosts/${host}`)).text).enrolled;
+    await guest.run('rm /etc/applied');
+    await guest.changeMac();
+    await untilPort([guest], ({ state }) => state === 'served');
+    await expectGivenUp(guest, '404');
+    await waitUntil(
+      async () => (await ctl(`host show ${host}`)).includes('causes a first boot'),
+      'the remedy',
+    );
+    await ctl(`host reattach ${host} ${uuid} ${guest.mac}@${guest.tenant}`);
+    await ctl(`host reset-report ${host}`);
     await guest.run(REMEDY);
     await expectSetUp(guest);
   });

@@ -16,7 +16,7 @@ datasource: {NoCloud: {fs_label: null}}
 network: {config: disabled}
 ssh_genkeytypes: [ed25519]
 cloud_init_modules: [write_files, users_groups, ssh]
-cloud_final_modules: [scripts_vendor, phone_home]
+cloud_final_modules: [scripts_vendor, scripts_user, phone_home]
 END
 }
 

@@ -19,7 +19,7 @@ export type Tenant = keyof typeof SYSTEMS;
 export class DriveGuest {
   readonly tenant: Tenant;
   readonly name: string;
-  readonly mac: string;
+  mac: string;
   readonly #number: number;
   readonly #hypervisor: Hypervisor;
 
@@ -44,6 +44,17 @@ export class DriveGuest {
         'ide2: local:vm-${id}-cloudinit,media=cdrom' 'cicustom: vendor=local:snippets/metad.py' > /etc/pve/nodes/pve/qemu-server/${id}.conf
       plug ${name} ${tenant} tap${id}i0 ${mac} ${address}
       make_disk ${name} ${await debianRoot(suite, CLOUD_IMAGE)} ${folder}`);
+  }
+
+  /** As on Proxmox, the drive also gets a new instance id. */
+  async changeMac(): Promise<void> {
+    const { name, tenant, mac: oldMac } = this;
+    const id = SYSTEMS[tenant].firstId + this.#number;
+    this.mac = oldMac.replace('52:54:00', '52:54:01');
+    await this.#hypervisor.run(`ip link delete tap${id}i0; ip netns delete ${name}
+      sed -i s/${oldMac}/${this.mac}/ /etc/pve/nodes/pve/qemu-server/${id}.conf
+      plug ${name} ${tenant} tap${id}i0 ${this.mac} 10.0.0.${this.#number}`);
+    await this.run(`sed -i 's/: /: new-/' /var/lib/cloud/seed/nocloud/meta-data`);
   }
 
   async run(command: string): Promise<string> {

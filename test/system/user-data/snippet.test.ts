@@ -1,22 +1,22 @@
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { CLOUD_IMAGE, debianRoot } from '../debian.ts';
 import { driveFiles } from '../proxmox-drive.ts';
 import { ROOT, sh } from '../shell.ts';
+import {
+  type Boot,
+  bootWithDrive,
+  type Files,
+  forMock,
+  type Outcome,
+  SNIPPET,
+  SUITES,
+} from './boot-with-drive.ts';
 
-// Real cloud-init runs the snippet against a mock on loopback, in a network namespace without a way out.
-
-const RUNNER = readFileSync(join(import.meta.dirname, 'boot-with-drive.py'), 'utf8');
-const SNIPPET = readFileSync(join(ROOT, 'release/gateway/metad.py'), 'utf8')
-  .replace('169.254.169.254', '127.0.0.1')
-  .replace('WAIT_SECONDS = 120', 'WAIT_SECONDS = 2')
-  .replace('PAUSE_SECONDS = 2', 'PAUSE_SECONDS = 0.1');
+const SNIPPET_OF_0_8 = forMock(await sh('git -C "$1" show dde728c:release/gateway/metad.py', ROOT));
 
 const archive = (...parts: string[]): string =>
   `#cloud-config-archive\n${JSON.stringify(parts.map((content) => ({ content })))}`;
-const FILES: Record<string, string | Buffer> = {
+const FILES: Files = {
   'meta-data':
     '{"instance-id": "ours", "local-hostname": "vm", "role": "db", "public-keys": ["of-meta-data"]}',
   'vendor-data': archive('#!/bin/sh\necho vendor', '#cloud-config\nntp: {enabled: true, servers: [vendor]}'),
@@ -28,15 +28,18 @@ const FILES: Record<string, string | Buffer> = {
   ),
 };
 
-/** Another `name` gives another instance id. The last of the `statuses` repeats. */
+const perBoot = (word: string) =>
+  `MIME-Version: 1.0\nContent-Type: text/x-shellscript-per-boot\n\n#!/bin/sh\necho ${word}`;
+const PER_BOOT = { ...FILES, 'user-data': perBoot('user'), 'vendor-data': perBoot('vendor') };
+const withUserData = (text: string) => ({ files: { ...FILES, 'user-data': text } });
+
+/** Another `name` gives another instance id. */
 function bootOf(
   name: string,
-  { statuses = [200], files = FILES, snippet = SNIPPET, trustsCache = false } = {},
-) {
+  { snippet = SNIPPET, drive, ...rest }: Partial<Boot> & { snippet?: string } = {},
+): Boot {
   const tab = { name, key: 'of-tab', mac: '52:54:00:00:00:13', address: '10.0.0.13', router: '10.0.0.254' };
-  const encoded = Object.entries(files).map(([file, bytes]) => [file, Buffer.from(bytes).toString('base64')]);
-  const drive = { ...driveFiles(tab), 'vendor-data': snippet };
-  return { drive, statuses, trustsCache, files: Object.fromEntries(encoded) };
+  return { files: FILES, ...rest, drive: { ...driveFiles(tab), 'vendor-data': snippet, ...drive } };
 }
 
 /** These run in order, on one disk. */
@@ -61,32 +64,32 @@ const BOOTS = {
     },
   }),
   noVendorDataAgain: bootOf('j'),
-  perBoot: bootOf('i', {
-    files: {
-      'meta-data': '{}',
-      'user-data': 'MIME-Version: 1.0\nContent-Type: text/x-shellscript-per-boot\n\n#!/bin/sh\necho again',
-    },
+  noVendorModule: bootOf('k', { image: { cloud_final_modules: ['scripts-user'] } }),
+  ownModules: bootOf(
+    'l',
+    withUserData(
+      archive('#cloud-config\ncloud_final_modules: [[scripts_user, always]]', '#!/bin/sh\necho user'),
+    ),
+  ),
+  ownModulesAgain: bootOf('l'),
+  refusedWithFewModules: bootOf('m', {
+    statuses: [404],
+    image: { cloud_init_modules: ['write_files'], cloud_final_modules: ['scripts_per_once'] },
   }),
+  badInclude: bootOf('n', withUserData('#include\nfile:///missing')),
+  badHandler: bootOf('o', withUserData('MIME-Version: 1.0\nContent-Type: text/part-handler\n\n# grüße')),
+  sameName: bootOf('p', { drive: { 'user-data': '#!/bin/sh\necho drive' } }),
+  perBoot: bootOf('i', { files: PER_BOOT }),
+  beforeUpgrade: bootOf('q', { files: PER_BOOT, snippet: SNIPPET_OF_0_8, hasNewDisk: true }),
+  afterUpgrade: bootOf('q'),
 };
 
-interface Outcome {
-  readonly config: object;
-  readonly scripts: readonly [exitCode: number, output: string][];
-  readonly requests: number;
-}
-
-describe.each(['bookworm', 'trixie'])('the snippet in the cloud-init of %s', (suite) => {
+describe.each(SUITES)('the snippet in the cloud-init of %s', (suite) => {
   let after: (boot: keyof typeof BOOTS) => Outcome;
 
   beforeAll(async () => {
-    const isolated = `ip link set lo up; mount -t proc proc $0/proc
-      for folder in run tmp var/log var/lib etc/cloud/cloud.cfg.d; do mount -t tmpfs none $0/$folder; done
-      chroot $0 python3 -B -c "$@"`;
-    // One argument can have only 128 KiB.
-    const boots = Object.values(BOOTS).map((boot) => JSON.stringify(boot));
-    const args = [await debianRoot(suite, CLOUD_IMAGE), RUNNER, ...boots];
-    const lines = (await sh('unshare --net --mount --uts bash -ec "$@"', isolated, ...args)).split('\n');
-    after = (boot) => JSON.parse(lines[Object.keys(BOOTS).indexOf(boot)] ?? '');
+    const outcomes = await bootWithDrive(suite, Object.values(BOOTS));
+    after = (boot) => outcomes[Object.keys(BOOTS).indexOf(boot)] as Outcome;
   });
 
   test("ranks the drive over the host's user-data, and that over its vendor-data", () => {
@@ -96,11 +99,11 @@ describe.each(['bookworm', 'trixie'])('the snippet in the cloud-init of %s', (su
   });
 
   test("runs the scripts of both files, and gives jinja the host's meta-data", () => {
-    expect(after('first').scripts.map(([, output]) => output)).toEqual(['vendor', 'db vm 40']);
+    expect(after('first').output).toEqual(['vendor', 'db vm 40']);
   });
 
   test.each(['reboot', 'fromCache'] as const)('has the same files without a request: %s', (boot) => {
-    expect(after(boot)).toEqual({ ...after('first'), requests: 0 });
+    expect(after(boot)).toEqual({ ...after('first'), output: [], requests: 0 });
   });
 
   test("gives the host's instance id to a report for metad, and to no other", () => {
@@ -112,26 +115,27 @@ describe.each(['bookworm', 'trixie'])('the snippet in the cloud-init of %s', (su
   });
 
   test('outlasts a short outage', () => {
-    expect(after('shortOutage')).toMatchObject({ scripts: after('first').scripts, warnings: [] });
+    expect(after('shortOutage')).toMatchObject({ output: after('first').output, warnings: [] });
   });
 
-  test.each(['longOutage', 'refused', 'unreachable'] as const)(
+  test.each(['longOutage', 'refused', 'unreachable', 'refusedWithFewModules', 'badInclude'] as const)(
     'applies only the drive, and fails: %s',
     (boot) => {
       expect(after(boot).config).toMatchObject({ user: 'ann', ssh_authorized_keys: ['of-tab'] });
       expect(after(boot).config).not.toHaveProperty('ntp');
-      expect(after(boot).scripts).toEqual([[1, expect.stringContaining('cloud-init clean --reboot')]]);
+      expect(after(boot)).toMatchObject({ status: 'error', output: [] });
+      expect(after(boot).warnings).toContainEqual(expect.stringContaining('cloud-init clean --reboot'));
     },
   );
 
   test('does not repeat a refused request', () => expect(after('refused').requests).toBe(1));
 
   test('accepts a host that has only meta-data', () => {
-    expect(after('onlyMetaData')).toMatchObject({ scripts: [], requests: 3, warnings: [] });
+    expect(after('onlyMetaData')).toMatchObject({ output: [], requests: 3, warnings: [] });
   });
 
   test('gets a session token if it needs one, and another if that is refused', () => {
-    expect(after('withTokens')).toMatchObject({ scripts: after('first').scripts, warnings: [] });
+    expect(after('withTokens')).toMatchObject({ output: after('first').output, warnings: [] });
   });
 
   test.each(['noVendorData', 'noVendorDataAgain'] as const)(
@@ -139,20 +143,42 @@ describe.each(['bookworm', 'trixie'])('the snippet in the cloud-init of %s', (su
     (boot) => {
       expect(after(boot)).toMatchObject({
         config: { locale: 'ours', vendor_data: { enabled: true } },
-        scripts: [],
+        output: [],
         warnings: [],
       });
       expect(after(boot).config).not.toHaveProperty('ntp');
     },
   );
 
-  test('puts a script for each boot where cloud-init runs it', () => {
-    expect(after('perBoot').scripts).toEqual([[0, 'again']]);
+  test('runs the scripts of both files without the module scripts_vendor', () => {
+    expect(after('noVendorModule')).toMatchObject({ output: after('first').output, warnings: [] });
+    expect(after('ownModules')).toMatchObject({ output: ['vendor', 'user'], status: 'done' });
+    expect(after('ownModulesAgain').output).toEqual(['user']);
   });
 
-  test('warns at each boot after a failure, but asks no more', () => {
-    const warnings = [expect.stringContaining('cloud-init clean --reboot')];
-    expect(after('afterOutage')).toMatchObject({ requests: 0, warnings });
+  test('skips only the part handler that cloud-init cannot store', () => {
+    const warnings = [expect.stringContaining('skipping the part handler')];
+    expect(after('badHandler')).toMatchObject({ output: ['vendor'], warnings });
+  });
+
+  test('runs scripts of the drive and of the host that have the same name', () => {
+    expect(after('sameName').output).toEqual(['vendor', 'drive', 'db vm 40']);
+  });
+
+  // cloud-init 20.4 does not have this type of script.
+  if (suite !== 'bullseye')
+    test.each(['perBoot', 'beforeUpgrade', 'afterUpgrade'] as const)(
+      'runs each per-boot script once: %s',
+      (boot) => {
+        expect(after(boot)).toMatchObject({ output: ['vendor', 'user'], status: 'done' });
+      },
+    );
+
+  test('reports a failure at each later boot, but sends no more requests', () => {
+    expect(after('afterOutage')).toMatchObject({ requests: 0, status: 'error' });
+    expect(after('afterOutage').warnings).toContainEqual(
+      expect.stringContaining('cloud-init clean --reboot'),
+    );
   });
 
   test('leaves a VM alone that is set up', () => {
