@@ -12,6 +12,8 @@ const ISOLATED = `ip link set lo up
   mount -t overlay -o lowerdir=$1,upperdir=changes,workdir=work none root
   mount -t proc -o ro proc root/proc; rm -f root/dev/console
   env -i PATH=/usr/sbin:/usr/bin:/sbin:/bin LANG=C.UTF-8 chroot root python3 -c "$2"`;
+/** Proxmox's drive has an old form of `user`, and this guest has no firmware. */
+const UNRELATED = /'user' of type string|dmidecode/;
 
 /** These releases of Debian have cloud-init 20.4, 22.4 and 25.1. */
 export const SUITES = ['bullseye', 'bookworm', 'trixie'];
@@ -69,10 +71,9 @@ export async function bootWithDrive(suite: string, boots: readonly Boot[]): Prom
     .split('\n')
     .map((line) => {
       const outcome: Outcome = JSON.parse(line);
-      // Proxmox's drive has an old form of `user`.
       return {
         ...outcome,
-        warnings: outcome.warnings.filter((text) => !text.includes("'user' of type string")),
+        warnings: outcome.warnings.filter((text) => !UNRELATED.test(text)),
       };
     });
 }
