@@ -449,6 +449,13 @@ components:
             own:
               type: boolean
               description: False if it could be another VM that has copied a MAC address or the UUID
+            drive:
+              type: string
+              enum:
+                - snippet
+                - plain
+                - unknown
+              description: Its cloud-init drive. Absent if it has none, or is stopped
           required:
             - gateway
             - name
