@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { FIRST_BOOTS } from '../../packages/metad-api/test/support/cloud-init-requests.ts';
-import { LEARNER, Site } from '../faults/guests/site.ts';
+import { LEARNER, Site, VOTERS } from '../faults/guests/site.ts';
 import { missingGo } from '../harness/agent.ts';
 import { useCluster } from '../harness/cluster.ts';
 import { GO_LIMIT_MS } from '../harness/go.ts';
@@ -145,10 +145,12 @@ describe('three sites', skipFor(missingGo), () => {
       await relays[1].listen(macOf(0), 'red'),
     ];
     await shown(before, '/latest/meta-data/');
-    nodes.network.lag(LEARNER, 800);
+    nodes.network.part([LEARNER], VOTERS);
     await register('sixth');
     expect(await shown(after, USER_DATA)).toBe('#!sixth');
     await cluster.kill9(3);
-    expect(await shown(after, '/latest/meta-data/hostname')).toBe('sixth');
+    expect(await shown(after, '/latest/meta-data/hostname')).toBe('503');
+    connectSites();
+    await expect.poll(() => shown(after, '/latest/meta-data/hostname')).toBe('sixth');
   });
 });
