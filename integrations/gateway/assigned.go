@@ -82,6 +82,6 @@ func (a AssignmentStatus) print(table io.Writer) {
 		printRow(table, "waiting:", sentence)
 	}
 	if len(a.Waiting) > 0 {
-		printRow(table, "waiting:", "another cluster answers, as after a restore; correct its assignment with `metadctl gateway assign`, or add --accept")
+		printRow(table, "waiting:", "another cluster answers, as after a restore; correct its assignment with `metadctl gateway assign`, or see what `metadctl gateway assign NAME --accept --dry-run` would change")
 	}
 }

@@ -41,7 +41,10 @@ func (g *gateway) report() {
 			vm.Drive = string(nic.Drive)
 			condition.VMs = append(condition.VMs, vm)
 		} else {
-			condition.Unserved = append(condition.Unserved, relay.Unserved{NIC: relayNIC(nic), Tap: nic.Tap, State: string(nic.State), Reason: nic.Reason})
+			unserved := relay.Unserved{NIC: relayNIC(nic), Tap: nic.Tap, State: string(nic.State), Reason: nic.Reason}
+			link, _ := g.topology.ByIndex(nic.Index)
+			unserved.Segment, unserved.PinnedNetwork, unserved.NewNetwork = g.topology.SegmentOf(link).String(), nic.PinnedNetwork, nic.NewNetwork
+			condition.Unserved = append(condition.Unserved, unserved)
 		}
 	}
 	condition.Stopped, condition.IsStoppedPartial = g.stopped.besides(condition.VMs)

@@ -37,6 +37,7 @@ func (g *gateway) listen(ctx context.Context) (stop func(), err error) {
 	commands := http.NewServeMux()
 	commands.HandleFunc("GET /status", func(w http.ResponseWriter, r *http.Request) { g.handleStatus(w, r, false) })
 	commands.HandleFunc("POST /sync", func(w http.ResponseWriter, r *http.Request) { g.handleStatus(w, r, true) })
+	commands.HandleFunc("POST /move", g.handleMove)
 	commands.HandleFunc("PUT /config", g.handleNodeLists)
 	var inFolder background.Task[error]
 	ctx, stopCommands := context.WithCancel(ctx)
@@ -114,12 +115,17 @@ func serveHTTP(ctx context.Context, listener net.Listener, handler http.Handler)
 	return func() { server.Close(); listener.Close() }
 }
 
+// syncNow reads the devices without waiting for the kernel's event.
+func (g *gateway) syncNow() {
+	g.isStale = true
+	g.syncErrors.log(g.Log, g.sync())
+}
+
 func (g *gateway) handleStatus(w http.ResponseWriter, r *http.Request, syncFirst bool) {
 	var status Status
 	isRunning := g.call(r.Context(), func() {
 		if syncFirst {
-			g.isStale = true
-			g.syncErrors.log(g.Log, g.sync())
+			g.syncNow()
 		}
 		status = g.status()
 	})

@@ -24,6 +24,8 @@ type SetupOptions struct {
 	Bridge        string
 	DryRun, Force bool
 	Folders       discovery.Folders
+	// Confirm asks the operator a question. It is nil without a terminal.
+	Confirm func(question string) bool
 }
 
 // Setup checks a file against this machine and the cluster, installs it, and starts the services.
@@ -71,7 +73,8 @@ func Setup(ctx context.Context, c *config.Config, nodes *relay.Relay, options Se
 	if installed, err := config.Load(config.DefaultPath); err == nil {
 		found = append(found, carryOverSettings(c, installed, follower.Current().Networks...)...)
 	}
-	for _, warning := range found {
+	losses := lossesOf(ports)
+	for _, warning := range append(found, losses...) {
 		fmt.Fprintf(out, "Warning: %s.\n", warning)
 	}
 	if options.DryRun {
@@ -86,11 +89,24 @@ func Setup(ctx context.Context, c *config.Config, nodes *relay.Relay, options Se
 	if replacesRecipe && !options.Force {
 		return errors.New("running VMs would lose the metadata that the recipe gives them; give their hosts the NICs above, or pass --force")
 	}
+	if len(losses) > 0 && !options.Force && options.Confirm != nil && !options.Confirm("Install the file anyway?") {
+		return errors.New("nothing has changed")
+	}
 	if err := install(c); err != nil {
 		return err
 	}
 	fmt.Fprintf(out, "Installed %s, and started the gateway. `metad-gateway status` lists its ports.\n", config.DefaultPath)
 	return nil
+}
+
+// lossesOf returns a warning for each running VM that would not be served in the network to which its tap is pinned.
+func lossesOf(ports []Port) (losses []string) {
+	for _, port := range ports {
+		if port.PinnedNetwork != "" && port.Network != port.PinnedNetwork {
+			losses = append(losses, fmt.Sprintf("with this file, the running VM %q gets no metadata from its network %s on the tap %q", port.VM, port.PinnedNetwork, port.Tap))
+		}
+	}
+	return losses
 }
 
 // carryOverSettings prepares c to replace the installed file. `metadctl gateway add` does not know the operator's edits, so this
@@ -246,6 +262,6 @@ func Uninstall(folders discovery.Folders) error {
 	for _, link := range t.Links {
 		err = errors.Join(err, link.SetGuarded(false))
 	}
-	// The bindings stay, so that a later setup still knows the taps of a former tenant.
+	// The bindings and the pins stay, so that a later setup still knows the taps of a former tenant.
 	return errors.Join(err, discovery.RemoveRunFiles(folders.Run), durable.Remove(assignmentFiles(folders).Assignment))
 }

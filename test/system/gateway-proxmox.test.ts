@@ -200,7 +200,7 @@ test('an assigned bridge is guarded, served, and handed to the next tenant witho
   expect(await run('ask vm116')).toBe('red');
   await assign('--network', 'blue=tn1', '--force');
   await run('systemctl restart metad-gateway');
-  await untilStatus(/^tap116i0 .* plug the NIC anew/m);
+  await untilStatus(/^tap116i0 .* stop and start the VM/m);
   expect(await run('qm stop 116; power 116; ask vm116')).toBe('blue');
 });
 

@@ -13,6 +13,8 @@ import (
 	"syscall"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"metad/integrations/gateway"
 	"metad/integrations/gateway/background"
 	"metad/integrations/gateway/config"
@@ -97,7 +99,32 @@ func setup(in *invocation) error {
 	if os.Geteuid() != 0 {
 		return errNeedsRoot
 	}
+	if isTerminal(os.Stdin) && isTerminal(os.Stdout) {
+		options.Confirm = in.confirm
+	}
 	return gateway.Setup(in.ctx, c, nodes, options, in.stdout)
+}
+
+func isTerminal(file *os.File) bool {
+	_, err := unix.IoctlGetTermios(int(file.Fd()), unix.TCGETS)
+	return err == nil
+}
+
+func (in *invocation) confirm(question string) bool {
+	fmt.Fprintf(in.stdout, "%s [y/N] ", question)
+	// The program catches SIGINT, so Ctrl-C would not interrupt the read.
+	agreed := make(chan bool, 1)
+	go func() {
+		var answer string
+		fmt.Scanln(&answer)
+		agreed <- strings.EqualFold(answer, "y") || strings.EqualFold(answer, "yes")
+	}()
+	select {
+	case isAgreed := <-agreed:
+		return isAgreed
+	case <-in.ctx.Done():
+		return false
+	}
 }
 
 // setList is both `use` and `prefer`.
@@ -249,6 +276,22 @@ func detach(in *invocation) error {
 		return fmt.Errorf("%s is detached, but still guarded: %w", tap, err)
 	}
 	fmt.Fprintf(in.stdout, "%s is detached.\n", tap)
+	return nil
+}
+
+func move(in *invocation) error {
+	network := in.flags.String("network", "", "")
+	tap, err := in.parse("TAP")
+	if err != nil {
+		return err
+	}
+	if !config.IsNetworkName(*network) {
+		return usagef("move needs --network with the name of the network that the tap's bridge or VLAN has now")
+	}
+	if err := gateway.Move(in.ctx, in.folders.Run, tap, *network); err != nil {
+		return err
+	}
+	fmt.Fprintf(in.stdout, "%s is served in the network %s.\n", tap, *network)
 	return nil
 }
 

@@ -33,7 +33,7 @@ Usage:
       Check the file of "metadctl gateway add", install it, and start the service.
       --bridge    Bridge of the network that has none in the file (default: the machine's only bridge)
       --dry-run   Only list the running VMs, and whether they would get metadata
-      --force     Go on although VMs would lose the metadata of the recipe
+      --force     Go on although VMs would lose the metadata of the recipe, and ask no question
 
   metad-gateway use URL[,URL...] [--dry-run] [--force]
   metad-gateway prefer URL[,URL...]|none [--dry-run] [--force]
@@ -52,6 +52,10 @@ Usage:
 
   metad-gateway detach TAP
       Stop serving an attached tap, and end its open requests.
+
+  metad-gateway move TAP --network NETWORK
+      Serve a held tap in the new network of its bridge or VLAN. Its VM can then get that network's data.
+      --network   The network that the tap's bridge or VLAN has now
 
   metad-gateway uninstall
       Stop and disable the services, remove the rule from the bridges, and forget the assignment. The file stays.
@@ -100,7 +104,7 @@ type invocation struct {
 
 var commands = map[string]func(*invocation) error{
 	"setup": setup, "status": status, "attach": attach, "detach": detach, "uninstall": uninstall, "run": serve, "guard": guard,
-	"use": setList, "prefer": setList,
+	"use": setList, "prefer": setList, "move": move,
 }
 
 func run(ctx context.Context, args []string, stdout, stderr io.Writer) (exitCode int) {

@@ -7,7 +7,8 @@ import (
 	"metad/integrations/gateway/topology"
 )
 
-// This file keeps a VM of one tenant out of the network of the next tenant on its segment.
+// This file keeps a VM of one tenant out of the network of the next tenant on its segment, even if the tap has not
+// been served yet. The pins of the package discovery cover a tap that changes its segment.
 
 // binding is the history of one tap on one segment. It lasts as long as the device, so a tap that leaves its bridge for a
 // moment does not count as new.
@@ -66,7 +67,7 @@ func (b *binding) follow(segment topology.Segment, t *table) discovery.Place {
 	}
 	entries := t.at(segment)
 	if entries == nil {
-		return discovery.Place{}
+		return discovery.Place{FirstNetwork: b.Network}
 	}
 	first := entries[0]
 	var handover uint64
@@ -76,8 +77,8 @@ func (b *binding) follow(segment topology.Segment, t *table) discovery.Place {
 		}
 	}
 	if b.IsHeld = b.IsHeld || handover > b.Revision || b.Network != "" && b.Network != first.Name; b.IsHeld {
-		return discovery.Place{Problem: fmt.Sprintf("it was on %s before that passed to %s; if its VM belongs there, plug the NIC anew, or stop and start the VM",
-			segment, first.Name)}
+		problem := fmt.Sprintf("it was on %s before that passed to %s", segment, first.Name)
+		return discovery.Place{Problem: problem, FirstNetwork: b.Network, NewNetwork: first.Name}
 	}
 	b.Network = first.Name
 	return discovery.Place{Network: first.Name, Segment: first.Segment()}

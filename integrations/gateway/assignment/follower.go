@@ -4,6 +4,7 @@ package assignment
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -31,6 +32,7 @@ type Follower struct {
 	offered, accepted *relay.Assignment
 	table             *table
 	waiting           []string
+	lost              []config.Network
 	bindings          bindings
 }
 
@@ -67,6 +69,12 @@ func (f *Follower) Sync(devices *topology.Topology, timeout time.Duration) (plac
 	return places
 }
 
+// Forget makes the next Sync treat a tap as new, so that earlier handovers no longer hold it.
+func (f *Follower) Forget(index int) {
+	f.bindings = maps.Clone(f.bindings)
+	maps.DeleteFunc(f.bindings, func(_ string, b binding) bool { return b.Index == index })
+}
+
 func (f *Follower) load(timeout time.Duration) (isLoaded bool) {
 	f.disk.Run(timeout, func(last stored) stored {
 		if last.assignment != nil {
@@ -90,7 +98,7 @@ func (f *Follower) save(next stored, timeout time.Duration) stored {
 }
 
 func (f *Follower) consider(offer *relay.Assignment) {
-	f.waiting = nil
+	f.waiting, f.lost = nil, nil
 	switch have := f.accepted; {
 	case have.Cluster == "" || have.Cluster == offer.Cluster:
 		if offer.Revision <= have.Revision {
@@ -99,6 +107,12 @@ func (f *Follower) consider(offer *relay.Assignment) {
 	case offer.Replaces != have.Cluster:
 		// A restored backup may give a segment back to its former tenant, or lack the newest tenants.
 		if f.waiting = slices.Concat(onlyIn(have, offer, "the cluster lacks "), onlyIn(offer, have, "the cluster adds ")); f.waiting != nil {
+			offered := partsOf(offer)
+			for _, entry := range have.Networks {
+				if !offered[describe(entry)] && entry.Check() == nil {
+					f.lost = append(f.lost, entry.Network)
+				}
+			}
 			return
 		}
 	}
@@ -135,7 +149,7 @@ func (f *Follower) Current() *relay.Assignment {
 
 // Applied describes that assignment for the nodes.
 func (f *Follower) Applied(devices *topology.Topology) relay.Applied {
-	return relay.Applied{Cluster: f.table.Cluster, Revision: f.table.Revision, Waiting: f.waiting, Refused: f.table.refused(devices)}
+	return relay.Applied{Cluster: f.table.Cluster, Revision: f.table.Revision, Waiting: f.waiting, Refused: f.table.refused(devices), Lost: f.lost}
 }
 
 // Err tells why the files can't be read or written.

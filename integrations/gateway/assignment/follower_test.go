@@ -82,7 +82,7 @@ func TestTheFileWinsInEachSpelling(t *testing.T) {
 	m.offer("a", 1, on("red", "aware", 1, 0), on("red", "tnv20", 0, 0), on("red", "br0", 0, 0), on("red", "tn", 0, 0),
 		on("red", "tn-later", 0, 0), on("lan", "aware", 0, 0), on("a@b", "tn", 0, 0))
 	m.expect(`- - - red {a 1 [] [red on br0: managed_bridges in the gateway's file does not match this bridge "a@b" is not the name of a network ` +
-		`red on aware:1: the gateway's file has lan there red on tnv20: the gateway's file has dmz there]}`)
+		`red on aware:1: the gateway's file has lan there red on tnv20: the gateway's file has dmz there] []}`)
 }
 
 func TestANetworkMovesFromTheFileToTheAssignment(t *testing.T) {
@@ -135,13 +135,13 @@ func TestAnotherClusterWaitsUntilItIsEqualOrAccepted(t *testing.T) {
 	m.sync()
 	m.plug(plain, 0)
 	m.offer("b", 3, on("red", "tn", 0, 0))
-	m.expect("blue {a 9 [the cluster lacks blue on tn the cluster adds red on tn] []}")
+	m.expect("blue {a 9 [the cluster lacks blue on tn the cluster adds red on tn] [] [{blue tn 0}]}")
 	m.offer("b", 20, on("blue", "tn", 0, 20))
-	m.expect("blue {b 20 [] []}")
+	m.expect("blue {b 20 [] [] []}")
 	m.Offer(&relay.Assignment{Cluster: "c", Revision: 4, Networks: m.Current().Networks, Prefer: []string{"p"}, Replaces: "a"})
-	m.expect("blue {b 20 [the cluster adds the preferred node p] []}")
+	m.expect("blue {b 20 [the cluster adds the preferred node p] [] []}")
 	m.Offer(&relay.Assignment{Cluster: "c", Revision: 5, Networks: []relay.AssignedNetwork{on("red", "tn", 0, 0)}, Replaces: "b"})
-	m.expect("! {c 5 [] []}")
+	m.expect("! {c 5 [] [] []}")
 }
 
 func TestARevisionAppliesOnlyOnceBothFilesAreStored(t *testing.T) {

@@ -1,6 +1,7 @@
 package discovery
 
 import (
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -22,6 +23,8 @@ type Attachment struct {
 	VM  string `json:"vm,omitempty"`
 	// If it is empty, the tap's bridge decides.
 	Network string `json:"network,omitempty"`
+	// ID is different for each call of Attach.
+	ID string `json:"id,omitempty"`
 }
 
 func attachmentFolder(runFolder string) string {
@@ -34,6 +37,7 @@ func attachmentFile(index int) string {
 
 // Attach works whether or not the gateway runs. It replaces an earlier attachment of the device.
 func Attach(runFolder string, index int, attachment Attachment) error {
+	attachment.ID = rand.Text()
 	return writeJSON(filepath.Join(attachmentFolder(runFolder), attachmentFile(index)), attachment)
 }
 

@@ -49,6 +49,10 @@ type NIC struct {
 	Network string `json:"network,omitempty"`
 	// Segment is set if the cluster has assigned the network. See relay.AssignedNetwork.Segment.
 	Segment string `json:"segment,omitempty"`
+	// PinnedNetwork is the only network in which the tap may be served. It is empty until the tap has been in a network.
+	PinnedNetwork string `json:"pinnedNetwork,omitempty"`
+	// NewNetwork is set if the tap is held. It is the network that the tap's bridge or VLAN has now.
+	NewNetwork string `json:"newNetwork,omitempty"`
 	// Source is libvirt, proxmox or attach.
 	Source string `json:"source,omitempty"`
 	State  State  `json:"state"`
@@ -75,7 +79,11 @@ func (n *NIC) MarkUnserved(format string, args ...any) {
 }
 
 // Place is where the cluster's assignment puts a tap. It has either Network and Segment, or a Problem, or nothing.
-type Place struct{ Network, Segment, Problem string }
+type Place struct {
+	Network, Segment, Problem string
+	// FirstNetwork is the first network that the tap has had on this segment. NewNetwork is set if a handover holds the tap.
+	FirstNetwork, NewNetwork string
+}
 
 // Folders are the places of the files that name NICs.
 type Folders struct {
@@ -103,20 +111,27 @@ type Discovery struct {
 	libvirt  background.Task[libvirt]
 	proxmox  background.Task[proxmox]
 	attached background.Task[attachments]
-	saved    background.Task[savedHolders]
+	saved    background.Task[savedTaps]
 	holders  holders
+	pins     pins
+	// The first Save returns this error.
+	loadErr error
 }
 
-type savedHolders struct {
+type savedTaps struct {
 	holders holders
+	pins    pins
 	err     error
 }
 
-// New loads the file in which Save has stored which tap holds each NIC name. It writes no file.
+// New loads the files that Save has stored. It writes no file.
 func New(networks []config.Network, folders Folders) *Discovery {
 	d := &Discovery{FolderTimeout: 3 * time.Second, networks: networks, folders: folders}
-	d.saved.Run(d.FolderTimeout, func(savedHolders) savedHolders { return savedHolders{holders: loadHolders(folders.Run)} })
-	d.holders = d.saved.Last.holders
+	d.saved.Run(d.FolderTimeout, func(savedTaps) savedTaps {
+		pins, err := loadPins(folders.Run)
+		return savedTaps{loadHolders(folders.Run), pins, err}
+	})
+	d.holders, d.pins, d.loadErr = d.saved.Last.holders, d.saved.Last.pins, d.saved.Last.err
 	return d
 }
 
@@ -151,6 +166,7 @@ func (d *Discovery) Find(t *topology.Topology, now time.Time) []NIC {
 	d.read(t, now)
 	byTap, withoutTap := d.libvirt.Last.nics()
 	hang := d.HangError()
+	d.pins = d.pins.existingIn(t)
 	var nics []NIC
 	for _, link := range t.Links {
 		segment, place := t.SegmentOf(link), d.Places[link.Index]
@@ -169,9 +185,12 @@ func (d *Discovery) Find(t *topology.Topology, now time.Time) []NIC {
 		default:
 			continue
 		}
-		if place.Problem != "" && (nic.Network == "" || nic.State != Served) {
+		d.pins.enforce(&nic, place, d.attached.Last[attachmentFile(link.Index)].value.ID)
+		switch {
+		case nic.NewNetwork != "":
+		case place.Problem != "" && (nic.Network == "" || nic.State != Served):
 			nic.MarkUnserved("%s", place.Problem)
-		} else if nic.Network == "" {
+		case nic.Network == "":
 			explainNoNetwork(&nic, link, segment)
 		}
 		nics = append(nics, nic)
@@ -180,18 +199,25 @@ func (d *Discovery) Find(t *topology.Topology, now time.Time) []NIC {
 	return append(nics, withoutTap...)
 }
 
-// Save stores which tap holds each NIC name, for the next process. It also deletes the attachments of devices that are gone.
+// Save stores the pins and the holder of each NIC name, for the next process. It also deletes the attachments of devices that are gone.
 func (d *Discovery) Save(t *topology.Topology) error {
-	current, attached := d.holders, d.attached.Last
-	d.saved.Run(d.FolderTimeout, func(last savedHolders) savedHolders {
+	current, pins, attached, loadErr := d.holders, d.pins, d.attached.Last, d.loadErr
+	d.loadErr = nil
+	d.saved.Run(d.FolderTimeout, func(last savedTaps) savedTaps {
+		if !maps.Equal(pins, last.pins) {
+			if last.err = writeJSON(filepath.Join(d.folders.Run, pinsFile), pins); last.err != nil {
+				return last
+			}
+			last.pins = pins
+		}
 		if !maps.Equal(current, last.holders) {
 			if last.err = writeJSON(filepath.Join(d.folders.Run, holdersFile), current); last.err != nil {
 				return last
 			}
 		}
-		return savedHolders{current, attached.prune(attachmentFolder(d.folders.Run), t)}
+		return savedTaps{current, pins, attached.prune(attachmentFolder(d.folders.Run), t)}
 	})
-	return d.saved.Last.err
+	return cmp.Or(loadErr, d.saved.Last.err)
 }
 
 func explainNoNetwork(nic *NIC, link topology.Link, segment topology.Segment) {

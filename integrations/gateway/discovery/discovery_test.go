@@ -174,6 +174,7 @@ func TestTheLaterOfTwoNICsIsNotServed(t *testing.T) {
 	m.domain("old", os.Getpid(), bridged(mac, "vnet0"))
 	m.domain("new", os.Getpid(), bridged(mac, "vnet1"))
 	m.expect(taps(tap(10, "vnet0", blue), tap(11, "vnet1", lan)), "old "+mac+"@blue", "new "+mac+"@lan")
+	m.discovery.Repin(10, "lan")
 	together := taps(tap(10, "vnet0", lan), tap(11, "vnet1", lan))
 	for range 2 {
 		m.expect(together, "old unserved: vnet1 had this MAC address in lan first", "new "+mac+"@lan")
@@ -195,6 +196,7 @@ func TestAHolderKeepsItsNameUntilItHasAnother(t *testing.T) {
 			m.restart()
 		}
 	}
+	m.discovery.Repin(10, "blue")
 	m.expect(taps(tap(10, "vnet0", blue), tap(11, "vnet1", lan)), "old "+mac+"@blue", "new "+mac+"@lan")
 	// The tap outlives its VM.
 	m.domain("new", 0)

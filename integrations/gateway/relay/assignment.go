@@ -54,6 +54,8 @@ type Applied struct {
 	Waiting []string `json:"waiting,omitempty"`
 	// The parts that the gateway's file overrules.
 	Refused []string `json:"refused,omitempty"`
+	// The networks of this assignment that the waiting assignment does not have on the same segment.
+	Lost []config.Network `json:"lost,omitempty"`
 }
 
 // Abridged keeps to the limits of a report.
@@ -65,7 +67,7 @@ func (a Applied) Abridged() Applied {
 		}
 		return kept
 	}
-	return Applied{truncateName(a.Cluster), a.Revision, abridge(a.Waiting), abridge(a.Refused)}
+	return Applied{truncateName(a.Cluster), a.Revision, abridge(a.Waiting), abridge(a.Refused), a.Lost}
 }
 
 // Offers delivers each newer assignment of the cluster in use. A slow receiver gets only the latest.

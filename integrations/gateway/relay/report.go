@@ -52,6 +52,8 @@ type VM struct {
 type Unserved struct {
 	NIC
 	Tap, State, Reason string
+	// See discovery.NIC.
+	PinnedNetwork, NewNetwork string
 }
 
 // conditionReport tells the nodes about all VMs, including those that send no requests. Each probe or acknowledgement carries its
@@ -127,8 +129,14 @@ func (vm VM) row() object {
 }
 
 func (u Unserved) row() object {
-	return object{"tap": truncateName(u.Tap), "mac": truncateName(u.MAC), "network": truncateName(u.Network), "name": truncateName(u.VM),
+	row := object{"tap": truncateName(u.Tap), "mac": truncateName(u.MAC), "network": truncateName(u.Network), "name": truncateName(u.VM),
 		"state": u.State, "reason": truncateReason(u.Reason)}
+	for member, text := range map[string]string{"segment": u.Segment, "pinnedNetwork": u.PinnedNetwork, "newNetwork": u.NewNetwork} {
+		if text != "" {
+			row[member] = truncateName(text)
+		}
+	}
+	return row
 }
 
 func truncateReason(text string) string {

@@ -37,7 +37,7 @@ async function expectHeld(name: GatewayName, vm: string): Promise<void> {
   const { nics } = await platform.manage.gateways.show(name);
   expect(nics.find(({ tap }) => tap === vm)).toMatchObject({
     state: 'unserved',
-    reason: expect.stringContaining('plug the NIC anew'),
+    reason: expect.stringContaining('stop and start the VM'),
   });
   expect(await platform.ask(name, vm)).toBe(NO_ANSWER);
 }

@@ -40,6 +40,7 @@ export interface Port {
   readonly vm?: string;
   readonly mac?: string;
   readonly network?: string;
+  readonly newNetwork?: string;
   readonly state: 'served' | 'unserved' | 'ignored';
   readonly reason?: string;
   readonly host?: string;

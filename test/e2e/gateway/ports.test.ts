@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { GO_LIMIT_MS } from '../../harness/go.ts';
+import { missingScript } from '../../harness/terminal.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { skipFor } from '../../skips.ts';
 import { ALL_FRAMES, arp, broadcast, EVERYTHING, HARMLESS, NOT_HTTP } from './frames.ts';
@@ -190,12 +191,18 @@ describe('the gateway', skipFor(whyNoHypervisor()), () => {
     await hypervisor.untilPort('vnet5', { state: 'served' });
   });
 
-  test('a NIC that moves loses its requests, and is the later one of two with its MAC address', async () => {
+  test('a NIC that moves loses its requests, is held, and is then the later one of two with its MAC address', async () => {
     await hypervisor.untilPort('vnet2', { state: 'served' });
     await run('poll twin');
     await untilWaiting(1);
     await run('ip link set vnet2 master br0');
     expect(await polled('twin')).toBe('ended');
+    const move = (flags: string) => outputOf(`metad-gateway move ${flags}`);
+    expect(await move('vnet2')).toMatch(/needs --network.*exit code 2/s);
+    expect(await move('vnet99 --network lan')).toMatch(/has no tap "vnet99".*exit code 1/s);
+    expect(await move('vnet2 --network green')).toMatch(/was not moved.* belongs to lan\nexit code 1/);
+    await hypervisor.untilPort('vnet2', { state: 'unserved', newNetwork: 'lan' });
+    expect(await move('vnet2 --network lan')).toContain('not served: vnet5 had');
     const refused = { state: 'unserved', reason: 'vnet5 had this MAC address in lan first' } as const;
     await hypervisor.untilPort('vnet2', refused);
     expect(await passing('twin', 'outsider')).toEqual(HARMLESS);
@@ -204,10 +211,26 @@ describe('the gateway', skipFor(whyNoHypervisor()), () => {
     await hypervisor.stopService('run');
     await hypervisor.startService('run');
     expect(await hypervisor.ports()).toContainEqual(expect.objectContaining({ tap: 'vnet2', ...refused }));
-    await run('ip link set vnet2 master br1');
+    await run('ip link set vnet2 master br1; metad-gateway move vnet2 --network blue');
     await hypervisor.untilPort('vnet2', { state: 'served' });
     expect(await run('echo $(ask web) $(ask twin)')).toBe('web twin\n');
   });
+
+  test(
+    'setup warns of running VMs that a new file would cut off, and asks on a terminal',
+    skipFor(missingScript),
+    async () => {
+      await run(`sed 's/"br1"/"br2"/' ${FILE} > /run/moved.yaml`);
+      // Without systemd, setup fails at its last step.
+      const setup = 'metad-gateway setup /run/moved.yaml';
+      expect(await outputOf(setup)).toMatch(
+        /VM "twin" gets no metadata from its network blue.*not run systemd/s,
+      );
+      const answer = (text: string) => outputOf(`script -qec '${setup}' /dev/null <<< ${text}`);
+      expect(await answer('n')).toMatch(/anyway\? .*nothing has changed/s);
+      expect(await answer('y')).toMatch(/anyway\? .*not run systemd/s);
+    },
+  );
 
   test('an attachment outlives a crash of the gateway, but not its device', async () => {
     await run(

@@ -1,0 +1,81 @@
+package discovery
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io/fs"
+	"maps"
+	"path/filepath"
+
+	"metad/integrations/gateway/background"
+	"metad/integrations/gateway/topology"
+)
+
+// This file pins each tap to its first network for the life of the device. A pin does not refer to a bridge, so it still
+// applies after a bridge is renamed or recreated, and after the gateway's file or assignment has changed.
+
+const pinsFile = "pins.json"
+
+type pin struct {
+	Network string `json:"network"`
+	// Attachment is the ID of the tap's attachment, if any. With a new attachment, the operator gives the tap to another NIC.
+	Attachment string `json:"attachment,omitempty"`
+}
+
+// pins has the index of the tap as its key.
+type pins map[int]pin
+
+func loadPins(runFolder string) (p pins, err error) {
+	path := filepath.Join(runFolder, pinsFile)
+	text, err := background.ReadFile(path)
+	if err == nil {
+		err = json.Unmarshal(text, &p)
+	}
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("can't read %s, so each tap is pinned to the current network of its bridge: %w", path, err)
+	}
+	return p, nil
+}
+
+// existingIn returns a copy without the taps that have been deleted.
+func (p pins) existingIn(t *topology.Topology) pins {
+	kept := pins{}
+	for index, one := range p {
+		if _, exists := t.ByIndex(index); exists {
+			kept[index] = one
+		}
+	}
+	return kept
+}
+
+// enforce pins a new tap, and holds a tap that would change its network. It pins only a NIC that the hypervisor's files
+// confirm, because a new tap passes through the default VLAN of its bridge.
+func (p pins) enforce(nic *NIC, place Place, attachment string) {
+	if attachment != "" && attachment != p[nic.Index].Attachment {
+		delete(p, nic.Index)
+	}
+	if first := cmp.Or(nic.Network, place.FirstNetwork); p[nic.Index].Network == "" && first != "" && nic.State == Served {
+		p[nic.Index] = pin{first, attachment}
+	}
+	nic.PinnedNetwork = p[nic.Index].Network
+	switch {
+	case place.NewNetwork != "" && (nic.Network == "" || nic.State != Served):
+		nic.hold(place.NewNetwork, place.Problem)
+	case nic.State == Served && nic.Network != "" && nic.Network != nic.PinnedNetwork:
+		nic.hold(nic.Network, fmt.Sprintf("it was plugged into the network %s, but its bridge or VLAN now belongs to %s", nic.PinnedNetwork, nic.Network))
+	}
+}
+
+// hold prints placeholders in its advice, because the command could move the VM to another tenant.
+func (n *NIC) hold(newNetwork, cause string) {
+	n.Network, n.Segment, n.NewNetwork = "", "", newNetwork
+	n.MarkUnserved("%s; only if its VM belongs there, stop and start the VM, or run `metad-gateway move TAP --network NETWORK`", cause)
+}
+
+// Repin pins a tap to another network. It takes effect at the next Find, and must not be called before the first.
+func (d *Discovery) Repin(index int, network string) {
+	d.pins = maps.Clone(d.pins)
+	d.pins[index] = pin{network, d.pins[index].Attachment}
+}

@@ -1,0 +1,70 @@
+package discovery
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"metad/integrations/gateway/config"
+	"metad/integrations/gateway/topology"
+)
+
+const heldInLAN = "web unserved: it was plugged into the network lan, but its bridge or VLAN now belongs to blue"
+
+func withPinnedTap(t *testing.T) *machine {
+	m := newMachine(t)
+	m.domain("web", os.Getpid(), bridged(mac, "vnet0"))
+	m.expect(taps(tap(10, "vnet0", lan)), "web "+mac+"@lan")
+	return m
+}
+
+func TestATapKeepsItsNetworkOnAnyBridge(t *testing.T) {
+	m := withPinnedTap(t)
+	m.expect(taps(tap(10, "vnet0", foreign)), "web ignored")
+	m.restart()
+	m.expect(taps(tap(10, "vnet0", blue)), heldInLAN)
+	m.expect(taps(tap(10, "vnet0", lan)), "web "+mac+"@lan")
+	m.expect(taps(tap(11, "vnet0", blue)), "web "+mac+"@blue")
+}
+
+func TestANewFileMovesATapOnlyAfterRepin(t *testing.T) {
+	m, vnet0 := withPinnedTap(t), taps(tap(10, "vnet0", lan))
+	m.discovery = New([]config.Network{{Name: "blue", Bridge: "br0"}}, m.folders)
+	m.expect(vnet0, heldInLAN)
+	m.discovery.Repin(10, "blue")
+	m.expect(vnet0, "web "+mac+"@blue")
+	m.restart()
+	m.expect(vnet0, "web unserved: it was plugged into the network blue")
+}
+
+func TestATapThatWasHeldBeforeAnUpgradeIsPinnedToItsFirstNetwork(t *testing.T) {
+	m := newMachine(t)
+	m.domain("web", os.Getpid(), bridged(mac, "vnet0"))
+	m.discovery.Places = map[int]Place{10: {Problem: "handover", FirstNetwork: "lan", NewNetwork: "red"}}
+	m.expect(taps(tap(10, "vnet0", foreign)), "web unserved: handover; only if")
+	m.discovery.Places = nil
+	m.expect(taps(tap(10, "vnet0", blue)), heldInLAN)
+}
+
+func TestANewAttachmentReplacesThePin(t *testing.T) {
+	m, attachment := newMachine(t), Attachment{Tap: "fc0", MAC: mac, VM: "web"}
+	m.attach(10, attachment)
+	m.expect(taps(tap(10, "fc0", lan)), "web "+mac+"@lan")
+	m.expect(taps(tap(10, "fc0", blue)), heldInLAN)
+	m.attach(10, attachment)
+	m.expect(taps(tap(10, "fc0", blue)), "web "+mac+"@blue")
+}
+
+func TestADamagedFileOfPinsIsReportedAndReplaced(t *testing.T) {
+	m := withPinnedTap(t)
+	m.write(filepath.Join(m.folders.Run, pinsFile), "{")
+	m.restart()
+	if err := m.discovery.Save(topology.New(nil)); !strings.Contains(fmt.Sprint(err), pinsFile) {
+		t.Errorf("got %v", err)
+	}
+	m.expect(taps(tap(10, "vnet0", lan)), "web "+mac+"@lan")
+	m.restart()
+	m.expect(taps(tap(10, "vnet0", blue)), heldInLAN)
+}
