@@ -113,6 +113,9 @@ export const ASSIGNMENTS_LEVEL = 8;
 /** The precondition `equals` fails for a hidden value, such as that of `/a` while `/a/b` exists. */
 export const VISIBLE_EQUALS_LEVEL = 9;
 
+/** `enrollHost` has no effect on a VM whose MAC address is registered for another tenant: see tenant-boundary.ts. */
+export const TENANT_BOUNDARY_LEVEL = 9;
+
 /**
  * The highest level that this release knows. Raise it for a new feature, unless no release has this level yet. A new
  * command also needs a row in command-table.ts. Tests replace this value.

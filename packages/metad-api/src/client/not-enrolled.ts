@@ -49,6 +49,10 @@ const WORDS = {
     'a host has its UUID',
     `if the VM is a clone, give it a new UUID. Otherwise ${seeHost(host)}. ${NO_BLIND_BIND}`,
   ],
+  otherTenant: ({ nic, host }) => [
+    `its MAC address is registered as ${nic} for the host ${host}, which belongs to another tenant`,
+    "if it is that host's VM, move it back to its tenant's network. Otherwise give it another MAC address, or see docs/operations/enrollment.md#the-tenant-boundary",
+  ],
   noUuid: () => [
     'the gateway names no UUID for the VM',
     'give it one, upgrade a gateway of 0.6.0, or use metadctl host add with --profile',

@@ -1,8 +1,11 @@
 import type { StateView, Version } from '@metad/kv-store';
 import {
+  crossesTenants,
   type EnrolledCounts,
   type EnrollHost,
   findEnrollmentObstacle,
+  findRegisteredForOtherTenant,
+  hostsWithUuid,
   lowerAscii,
   MAX_HOST_PROFILES,
   networkNameOf,
@@ -70,6 +73,8 @@ export function explainNotEnrolled(
     case 'uuidTaken':
     case 'vmHasHost':
       return { cause: obstacle.cause, host: obstacle.host, nic };
+    case 'otherTenant':
+      return obstacle;
     case 'noUuid':
       return { cause: 'noUuid' };
     case 'tooManyProfiles':
@@ -79,6 +84,18 @@ export function explainNotEnrolled(
     default:
       return unreachable(obstacle);
   }
+}
+
+/** For a NIC in a network without enrollment: finds a host of another tenant that may be the host of its VM. */
+export function explainOtherTenant(view: StateView, nic: string, uuid: string): EnrollmentRefusal | null {
+  const [registry, network] = [view.registry(), networkNameOf(nic)];
+  const registered = findRegisteredForOtherTenant(registry, network, [nic]);
+  if (registered) return { cause: 'otherTenant', ...registered };
+  const host = hostsWithUuid(registry, uuid).find((name) => {
+    const record = registry.host(name);
+    return record?.enrolled && crossesTenants(registry, record, record.enrolled.network, network);
+  });
+  return host === undefined ? null : { cause: 'uuidTaken', host, nic };
 }
 
 /** The command that enrolls a VM in the network of `nic`. */

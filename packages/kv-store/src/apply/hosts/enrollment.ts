@@ -1,7 +1,9 @@
+import { TENANT_BOUNDARY_LEVEL } from '../../commands/feature-level.ts';
 import { defaultGrantWithRule } from '../../commands/host-model.ts';
 import { MAX_HOST_PROFILES } from '../../commands/profile.ts';
 import { type EnrollHost, type HostRecord, networkNameOf, type PutHost } from '../../commands/registry.ts';
 import { indexName, lowerAscii, type RegistryView } from './registry-view.ts';
+import { findRegisteredForOtherTenant } from './tenant-boundary.ts';
 
 // Enrollment creates the host of a VM that asks for boot files. The state decides it, so that the limit of a network is
 // exact, and a VM that asks several nodes at once gets one host. Nodes call the same check to explain a refusal.
@@ -30,6 +32,8 @@ export type EnrollmentObstacle =
   /** `host` has this NIC of the VM. It is empty if the NIC has only a mapping or rules. */
   | { readonly cause: 'nicTaken'; readonly nic: string; readonly host: string }
   | { readonly cause: 'uuidTaken' | 'vmHasHost'; readonly host: string }
+  /** `host` belongs to another tenant, and has a MAC address of the VM as `nic`. */
+  | { readonly cause: 'otherTenant'; readonly nic: string; readonly host: string }
   | { readonly cause: 'full'; readonly limit: number };
 
 /** The profiles that the stored text of a network names. */
@@ -52,10 +56,12 @@ function profilesFor({ enroll = [], enrollChoices = [] }: EnrollSettings, tags: 
 /** The number of enrolled hosts by network. Calls on the same state can share it, because counting reads a row for each. */
 export type EnrolledCounts = Map<string, number>;
 
+/** Only the state machine passes `featureLevel`. Before it proposes an enrollment, a node applies all checks at any level. */
 export function findEnrollmentObstacle(
   registry: RegistryView,
   vm: VmFacts,
   counts: EnrolledCounts = new Map(),
+  featureLevel = Infinity,
 ): EnrollmentObstacle | null {
   const settings = settingsOf(registry, vm.network);
   if (!settings.enroll?.length) return { cause: 'off' };
@@ -63,6 +69,9 @@ export function findEnrollmentObstacle(
     const host = registry.binding(nic)?.host ?? (registry.row('unnamed', nic) && '');
     if (host !== undefined) return { cause: 'nicTaken', nic, host };
   }
+  const foreign =
+    featureLevel >= TENANT_BOUNDARY_LEVEL && findRegisteredForOtherTenant(registry, vm.network, vm.nics);
+  if (foreign) return { cause: 'otherTenant', ...foreign };
   if (vm.uuid === '') return { cause: 'noUuid' };
   const [host] = hostsWithUuid(registry, vm.uuid);
   if (host !== undefined) return { cause: 'uuidTaken', host };

@@ -175,7 +175,7 @@ export class HostPlan {
 
   #enroll(command: EnrollHost): HostConflict | null {
     const { stored } = this.#hosts.records;
-    if (findEnrollmentObstacle(stored, command) !== null) return null;
+    if (findEnrollmentObstacle(stored, command, new Map(), this.#featureLevel) !== null) return null;
     let life = this.#hosts.newLife();
     while (stored.row('host', enrolledNameOf(life.id))) life = this.#hosts.newLife();
     const name = enrolledNameOf(life.id);

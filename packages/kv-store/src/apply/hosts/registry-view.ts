@@ -164,6 +164,12 @@ export class RegistryView {
     return this.#parsed('address', client);
   }
 
+  /** The clients that have this MAC address and a host. There is at most one in each network. */
+  clientsWithMac(mac: string): string[] {
+    const inNamedNetworks = this.names('address', { prefix: `${mac}@`, limit: Number.MAX_SAFE_INTEGER });
+    return this.row('address', mac) ? [mac, ...inNamedNetworks] : inNamedNetworks;
+  }
+
   profile(name: string): ProfileRecord | undefined {
     return this.#parsed('profile', name);
   }

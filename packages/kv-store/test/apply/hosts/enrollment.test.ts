@@ -8,7 +8,7 @@ import {
   type Operations,
   writeOf,
 } from '../../../src/commands/command.ts';
-import { ENROLLMENT_LEVEL } from '../../../src/commands/feature-level.ts';
+import { ENROLLMENT_LEVEL, TENANT_BOUNDARY_LEVEL } from '../../../src/commands/feature-level.ts';
 import type { EnrollHost, PutHost } from '../../../src/commands/registry.ts';
 import type { Version } from '../../../src/commands/version.ts';
 import { restoreBackup } from '../../../src/restore.ts';
@@ -166,4 +166,41 @@ test('a restored cluster knows its enrolled hosts', async () => {
     expect(enrolledIn(view)).toMatchObject([{ enrolled: { uuid: uuid(1) } }]);
     expect(findEnrollmentObstacle(view.registry(), vm(2))).toEqual({ cause: 'full', limit: 1 });
   });
+});
+
+function withTenants(level = TENANT_BOUNDARY_LEVEL) {
+  const opened = open();
+  applyCommands(opened.state, { type: 'setFeatureLevel', level });
+  opened.write(['red', 'blue'].map((tenant) => network({ tenant, enroll: ['base'] }, tenant)));
+  return opened;
+}
+
+test.each([
+  ['a host of another tenant', { tenant: 'blue', macs: [nic(1, 'lan')] }, 0],
+  ["a host in another tenant's network", { macs: [nic(1, 'blue')] }, 0],
+  ['a host of another tenant in the default network', { tenant: 'blue', macs: ['52:54:00:00:00:02'] }, 0],
+  ['a host of the same tenant', { tenant: 'red', macs: [nic(1, 'lan')] }, 1],
+  ['a host without a tenant', { macs: [nic(1, 'lan')] }, 1],
+])('the enrollment of a VM whose MAC address is registered for %s', (_, parts, enrolled) => {
+  const { write, hosts } = withTenants();
+  write([host(parts)]);
+  write([vm(1, { nics: [nic(1), nic(2)] })]);
+  expect(hosts()).toHaveLength(enrolled);
+});
+
+test("an enrolled host blocks another tenant's VM by its fingerprint, but not by its MAC address", () => {
+  const { write, obstacle } = withTenants();
+  const proof = 'a'.repeat(32);
+  write([vm(1, { network: 'blue', nics: [nic(1, 'blue')], proof })]);
+  write([vm(2, { network: 'blue', nics: [nic(2, 'blue')] })]);
+  expect(obstacle(vm(3, { nics: [nic(1), nic(2)] }))).toBeNull();
+  expect(obstacle(vm(3, { proof }))).toMatchObject({ cause: 'vmHasHost' });
+});
+
+test('below its feature level, only the check before a proposal applies the tenant boundary', () => {
+  const { write, hosts, obstacle } = withTenants(TENANT_BOUNDARY_LEVEL - 1);
+  write([host({ macs: [nic(1, 'blue')] })]);
+  expect(obstacle(vm(1))).toEqual({ cause: 'otherTenant', host: 'db', nic: nic(1, 'blue') });
+  write([vm(1)]);
+  expect(hosts()).toHaveLength(1);
 });

@@ -14,7 +14,7 @@ import { NOT_ENROLLED } from '../../../delivery/peer-queries/request-page.ts';
 import { REQUEST_KINDS, UNIDENTIFIED } from '../../../delivery/request-log/client-record.ts';
 import { HELD_GUEST } from '../../../delivery/request-log/reasons.ts';
 import { isRegistered } from '../../../delivery/request-log/request-log.ts';
-import { explainNotEnrolled, isOtherVm, readHolder } from '../../../hosts/enrollment.ts';
+import { explainNotEnrolled, explainOtherTenant, isOtherVm, readHolder } from '../../../hosts/enrollment.ts';
 import { readNetwork } from '../../../hosts/networks.ts';
 import { canonicalClient, clientInAnySpelling } from '../../../http/client-name.ts';
 import { badRequest, type Checked, ok, refuse } from '../../../http/problem.ts';
@@ -218,18 +218,21 @@ function requestOf(view: StateView, request: SeenRequest): GuestRequest {
   };
 }
 
-/** A VM that could be enrolled must not be added by hand: that host would lack the network's profiles and tenant. */
+/**
+ * Keeps tools from suggesting `host add`. A VM that could be enrolled would not get the network's profiles and tenant that
+ * way, and a VM of another tenant would change its tenant.
+ */
 function hintToEnroll(
   view: StateView,
   { client: nic, place, notEnrolled }: SeenRequest,
 ): Partial<GuestRequest> {
   if (!place?.uuid || notEnrolled || canonicalClient(nic) !== nic) return {};
-  if (!readNetwork(view, networkNameOf(nic))?.enroll || isRegistered(view, nic)) return {};
-  const refusal = explainNotEnrolled(view, nic, { uuid: place.uuid, nics: [nic], tags: [] }) ?? {
-    cause: 'notAsked',
-    nic,
-  };
-  return { notEnrolled: refusal, reason: describeRefusal(refusal) };
+  if (isRegistered(view, nic)) return {};
+  const refusal = readNetwork(view, networkNameOf(nic))?.enroll
+    ? (explainNotEnrolled(view, nic, { uuid: place.uuid, nics: [nic], tags: [] }) ??
+      ({ cause: 'notAsked', nic } as const))
+    : explainOtherTenant(view, nic, place.uuid);
+  return refusal ? { notEnrolled: refusal, reason: describeRefusal(refusal) } : {};
 }
 
 /** Lists, for each member, the times before which requests may be missing from its log. */
