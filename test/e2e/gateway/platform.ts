@@ -1,3 +1,4 @@
+import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import type { AssignmentChange, MetadManageClient } from '@metad/metad-api/client';
 import { expect } from 'vitest';
@@ -28,6 +29,7 @@ export class Platform {
   readonly #cluster: Cluster;
   readonly #hypervisors = new Map<GatewayName, Hypervisor>();
   readonly #folder: string;
+  #addFlags = '';
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster;
@@ -48,15 +50,32 @@ export class Platform {
     }
     await cluster.addInvited(INVITED, '', ...flags);
     await cluster.start(VOTER);
-    await waitUntil(async () => (await this.manage.cluster.status()).feature_level >= 8, 'level 8');
+    await this.untilAssignable();
+    this.#addFlags = `--managed_bridges br,tn-* --nodes ${this.urlOf(VOTER)} --ca ${ca}`;
     for (const name of GATEWAYS) {
       const own = name === 'hv1' ? ' --network lan=tn-lan' : '';
-      await this.ctl(
-        `gateway add ${name} --managed_bridges br,tn-* --nodes ${this.urlOf(VOTER)} --ca ${ca} --out ${join(this.#folder, name)}${own}`,
-      );
+      await this.ctl(`gateway add ${name} ${this.#addFlags} --out ${join(this.#folder, name)}${own}`);
       await this.#powerOn(name);
       await this.on(name).startService('run');
     }
+  }
+
+  async untilAssignable(): Promise<void> {
+    await waitUntil(async () => (await this.manage.cluster.status()).feature_level >= 8, 'level 8');
+  }
+
+  /** Installs a new file, with a network such as `red=br:20` or with none. Returns the output of `gateway add`. */
+  async replaceKey(name: GatewayName, network: string): Promise<string> {
+    const file = join(this.#folder, name);
+    rmSync(file);
+    const output = await this.ctl(
+      `gateway add ${name} ${this.#addFlags} --out ${file}${network && ` --network ${network}`}`,
+    );
+    await this.on(name).stopService('run');
+    await this.on(name).run(`cp ${file} ${FILE}.new; mv ${FILE}.new ${FILE}`);
+    await this.on(name).startService('run');
+    await this.ctl(`gateway remove ${name} --keep_newest`);
+    return output;
   }
 
   async close(): Promise<void> {

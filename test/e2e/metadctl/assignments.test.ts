@@ -1,10 +1,16 @@
+import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { newGatewayKey } from '../../../packages/metad-api/test/support/gateway-node.ts';
+import { guideVm } from '../../../packages/metad-api/test/support/test-gateway.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { metadctl, metadctlProcess } from '../../harness/metadctl.ts';
+import { METADCTL } from '../../harness/script-process.ts';
+import { missingScript } from '../../harness/terminal.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
+import { skipFor } from '../../skips.ts';
 import { TestGateway, writeManageCertificate } from '../security/test-gateway.ts';
 
 // `gateway assign` with real nodes. The tests build on each other.
@@ -101,7 +107,7 @@ test('a file and an assignment give no VLAN to two networks', async () => {
 test('gateway add warns of a dropped network, unless that is assigned', async () => {
   expect((await ctl('gateway assign own --network dmz=br2')).code).toBe(0);
   expect(await ctl(`gateway add own --managed_bridges br2 --out ${files}/c`)).toEqual(
-    ended(0, /the new file lacks old, which/),
+    ended(0, /the new file does not have old=br1v30, which/),
   );
 });
 
@@ -126,6 +132,25 @@ test('a refusal fails the wait, and health warns', async () => {
   expect(await ctl('gateway show hv1')).toEqual(ended(0, /prefers: +https:\/\/learner:9611\n/));
   await ctl('gateway assign hv1 --prefer none');
   expect((await fetchAssignment()).prefer).toEqual([]);
+});
+
+test('a terminal is asked before running VMs lose their metadata', skipFor(missingScript), async () => {
+  const onTerminal = async (line: string, answer: string) => {
+    await hv1.report(port(), { vms: [guideVm('52:54:00:00:00:14@blue', { segment: 'br1:20@99' })] });
+    const command = [process.execPath, METADCTL, ...argsOf(line)].join(' ');
+    const running = promisify(execFile)('script', ['-qc', command, '/dev/null']);
+    running.child.stdin?.write(`${answer}\n`);
+    return (await running).stdout;
+  };
+  const withdraw = 'gateway assign hv1 --withdraw blue';
+  expect(await onTerminal(withdraw, 'n')).toMatch(
+    /without metadata: "vm" on hv1.*y\/N.*nothing was changed/s,
+  );
+  expect(await onTerminal('gateway remove hv1', 'n')).toMatch(/1 NIC of running VMs.*nothing was changed/s);
+  expect(await ctl(`${withdraw} --dry-run`)).toEqual(ended(0, /"vm" on hv1.*dry run/s));
+  expect((await fetchAssignment()).networks).toHaveLength(1);
+  expect(await onTerminal(withdraw, 'y')).toMatch(/y\/N.*is stored/s);
+  expect(await onTerminal('gateway assign hv1 --network blue=br1:20', 'n')).toContain('is stored');
 });
 
 test('a restore keeps 300 gateways of 100 networks and one of 4,000, and a newer gateway waits for an admin', async () => {

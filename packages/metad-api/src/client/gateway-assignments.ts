@@ -22,6 +22,8 @@ export interface AssignmentChange {
   readonly force?: boolean | undefined;
   /** After a restore: lets the gateways replace their assignments with those of this cluster. */
   readonly accept?: boolean | undefined;
+  /** Returns the result, and changes nothing. A node of release 0.8.0 refuses this with status 400. */
+  readonly dryRun?: boolean | undefined;
 }
 
 export interface SkippedGateway {
@@ -41,6 +43,8 @@ export interface AssignmentResult {
   readonly cluster?: string;
   /** Set if a part of the change probably does not do what was meant. */
   readonly warnings?: readonly string[];
+  /** True if the change moves a segment to another tenant, or leaves running VMs without metadata. `warnings` has the details. */
+  readonly disruptive?: boolean;
 }
 
 /** `waiting`: after a restore, the gateway keeps its earlier assignment until an admin accepts this one. */
@@ -58,8 +62,14 @@ export interface AssignmentStatus {
 export const BRIDGE_NAME = /^\w[\w.+-]{0,14}$/;
 export const BRIDGE_PATTERN = /^[\w*][\w.+*-]{0,14}$/;
 export const MAX_VLAN = 4094;
+export const MAX_SEGMENTS = 8192;
 
 /** Returns `BRIDGE` or `BRIDGE:VLAN`. */
 export function segmentName({ bridge, vlan }: Omit<AssignedNetwork, 'network'>): string {
   return vlan === undefined ? bridge : `${bridge}:${vlan}`;
+}
+
+/** Returns `NETWORK=BRIDGE` or `NETWORK=BRIDGE:VLAN`. */
+export function specOf(segment: AssignedNetwork): string {
+  return `${segment.network}=${segmentName(segment)}`;
 }

@@ -34,6 +34,8 @@ export interface ManagedGateway {
   readonly created: string;
   /** ISO 8601. Null: never. */
   readonly expires: string | null;
+  /** Only in the result of `add`: the bridges and VLANs that the new key drops, or moves to another tenant. */
+  readonly warnings?: readonly string[];
 }
 
 export interface NewGateway {
@@ -76,7 +78,7 @@ export type GatewayState = (typeof GATEWAY_STATES)[number];
  * - `warnings`: it reports a fault of its hypervisor or its file, such as a missing bridge.
  * - `restore`: it keeps its assignment from before a restore, until an admin accepts that of this cluster.
  * - `assignment`: its file forbids a part of its assignment.
- * - `unserved`: a VM on its hypervisor has the MAC address of a host, but no NIC of that host is served.
+ * - `unserved`: a running VM on its hypervisor is held, has lost its network, or can't be served.
  */
 export const GATEWAY_PROBLEMS = [
   'silent',

@@ -2,6 +2,7 @@
 // refusals and repairs. This file recovers those from the texts of such releases. No other code may parse a message. Don't
 // adapt the patterns when a message is reworded: every node with the new wording sends the code.
 
+import type { AssignedNetwork } from './gateway-assignments.ts';
 import type { MetadError } from './metad-error.ts';
 import type { ProblemDetails, Remedy } from './problem-details.ts';
 
@@ -62,4 +63,13 @@ export function adviceInText(reason: string) {
 /** The `cause` of a repair that release 0.7.0 or older has recorded. */
 export function repairCauseInText(reason: string): 'deletedFile' | undefined {
   return reason.endsWith('was deleted or replaced while the node ran') ? 'deletedFile' : undefined;
+}
+
+/** The member `lost` of a gateway's report, from the sentences that a gateway of release 0.8.0 sends after a restore. */
+export function lostNetworksInText(waiting: readonly string[]): AssignedNetwork[] {
+  return waiting.flatMap((sentence) => {
+    const [, network, bridge, vlan] =
+      /^the cluster lacks (\S+) on ([^\s:]+)(?::(\d+))?$/.exec(sentence) ?? [];
+    return network && bridge ? { network, bridge, vlan: vlan ? Number(vlan) : undefined } : [];
+  });
 }

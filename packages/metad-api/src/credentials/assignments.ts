@@ -48,6 +48,18 @@ export function segmentId({ bridge, vlan }: Omit<AssignedNetwork, 'network'>): s
   return (vlan === undefined ? bridge : `${bridge}v${vlan}`).replace(/(?<=.)(v1)+$/, '');
 }
 
+/** Returns advice if two names have the same `segmentId`, but may be meant as unrelated bridges. */
+export function explainAlias(one: AssignedNetwork, other: AssignedNetwork): string | null {
+  if (one.bridge === other.bridge) return null;
+  const { bridge } = one.bridge.length > other.bridge.length ? one : other;
+  return `${bridge} is treated as ${withVlanTag(bridge)}, because Proxmox gives that name to the bridge of this VLAN, and VLAN 1 is the untagged one. If ${bridge} is an unrelated bridge, give it a name that does not end in "v" and a number. Otherwise use one spelling for both`;
+}
+
+/** Turns Proxmox's name for the bridge of a VLAN, such as `vmbr1v20`, into `vmbr1:20`. Other names stay as they are. */
+export function withVlanTag(bridge: string): string {
+  return bridge.replace(/(?<=.)v([1-9]\d{0,3})$/, ':$1');
+}
+
 export function revisionIn(view: SettingsReader): number {
   return Number(view.setting(REVISION) ?? 0);
 }

@@ -67,7 +67,7 @@ const PROBLEMS: Readonly<
   restore: {
     label: 'waits after a restore',
     remedy: (name) =>
-      `see the differences in metadctl gateway show ${name}, and repeat the lost changes, with --force where a VLAN has changed its network. To drop them instead, run metadctl gateway assign ${name} --accept`,
+      `see the differences in metadctl gateway show ${name}, and repeat the lost changes, with --force where a VLAN has changed its network. To see what dropping them would do, run metadctl gateway assign ${name} --accept --dry-run`,
   },
   assignment: {
     label: 'refused assignment',
@@ -75,9 +75,9 @@ const PROBLEMS: Readonly<
       `take that part back with metadctl gateway assign ${name} --withdraw NETWORK or --prefer none, or install a file that allows it`,
   },
   unserved: {
-    label: 'unserved hosts',
+    label: 'unserved VMs',
     remedy: (name) =>
-      `see the reasons in metadctl gateway show ${name}. If it lacks their network, run metadctl gateway assign ${name} --network NETWORK=BRIDGE, or install a file that has it. If they need no metadata, stop the VMs or remove the hosts`,
+      `see the reasons in metadctl gateway show ${name}. If the gateway does not have their network, run metadctl gateway assign ${name} --network NETWORK=BRIDGE, or install a file that has it. If they need no metadata, see docs/operations/gateways.md#unserved-vms`,
   },
 };
 

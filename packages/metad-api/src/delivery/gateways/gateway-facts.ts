@@ -40,7 +40,12 @@ export function detailsOf(senders: readonly Sender[], view: StateView, vms: VmLo
     ...servedNics(served, view, vms, counts).map((nic) =>
       accepted.has(digest) ? nic : { ...nic, reason: "the gateway's key is revoked or has expired" },
     ),
-    ...body.unserved.map(({ name: vm, ...nic }) => ({ ...nic, vm, uuid: '', host: null })),
+    ...body.unserved.map(({ name: vm, segment: _, pinnedNetwork: _pinned, newNetwork: _new, ...nic }) => ({
+      ...nic,
+      vm,
+      uuid: '',
+      host: null,
+    })),
   ]);
   return {
     nics: nics.sort((a, b) => Number(b.state === 'unserved') - Number(a.state === 'unserved')),

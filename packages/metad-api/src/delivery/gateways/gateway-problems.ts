@@ -3,6 +3,8 @@ import {
   type GatewayProblem,
   type GatewayProblemKind,
 } from '../../client/managed-gateways.ts';
+import { quote } from '../../render/quote.ts';
+import type { GatewayReport } from './gateway-report.ts';
 import { type HeardGateways, type Sender, SILENCE_MS } from './heard-gateways.ts';
 
 // Finds the problems of a gateway, the metadata proxy on a hypervisor. The metrics, health and the console all show
@@ -54,7 +56,7 @@ export function silenceOf(last: Sender | undefined): GatewayProblem {
 export function problemsOf(
   heard: readonly Sender[],
   gateways: HeardGateways,
-  { duplicates, unserved }: Record<'duplicates' | 'unserved', readonly string[]>,
+  { duplicates, unserved, moves }: Record<'duplicates' | 'unserved' | 'moves', readonly string[]>,
 ): GatewayProblem[] {
   const bodies = heard.flatMap(
     ({ report, confirmedAt }) => (gateways.isRecent(confirmedAt) && report?.body) || [],
@@ -79,15 +81,21 @@ export function problemsOf(
       'runs on several hypervisors, at',
       heard.filter((one) => heard.some((other) => runConcurrently(one, other))).map(({ address }) => address),
     ),
-    restore: formatList(
-      'keeps its assignment from before a restore:',
-      bodies.flatMap(({ assignment }) => assignment?.waiting ?? []),
-    ),
+    restore:
+      formatList(
+        'keeps its assignment from before a restore:',
+        bodies.flatMap(({ assignment }) => assignment?.waiting ?? []),
+      ) + formatList('; accepting the restored assignment would move', moves),
     assignment: formatList(
       'refuses a part of its assignment:',
       bodies.flatMap(({ assignment }) => assignment?.refused ?? []),
     ),
-    unserved: formatList('does not serve running VMs with the MAC addresses of the hosts', unserved),
+    unserved: [
+      formatList('does not serve the running VMs', bodies.flatMap(unservedVmsOf)),
+      formatList('does not serve running VMs with the MAC addresses of the hosts', unserved),
+    ]
+      .filter(Boolean)
+      .join('; it '),
     warnings: formatList(
       'warns:',
       bodies.flatMap(({ warnings }) => warnings),
@@ -96,6 +104,21 @@ export function problemsOf(
   return GATEWAY_PROBLEMS.flatMap((kind): GatewayProblem | [] => {
     const message = messages[kind];
     return message ? { kind, message } : [];
+  });
+}
+
+/**
+ * Lists the running VMs that should get metadata and do not, with or without a host. A NIC outside the gateway's networks,
+ * such as one with SR-IOV, is not a problem if another NIC of its VM is served.
+ */
+function unservedVmsOf({ vms, unserved }: GatewayReport['body']): string[] {
+  const served = new Set(unserved.length > 0 ? vms.map(({ name }) => name) : []);
+  return unserved.flatMap(({ name, mac, state, network, pinnedNetwork, newNetwork }) => {
+    const isProblem = served.has(name)
+      ? state === 'unserved' && (network || newNetwork)
+      : state === 'unserved' || pinnedNetwork;
+    // A tap without a name and a MAC address may not belong to a VM.
+    return isProblem && (name || mac) ? quote(name || mac) : [];
   });
 }
 

@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { DRIVE_STATES } from '../../client/delivery-vms.ts';
+import { MAX_SEGMENTS } from '../../client/gateway-assignments.ts';
 import type { GatewayAccess } from '../../credentials/gateway-access.ts';
 import { MAX_FACTS, readNic } from '../../hosts/gateways.ts';
 import { MAX_VM_NAME_BYTES, PROOF, UUID } from '../../http/gateway-protocol.ts';
@@ -63,7 +64,14 @@ const UNSERVED_NIC = z.object({
   name: TEXT,
   state: z.enum(['unserved', 'ignored']),
   reason: REASON,
+  /** The tap's bridge and VLAN. Like the following members, it is absent up to release 0.8.0. */
+  segment: TEXT.optional(),
+  /** The only network in which the tap may be served. Absent if it has never been in a network. */
+  pinnedNetwork: TEXT.optional(),
+  /** Present if the tap is held: the network that its segment has now. */
+  newNetwork: TEXT.optional(),
 });
+export type UnservedNic = Readonly<z.output<typeof UNSERVED_NIC>>;
 
 const REPORT = z
   .object({
@@ -90,6 +98,11 @@ const REPORT = z
         revision: z.int().min(0),
         /** How the assignment of a restored cluster differs. */
         waiting: listOf(REASON, MAX_WARNINGS).optional(),
+        /** The part of its assignment that a restored cluster does not have. */
+        lost: listOf(
+          z.object({ network: TEXT, bridge: TEXT.default(''), vlan: z.int().optional() }),
+          MAX_SEGMENTS,
+        ).optional(),
         refused: listOf(REASON, MAX_WARNINGS).optional(),
       })
       .optional(),
@@ -123,7 +136,15 @@ export function readReport(text: string, digest: string, key: GatewayAccess): Ch
     if (client.type === 'ok') served.set(client.value, vm);
     else {
       const reason = client.problem.message;
-      body.unserved.push({ tap: '', mac, network, name: vm.name, state: 'unserved', reason });
+      body.unserved.push({
+        tap: '',
+        mac,
+        network,
+        name: vm.name,
+        state: 'unserved',
+        reason,
+        segment: vm.segment,
+      });
       if (!body.warnings.includes(FORBIDDEN_NICS))
         body.warnings = [FORBIDDEN_NICS, ...body.warnings].slice(0, MAX_WARNINGS);
     }
@@ -150,6 +171,7 @@ export function shortened({ digest, body }: GatewayReport): GatewayReport {
   const assignment = body.assignment && {
     ...body.assignment,
     waiting: body.assignment.waiting?.slice(0, 1),
+    lost: body.assignment.lost?.slice(0, 1),
     refused: body.assignment.refused?.slice(0, 1),
   };
   return { digest, body: { ...rest, assignment }, served: new Map(), size: 0 };

@@ -8,7 +8,7 @@ import type {
   GatewayStatus,
   GatewayStatusList,
 } from '../../client/managed-gateways.ts';
-import { type Assignee, revisionIn, UNASSIGNED } from '../../credentials/assignments.ts';
+import { type Assignee, revisionIn, segmentId, UNASSIGNED } from '../../credentials/assignments.ts';
 import {
   type GatewayNotes,
   gatewayKeysIn,
@@ -24,6 +24,7 @@ import { detailsOf, factsOf } from './gateway-facts.ts';
 import { findDuplicates, problemsOf, silenceOf } from './gateway-problems.ts';
 import type { GatewayQueries, QueryParts } from './gateway-queries.ts';
 import type { Sender } from './heard-gateways.ts';
+import { describeMoves, lostInRestore } from './segment-moves.ts';
 import { UnservedHosts } from './unserved-hosts.ts';
 
 /** An admin has this long to shut a hypervisor down after marking it as off. A later contact ends the mark. */
@@ -233,11 +234,25 @@ export class GatewayWatch {
           : problemsOf(senders, heardGateways, {
               duplicates: duplicates.get(name) ?? [],
               unserved: this.#unserved.at(senders),
+              moves: this.#movesOf(view, known),
             });
       const status = { name, state, problems, removed, markedOff, ...factsOf(senders, clock.now()) };
       const assignment = removed ? null : this.#assignmentOf(status, assignees.get(name));
       return { ...status, ...(assignment && { assignment }) };
     });
+  }
+
+  /** The segments that would pass to another tenant if an admin accepted the restored assignment. */
+  #movesOf(view: StateView, { senders }: KnownGateway): string[] {
+    const { gateways, heardGateways } = this.#parts;
+    const { segments } = gateways.assignments(view);
+    const lost = senders.flatMap(({ report, confirmedAt }) =>
+      report && heardGateways.isRecent(confirmedAt) ? lostInRestore(report) : [],
+    );
+    const restored = lost
+      .flatMap((one) => segments.get(segmentId(one)) ?? [])
+      .filter(({ holders }) => holders);
+    return describeMoves(view, lost, restored);
   }
 
   /** Whether the gateway has started again, or runs although the time for its shutdown is over. */

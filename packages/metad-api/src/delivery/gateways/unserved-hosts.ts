@@ -1,12 +1,9 @@
 import type { StateView } from '@metad/kv-store';
-import { networkNameOf } from '@metad/kv-store/internal';
-import { addressOf } from '../../http/client-name.ts';
+import { inNetwork } from '../../http/client-name.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../steps.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
+import type { GatewayReport, UnservedNic } from './gateway-report.ts';
 import type { HeardGateways, Sender } from './heard-gateways.ts';
-
-/** Tenants may use the same MAC address. It is looked up in this many networks. */
-const MAX_NETWORKS = 16;
 
 interface Owner {
   readonly name: string;
@@ -21,24 +18,34 @@ export class UnservedHosts {
   readonly #feed: ChangeFeed;
   readonly #gateways: HeardGateways;
   readonly #owners = new WeakMap<Sender, readonly Owner[]>();
+  /** The report for which `#owners` is up to date. */
+  #lookedUp = new WeakMap<Sender, GatewayReport | null>();
 
   constructor(feed: ChangeFeed, gateways: HeardGateways) {
     this.#feed = feed;
     this.#gateways = gateways;
+    feed.listen((changes) => {
+      if (changes.some(({ type }) => type === 'owner' || type === 'reset')) this.#lookedUp = new WeakMap();
+    });
   }
 
-  /** Looks up the hosts of all NICs that are not served. */
+  /** Looks up the hosts of the unserved NICs of each gateway, unless neither its report nor any host has changed. */
   *update(): Steps<void> {
     const meter = new StepMeter();
     for (const sender of [...this.#gateways.senders.values()].flat()) {
+      const [{ report }, lookedUp] = [sender, this.#lookedUp];
+      if (lookedUp.get(sender) === report) continue;
       const owners: Owner[] = [];
-      for (const { mac, network } of sender.report?.body.unserved ?? []) {
+      for (const nic of report?.body.unserved ?? []) {
         if (!this.#feed.isLive) return;
-        const found = this.#feed.read((view) => ownersOf(view, mac, network));
+        const found = this.#feed.read((view) => ownersOf(view, nic));
         owners.push(...found);
         if (meter.shouldYieldAfter((1 + 2 * found.length) * QUERY_COST)) yield;
       }
       this.#owners.set(sender, owners);
+      // If a host has changed meanwhile, the next update repeats the lookup.
+      if (lookedUp === this.#lookedUp) lookedUp.set(sender, report);
+      else this.#lookedUp.delete(sender);
     }
   }
 
@@ -51,12 +58,10 @@ export class UnservedHosts {
   }
 }
 
-/** `network` is empty if the gateway does not know it. */
-function ownersOf(view: StateView, mac: string, network: string): Owner[] {
-  const registry = view.registry();
-  return registry
-    .names('address', { prefix: mac, limit: MAX_NETWORKS })
-    .filter((client) => addressOf(client) === mac && (network === '' || networkNameOf(client) === network))
+/** If the gateway does not know the NIC's network, a host in any network may be that of its VM. */
+function ownersOf(view: StateView, { mac, network, pinnedNetwork }: UnservedNic): Owner[] {
+  const [registry, known] = [view.registry(), network || pinnedNetwork];
+  return (known ? [inNetwork(mac, known)] : registry.clientsWithMac(mac))
     .flatMap((client) => registry.binding(client)?.host ?? [])
     .map((name) => ({ name, addresses: registry.host(name)?.addresses ?? [] }));
 }

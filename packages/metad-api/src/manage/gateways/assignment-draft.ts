@@ -1,11 +1,14 @@
 import {
   type AssignedNetwork,
   type AssignmentChange,
+  MAX_SEGMENTS,
   segmentName,
+  specOf,
 } from '../../client/gateway-assignments.ts';
 import {
   type Assignee,
   type Assignments,
+  explainAlias,
   maskOf,
   type Segment,
   segmentId,
@@ -13,7 +16,6 @@ import {
 } from '../../credentials/assignments.ts';
 import { formatList } from '../../delivery/gateways/gateway-problems.ts';
 
-export const MAX_SEGMENTS = 8192;
 const MAX_REMOVED_GATEWAYS = 4000;
 
 /** The next revision of the assignments, while a request changes it. A returned text is a conflict, and spoils the draft. */
@@ -78,16 +80,17 @@ export class AssignmentDraft {
     const isHandover = segment.network !== wanted.network;
     // Without a handover, the segment may still get another spelling, which all its gateways must share.
     if (isHandover || segmentName(segment) !== segmentName(wanted)) {
-      const old = `${segment.network}=${segmentName(segment)}`;
+      const old = specOf(segment);
+      const alias = explainAlias(segment, wanted);
       const start = `${segmentName(wanted)} is not free for ${wanted.network}:`;
       if (segment.holders && !force)
-        return `${this.#list(`${start} ${old} is assigned to`, segment.holders)}; withdraw that first, or use force`;
+        return `${this.#list(`${start} ${old} is assigned to`, segment.holders)}; ${alias ?? 'withdraw that first, or use force'}`;
       const advice =
         segment.withdrawn === this.revision
           ? 'withdraw it in a request of its own and wait, or use force'
           : 'wait for that, or use force if a gateway is down, is not installed, or waits after a restore';
       if (segment.leavers && isHandover && !force)
-        return `${this.#list(`${start} the withdrawal of ${old} is not confirmed by`, segment.leavers)}; ${advice}`;
+        return `${this.#list(`${start} the withdrawal of ${old} is not confirmed by`, segment.leavers)}; ${alias ?? advice}`;
       const handover = isHandover ? this.revision : segment.handover;
       segment = { ...this.#without(segment, segment.holders), ...wanted, vlan: wanted.vlan, handover };
       this.#changed |= this.#targets;

@@ -5,12 +5,15 @@ import {
   type AssignmentResult,
   type SkippedGateway,
   segmentName,
+  specOf,
 } from '../../client/gateway-assignments.ts';
 import {
   type Assignments,
+  explainAlias,
   segmentId,
   storedAssignments,
   unchangedAssignments,
+  withVlanTag,
 } from '../../credentials/assignments.ts';
 import type { GatewayAccess } from '../../credentials/gateway-access.ts';
 import { formatList } from '../../delivery/gateways/gateway-problems.ts';
@@ -18,6 +21,7 @@ import type { GatewayWatch } from '../../delivery/gateways/gateway-watch.ts';
 import { badRequest, type Checked, ok, type Problem, refuse } from '../../http/problem.ts';
 import type { ManageParts } from '../base/common.ts';
 import { AssignmentDraft } from './assignment-draft.ts';
+import { disruptionsOfAssignment } from './disruptions.ts';
 import { findTakenByFile } from './own-segments.ts';
 
 export function noGateway(name: string): Problem {
@@ -35,8 +39,9 @@ export interface AssignmentPlan {
 export function planAssignment(
   view: StateView,
   change: AssignmentChange,
-  { gateways, gatewayWatch, replica }: ManageParts,
+  parts: ManageParts,
 ): Checked<AssignmentPlan> {
+  const { gateways, gatewayWatch, replica } = parts;
   const before = gateways.assignments(view);
   const oldestFirst = gateways.keys(view).sort((a, b) => a.createdAt - b.createdAt);
   const newestKeys = new Map(oldestFirst.map((key) => [key.name, key]));
@@ -66,8 +71,12 @@ export function planAssignment(
   if (conflict !== null) return refuse({ reason: 'conflict', message: conflict });
 
   const hasChanged = draft.finish();
-  const warnings = warningsOf(change, before, targets, newestKeys);
-  const { revision } = hasChanged ? draft : before;
+  const applied = { ...change, gateways: targets, add };
+  const disruptions = hasChanged
+    ? disruptionsOfAssignment(view, draft, applied, [...newestKeys.values()], parts)
+    : [];
+  const warnings = [...disruptions, ...warningsOf(change, before, targets, newestKeys)];
+  const { revision } = hasChanged && !change.dryRun ? draft : before;
   const cluster = replica.status().trusted?.cluster;
   return ok({
     precondition: unchangedAssignments(before),
@@ -78,14 +87,17 @@ export function planAssignment(
       revision,
       ...(cluster && { cluster }),
       ...(warnings.length > 0 && { warnings }),
+      ...(disruptions.length > 0 && { disruptive: true }),
     },
   });
 }
 
 function findClash(added: readonly AssignedNetwork[]): Problem | null {
   for (const same of Map.groupBy(added, segmentId).values()) {
-    const [one, other] = new Set(same.map((item) => `${item.network}=${segmentName(item)}`));
-    if (other) return badRequest(`add: ${one} and ${other} are on the same bridge and VLAN`);
+    const [one, other] = new Map(same.map((item) => [specOf(item), item])).values();
+    if (!one || !other) continue;
+    const clash = `add: ${specOf(one)} and ${specOf(other)} are on the same bridge and VLAN`;
+    return badRequest([clash, explainAlias(one, other)].filter(Boolean).join('; '));
   }
   return null;
 }
@@ -105,13 +117,20 @@ function chooseTargets(
     const patterns = managedBridges.join();
     const foreign = foreignByPatterns.get(patterns) ?? bridges.find((bridge) => !manages(bridge)) ?? '';
     foreignByPatterns.set(patterns, foreign);
-    if (foreign)
-      skipped.push({ name, reason: `the managed_bridges of its newest key don't include ${foreign}` });
+    if (foreign) skipped.push({ name, reason: explainUnmanaged(foreign, manages) });
     else if (accept && watch.confirmationOf(name) === null)
       skipped.push({ name, reason: 'it has reported no assignment to this cluster' });
     else targets.push(name);
   }
   return { targets, skipped };
+}
+
+function explainUnmanaged(bridge: string, manages: GatewayAccess['manages']): string {
+  const tagged = withVlanTag(bridge);
+  const advice = manages(tagged.replace(/:.*/, ''))
+    ? `; if that is Proxmox's bridge for a VLAN, specify it as ${tagged}`
+    : '';
+  return `the managed_bridges of its newest key don't include ${bridge}${advice}`;
 }
 
 function isAmong(remove: NonNullable<AssignmentChange['remove']>): (one: AssignedNetwork) => boolean {

@@ -5,13 +5,13 @@ import {
   type AssignmentResult,
   BRIDGE_NAME,
   BRIDGE_PATTERN,
+  MAX_SEGMENTS,
   MAX_VLAN,
 } from '../../client/gateway-assignments.ts';
 import { MAX_GATEWAY_KEYS } from '../../credentials/gateway-keys.ts';
 import { EXPECTED_NETWORK, NETWORK_NAME } from '../../http/client-name.ts';
 import { EXPECTED_GATEWAY, GATEWAY_NAME } from '../../http/gateway-protocol.ts';
 import type { ShapeOf } from '../../routing/schemas.ts';
-import { MAX_SEGMENTS } from './assignment-draft.ts';
 
 const MAX_PATTERNS = 16;
 const MAX_PREFERRED = 16;
@@ -67,6 +67,7 @@ export const ASSIGNMENT_CHANGE = z.strictObject({
     .describe('Replaces the manage ports that they use first'),
   force: FLAG.describe('Takes the added bridges and VLANs from their old networks, on all gateways'),
   accept: FLAG.describe('After a restore: they replace their assignments with those of this cluster'),
+  dryRun: FLAG.describe('Returns the result with its warnings, and changes nothing'),
 } satisfies ShapeOf<AssignmentChange>);
 
 export const ASSIGNMENT_RESULT = z.object({
@@ -77,4 +78,7 @@ export const ASSIGNMENT_RESULT = z.object({
   revision: z.int(),
   cluster: z.string().optional().describe('The id of the cluster. A restore changes it'),
   warnings: z.array(z.string()).optional(),
+  disruptive: FLAG.describe(
+    'It moves a bridge or VLAN to another tenant, or leaves running VMs without metadata',
+  ),
 } satisfies ShapeOf<AssignmentResult>);

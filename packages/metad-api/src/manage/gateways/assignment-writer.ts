@@ -47,6 +47,7 @@ export class AssignmentWriter {
       const plan = feed.read((view) => planAssignment(view, change, this.#parts));
       if (plan.type === 'problem') return plan.problem;
       const { settings, precondition, result } = plan.value;
+      if (change.dryRun) return documentAnswer(documentOf(result), c.get('form'), { version: feed.version });
       const write = {
         operations: [{ type: 'setSettings', settings }],
         preconditions: [precondition],

@@ -1,5 +1,5 @@
 import { type AssignedNetwork, segmentName } from '../../client/gateway-assignments.ts';
-import { type Assignments, segmentId } from '../../credentials/assignments.ts';
+import { type Assignments, explainAlias, segmentId } from '../../credentials/assignments.ts';
 import type { GatewayKey } from '../../credentials/gateway-keys.ts';
 import type { Problem } from '../../http/problem.ts';
 
@@ -11,7 +11,7 @@ export function findTakenByFile(
   keys: Iterable<GatewayKey>,
   assignments: Assignments,
 ): Problem | null {
-  const fresh = added.filter((one) => networkOn(one, assignments) !== one.network);
+  const fresh = added.filter((one) => assignedOn(one, assignments)?.network !== one.network);
   const byId = new Map(fresh.map((one) => [segmentId(one), one]));
   for (const { name, segments = [] } of keys)
     for (const own of segments) {
@@ -19,7 +19,7 @@ export function findTakenByFile(
       if (wanted === undefined || wanted.network === own.network) continue;
       return notFree(
         wanted,
-        `the file of ${name} has ${own.network} there; give it a new file without that, or use force`,
+        `the file of ${name} has ${own.network} there; ${explainAlias(own, wanted) ?? 'give it a new file without that, or use force'}`,
       );
     }
   return null;
@@ -33,16 +33,19 @@ export function findTakenByAssignment(
 ): Problem | null {
   const kept = new Set(stored.flatMap((key) => (key.name === name ? key.networks : [])));
   for (const own of segments) {
-    const network = networkOn(own, assignments);
-    if (network !== null && network !== own.network && !kept.has(own.network))
-      return notFree(own, `${network} is assigned there; withdraw that first`);
+    const assigned = assignedOn(own, assignments);
+    if (assigned !== null && assigned.network !== own.network && !kept.has(own.network))
+      return notFree(
+        own,
+        `${assigned.network} is assigned there; ${explainAlias(own, assigned) ?? 'withdraw that first'}`,
+      );
   }
   return null;
 }
 
-function networkOn(place: AssignedNetwork, { segments }: Assignments): string | null {
+function assignedOn(place: AssignedNetwork, { segments }: Assignments): AssignedNetwork | null {
   const segment = segments.get(segmentId(place));
-  return segment?.holders ? segment.network : null;
+  return segment?.holders ? segment : null;
 }
 
 function notFree(wanted: AssignedNetwork, cause: string): Problem {

@@ -3,7 +3,7 @@ import { createRoute } from '@hono/zod-openapi';
 import type { StateView } from '@metad/kv-store';
 import { ASSIGNMENTS_LEVEL, GATEWAYS_LEVEL } from '@metad/kv-store/internal';
 import { z } from 'zod';
-import { type AssignedNetwork, segmentName } from '../../client/gateway-assignments.ts';
+import { type AssignedNetwork, specOf } from '../../client/gateway-assignments.ts';
 import type { GatewayListBody, ManagedGateway, NewGateway } from '../../client/managed-gateways.ts';
 import {
   fingerprintOf,
@@ -47,6 +47,7 @@ import {
   MAX_CHANGE_VALUES,
 } from '../gateways/assignment-schemas.ts';
 import { AssignmentWriter } from '../gateways/assignment-writer.ts';
+import { disruptionsOfKey, disruptionsOfRevocation } from '../gateways/disruptions.ts';
 import { findTakenByAssignment } from '../gateways/own-segments.ts';
 import { WRITE_HEADERS, WRITE_RESPONSES, write } from '../write/write.ts';
 
@@ -80,6 +81,10 @@ const GATEWAY = z
     fingerprint: z.string().describe('The SHA-256 of the public key (SPKI), in hex'),
     created: z.iso.datetime(),
     expires: z.iso.datetime().nullable(),
+    warnings: z
+      .array(z.string())
+      .optional()
+      .describe('Only for a new key: the bridges and VLANs that it drops, or moves to another tenant'),
   } satisfies ShapeOf<ManagedGateway>)
   .meta({ id: 'Gateway' });
 const LIST = z.object({ gateways: z.array(GATEWAY) } satisfies ShapeOf<GatewayListBody>);
@@ -152,7 +157,8 @@ function addKeyRoute(app: PortApp, parts: ManageParts, writer: AssignmentWriter)
       const dropped = await writer.write(c, { gateways: [] });
       if ('reason' in dropped) return respond(c, dropped);
     }
-    const stored = parts.feed.read(gatewayKeysIn);
+    await parts.gatewayWatch.refresh();
+    const stored = parts.feed.read(sortedKeys);
     const key = keyToStore(wanted.value, stored);
     if (key.type === 'problem') return respond(c, key.problem);
     const assignments = parts.feed.read((view) => parts.gateways.assignments(view));
@@ -162,7 +168,12 @@ function addKeyRoute(app: PortApp, parts: ManageParts, writer: AssignmentWriter)
     const expired = stored.filter((one) => one.name === key.value.name && hasExpired(one, now));
     const revocation = parts.feed.read((view) => revocationOf(view, expired, now));
     const settings = [...revocation, storedGatewayKey(key.value)];
-    return write(c, { operations: [{ type: 'setSettings', settings }], document: show(key.value) }, parts);
+    const others = stored.filter((one) => one !== key.value);
+    const document = show(
+      key.value,
+      parts.feed.read((view) => disruptionsOfKey(view, key.value, others, parts)),
+    );
+    return write(c, { operations: [{ type: 'setSettings', settings }], document }, parts);
   });
 }
 
@@ -232,6 +243,7 @@ function removeRoute(app: PortApp, parts: ManageParts): void {
     const settings = parts.feed.read((view) => revocationOf(view, revoked, now));
     if (revoked === keys) settings.push(gatewayNote('heard', name, null), gatewayNote('off', name, null));
     const warnings = parts.feed.read((view) => [...warningsOfRevocation(view, revoked, parts)]);
+    warnings.push(...disruptionsOfRevocation(revoked, parts.heardGateways));
     const assigned = parts.feed.read((view) => parts.gateways.assignments(view).networksOf(name));
     if (revoked === keys && assigned.length > 0)
       warnings.push(formatList(`if you add ${name} again, assign its networks again:`, assigned.map(specOf)));
@@ -320,10 +332,6 @@ function textOf(segments: readonly AssignedNetwork[]): string {
   return segments.map(specOf).sort().join(' ');
 }
 
-function specOf(segment: AssignedNetwork): string {
-  return `${segment.network}=${segmentName(segment)}`;
-}
-
 function sortedKeys(view: StateView): GatewayKey[] {
   return gatewayKeysIn(view).sort((a, b) => compareUtf8(a.name, b.name) || a.createdAt - b.createdAt);
 }
@@ -331,10 +339,13 @@ function sortedKeys(view: StateView): GatewayKey[] {
 function* listKeys(view: StateView): Steps<Checked<Document>> {
   const keys = sortedKeys(view);
   yield;
-  return ok(record({ gateways: keys.map(show) }));
+  return ok(record({ gateways: keys.map((key) => show(key)) }));
 }
 
-function show({ name, networks, managedBridges, fingerprint, createdAt, expiresAt }: GatewayKey): Document {
+function show(
+  { name, networks, managedBridges, fingerprint, createdAt, expiresAt }: GatewayKey,
+  warnings: readonly string[] = [],
+): Document {
   const expires = expiresAt === null ? null : new Date(expiresAt).toISOString();
   return record({
     name,
@@ -343,5 +354,6 @@ function show({ name, networks, managedBridges, fingerprint, createdAt, expiresA
     fingerprint,
     created: new Date(createdAt).toISOString(),
     expires,
+    ...(warnings.length > 0 && { warnings }),
   });
 }

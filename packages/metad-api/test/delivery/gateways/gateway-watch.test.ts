@@ -32,7 +32,10 @@ test('every node shows a gateway that uses only the learner, and no version is m
     expect(await cluster.show('hv', node)).toEqual({
       name: 'hv',
       state: 'up',
-      problems: [{ kind: 'warnings', message: 'warns: odd' }],
+      problems: [
+        { kind: 'warnings', message: 'warns: odd' },
+        { kind: 'unserved', message: 'does not serve the running VMs "db"' },
+      ],
       removed: false,
       markedOff: null,
       lastContactMs: TICK_MS,
@@ -125,9 +128,9 @@ test('a running VM whose host has no served NIC is a problem, also without a req
   ]);
   for (const [report, verdict] of [
     [{ unserved, vms: [guideVm(second)] }, 'up'],
-    [{ unserved: [{ ...UNSERVED, network: 'red' }] }, 'up unserved'],
-    [{ unserved: [{ ...UNSERVED, network: 'blue' }] }, 'up'],
-    [{ unserved: [{ ...UNSERVED, mac: '' }] }, 'up'],
+    [{ unserved: [{ ...UNSERVED, state: 'ignored', network: 'red' }] }, 'up unserved'],
+    [{ unserved: [{ ...UNSERVED, state: 'ignored', network: 'blue' }] }, 'up'],
+    [{ unserved: [{ ...UNSERVED, state: 'ignored', mac: '' }] }, 'up'],
   ] as const) {
     hv.report = report;
     await cluster.pass(TICK_MS);
@@ -139,7 +142,7 @@ test('a NIC in a network that the key does not allow is shown as unserved, on ea
   const cluster = new GatewayCluster();
   cluster.start(await cluster.addKey('hv'), { nodes: [LEARNER], report: { vms: [guideVm(`${MAC}@other`)] } });
   await cluster.pass(2 * TICK_MS);
-  await expectEverywhere(cluster, { hv: 'up warnings' });
+  await expectEverywhere(cluster, { hv: 'up warnings unserved' });
   expect((await cluster.show('hv')).nics).toMatchObject([
     { state: 'unserved', mac: MAC, network: 'other', reason: expect.stringContaining('may not ask') },
   ]);

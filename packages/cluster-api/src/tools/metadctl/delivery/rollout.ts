@@ -123,7 +123,7 @@ async function warnOfGateways(session: ManageSession): Promise<void> {
   const lost = [...(await readStatuses(session)).values()].flatMap(({ name, state, problems }) => {
     if (state === 'silent' || state === 'refused' || state === 'unknown')
       return `${printable(name)} (${state})`;
-    return problems.some(({ kind }) => kind === 'unserved') ? `${printable(name)} (unserved hosts)` : [];
+    return problems.some(({ kind }) => kind === 'unserved') ? `${printable(name)} (unserved VMs)` : [];
   });
   if (lost.length === 0) return;
   const names =

@@ -1,9 +1,13 @@
 import { createInterface } from 'node:readline/promises';
 import { CommandError, EXIT } from './command-error.ts';
 
+export function hasTerminal(): boolean {
+  return process.stdin.isTTY && process.stderr.isTTY;
+}
+
 /** Asks the user to agree. Without a terminal there is nobody to ask, so the command fails and names `--yes`. */
 export async function confirm(question: string, signal: AbortSignal): Promise<void> {
-  if (!process.stdin.isTTY || !process.stderr.isTTY) {
+  if (!hasTerminal()) {
     throw new CommandError(
       `no terminal to ask "${question}"; check it with --dry-run, then pass --yes`,
       EXIT.usage,

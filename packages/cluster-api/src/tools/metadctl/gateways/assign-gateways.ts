@@ -1,22 +1,29 @@
 import type { AssignmentChange, AssignmentResult } from '@metad/metad-api/client';
 import { listNames } from '../../shared/gateway-checks.ts';
 import { plural, printable } from '../../shared/text.ts';
-import { CommandError, conflict } from '../framework/command-error.ts';
+import { CommandError, conflict, statusOf } from '../framework/command-error.ts';
+import { confirm, hasTerminal } from '../framework/confirm.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { createNetworks, describeCreated } from './add-gateway.ts';
 
 /** `gateway assign`. It fails if it skips a gateway that was named, or all of them. */
 export async function assignGateways(
   change: AssignmentChange,
-  waitMs: number | null,
+  { waitMs, yes }: { readonly waitMs: number | null; readonly yes: boolean },
   session: ManageSession,
 ): Promise<void> {
+  const shown = hasTerminal() && !yes && !change.dryRun ? await confirmDisruption(change, session) : [];
   const result = await session.client.gateways.assign(change, { signal: session.signal });
   const { gateways, skipped, revision, warnings = [] } = result;
-  for (const warning of warnings) session.warn(printable(warning));
+  for (const warning of warnings) if (!shown.includes(warning)) session.warn(printable(warning));
   for (const [reason, group] of Map.groupBy(skipped, (one) => one.reason))
     session.warn(`skipped ${listNames(group)}: ${printable(reason)}`);
   if (gateways.length === 0) throw conflict('no gateway got the change; see metadctl gateway assign --help');
+  if (change.dryRun)
+    return session.show(result, {
+      table: () => 'this was a dry run; nothing was changed',
+      value: () => String(revision),
+    });
   const networks = new Set(change.add?.map(({ network }) => network));
   const createdNetworks = await createNetworks(networks, 'the assignment is stored', session);
   const lines = [
@@ -30,6 +37,27 @@ export async function assignGateways(
   );
   if (change.gateways !== 'all' && skipped.length > 0)
     throw conflict(`${listNames(skipped)} did not get the change`);
+}
+
+/** Asks before a change that moves a VLAN to another tenant, or leaves VMs unserved. Returns the warnings that it has shown. */
+async function confirmDisruption(
+  change: AssignmentChange,
+  { client, signal, warn }: ManageSession,
+): Promise<readonly string[]> {
+  const { disruptive, warnings = [] } = await client.gateways
+    .assign({ ...change, dryRun: true }, { signal })
+    .catch((error: unknown) => {
+      if (statusOf(error) !== 400) throw error;
+      // A node of release 0.8.0 has no dry run. If the change itself is invalid, the write fails with the same error.
+      const warnings = [
+        'the node cannot preview this change, which may move a VLAN to another tenant or leave VMs unserved',
+      ];
+      return { disruptive: Boolean(change.force || change.accept || change.remove), warnings };
+    });
+  if (!disruptive) return [];
+  for (const warning of warnings) warn(printable(warning));
+  await confirm('Change the assignment?', signal);
+  return warnings;
 }
 
 async function waitForGateways(

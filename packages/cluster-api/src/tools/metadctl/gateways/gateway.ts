@@ -6,9 +6,10 @@ import { readUserText } from '../../../common/files/user-file.ts';
 import { isLoopback } from '../../../common/values/address.ts';
 import { duration, formatMs } from '../../../common/values/values.ts';
 import { shortDigest } from '../../shared/gateway-checks.ts';
-import { printable, shellWord, shortTime } from '../../shared/text.ts';
+import { plural, printable, shellWord, shortTime } from '../../shared/text.ts';
 import { parseNetwork } from '../framework/argument-parsers.ts';
 import { CommandError, EXIT, statusOf } from '../framework/command-error.ts';
+import { confirm, hasTerminal } from '../framework/confirm.ts';
 import { flagParser } from '../framework/flag-parser.ts';
 import {
   connectionFlagsOf,
@@ -45,6 +46,8 @@ interface AssignFlags {
   readonly prefer?: string;
   readonly force?: true;
   readonly accept?: true;
+  readonly dry_run?: true;
+  readonly yes?: true;
   readonly wait?: true;
   readonly timeout: number;
 }
@@ -135,7 +138,7 @@ function addCommand(options: ProgramOptions): Command {
 
 /** A new key inherits no flags. */
 async function warnOfLosses(
-  { name, networks, managedBridges }: AddedGateway,
+  { name, managedBridges, warnings = [] }: AddedGateway,
   { client, signal, warn }: ManageSession,
 ): Promise<void> {
   const previous = (await client.gateways.list({ signal })).filter((key) => key.name === name).at(-2);
@@ -144,13 +147,7 @@ async function warnOfLosses(
     warn(
       `the previous key has --managed_bridges ${shellWord(dropped.join())}; the new file serves assigned networks only on the bridges that it names itself`,
     );
-  const omitted = previous?.networks.filter((one) => !networks.includes(one)) ?? [];
-  const details = omitted.length > 0 && managedBridges ? await client.gateways.show(name, { signal }) : null;
-  const lost = omitted.filter((one) => !details?.assigned?.some(({ network }) => network === one));
-  if (lost.length > 0)
-    warn(
-      `the new file lacks ${lost.join(', ')}, which the previous key has; to keep serving those VMs, add the gateway again with each --network`,
-    );
+  for (const warning of warnings) warn(printable(warning));
 }
 
 const WAIT_MS = { min: 1000, max: 3_600_000, standard: 60_000 };
@@ -179,6 +176,8 @@ function assignCommand(options: ProgramOptions): Command {
       'Take a bridge or VLAN from its old network, on all gateways, without their confirmation',
     )
     .option('--accept', "After a restore: replace the gateways' assignments with the cluster's")
+    .option('--dry_run', 'Show the warnings, and change nothing')
+    .option('--yes', 'Do not ask before moving a VLAN to another tenant, or leaving running VMs unserved')
     .option('--wait', 'Wait until the gateways have applied their assignments')
     .addOption(
       new Option('--timeout <time>', 'How long to wait, such as 90s or 10m; implies --wait')
@@ -199,7 +198,11 @@ function assignCommand(options: ProgramOptions): Command {
             EXIT.usage,
           );
         const change = { gateways: all ? ('all' as const) : names, add, remove, like, prefer, force, accept };
-        await assignGateways(change, wait ? flags.timeout : null, session);
+        await assignGateways(
+          { ...change, dryRun: flags.dry_run },
+          { waitMs: wait ? flags.timeout : null, yes: flags.yes ?? false },
+          session,
+        );
       }),
     );
 }
@@ -259,17 +262,33 @@ function removeCommand(options: ProgramOptions): Command {
   return manageCommand('remove', 'Revoke all keys of a gateway, and end its open requests.')
     .argument(...NAME)
     .option('--keep_newest', 'Revoke only the older keys')
-    .action((name: string, { keep_newest: keeps }: { keep_newest?: true }, command: Command) =>
-      withClient(command, options, async (session) => {
-        const { client, signal, show } = session;
-        const { warnings = [] } = await client.gateways.remove(name, { signal, keep: keeps && 'newest' });
-        warnings.forEach(session.warn);
-        const text = keeps
-          ? await describeKept(name, session)
-          : `removed the gateway ${name}; the VMs behind it get no more metadata`;
-        show({ name }, { table: () => text, value: () => name });
-      }),
+    .option('--yes', 'Do not ask before leaving running VMs unserved')
+    .action(
+      (name: string, { keep_newest: keeps, yes }: { keep_newest?: true; yes?: true }, command: Command) =>
+        withClient(command, options, async (session) => {
+          const { client, signal, show } = session;
+          if (hasTerminal() && !yes) await confirmRevocation(name, keeps ?? false, session);
+          const { warnings = [] } = await client.gateways.remove(name, { signal, keep: keeps && 'newest' });
+          for (const warning of warnings) session.warn(printable(warning));
+          const text = keeps
+            ? await describeKept(name, session)
+            : `removed the gateway ${name}; the VMs behind it get no more metadata`;
+          show({ name }, { table: () => text, value: () => name });
+        }),
     );
+}
+
+/** Asks before revoking a key with which the gateway serves running VMs. */
+async function confirmRevocation(name: string, keepsNewest: boolean, session: ManageSession): Promise<void> {
+  const { client, signal } = session;
+  const status = (await readStatuses(session)).get(name);
+  if (status?.state !== 'up' || !status.counts?.served) return;
+  const newest = (await client.gateways.list({ signal })).findLast((key) => key.name === name);
+  if (keepsNewest && newest?.fingerprint === status.key) return;
+  await confirm(
+    `${plural(status.counts.served, 'NIC')} of running VMs on ${name} will get no metadata. Revoke the key?`,
+    signal,
+  );
 }
 
 /** Names the key that is left. Warns if the hypervisor has another one, because it is cut off then. */
