@@ -2510,6 +2510,11 @@ components:
             - string
             - "null"
           format: date-time
+        warnings:
+          type: array
+          items:
+            type: string
+          description: "Only for a new key: the bridges and VLANs that it drops, or moves to another tenant"
       required:
         - name
         - networks
@@ -15843,6 +15848,9 @@ paths:
                 accept:
                   type: boolean
                   description: "After a restore: they replace their assignments with those of this cluster"
+                dryRun:
+                  type: boolean
+                  description: Returns the result with its warnings, and changes nothing
               required:
                 - gateways
               additionalProperties: false
@@ -15906,6 +15914,9 @@ paths:
                     type: array
                     items:
                       type: string
+                  disruptive:
+                    type: boolean
+                    description: It moves a bridge or VLAN to another tenant, or leaves running VMs without metadata
                 required:
                   - gateways
                   - skipped
@@ -15941,6 +15952,9 @@ paths:
                     type: array
                     items:
                       type: string
+                  disruptive:
+                    type: boolean
+                    description: It moves a bridge or VLAN to another tenant, or leaves running VMs without metadata
                 required:
                   - gateways
                   - skipped

@@ -232,7 +232,7 @@ const ACCESS: readonly Row[] = [
   ['clients with their own session mode', count(`${ROUTES}/session-routes`, 'MAX_CLIENTS'), '413'],
   ['keys of gateways', count('metad-api/credentials/gateway-keys', 'MAX_GATEWAY_KEYS'), '409'],
   ["networks in a gateway's file", count(`${ROUTES}/gateway-routes`, 'MAX_NETWORKS'), '400'],
-  ['assigned bridges and VLANs', count('metad-api/manage/gateways/assignment-draft', 'MAX_SEGMENTS'), '409'],
+  ['assigned bridges and VLANs', count('metad-api/client/gateway-assignments', 'MAX_SEGMENTS'), '409'],
   [
     'patterns of managed bridges',
     count('metad-api/manage/gateways/assignment-schemas', 'MAX_PATTERNS'),

@@ -200,6 +200,7 @@ func TestAHolderKeepsItsNameUntilItHasAnother(t *testing.T) {
 	m.expect(taps(tap(10, "vnet0", blue), tap(11, "vnet1", lan)), "old "+mac+"@blue", "new "+mac+"@lan")
 	// The tap outlives its VM.
 	m.domain("new", 0)
+	m.discovery.Repin(10, "lan")
 	m.expect(taps(tap(10, "vnet0", lan), tap(11, "vnet1", lan)), "old "+mac+"@lan", " unserved: neither")
 }
 

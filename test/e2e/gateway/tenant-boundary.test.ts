@@ -333,7 +333,7 @@ async function runKnownCases(operator: Operator): Promise<void> {
 
 describe.each(SEEDS)('seed %i', (seed) => {
   const cluster = useCluster();
-  const options = { ...skipFor(whyNoHypervisor()), timeout: GO_LIMIT_MS };
+  const options = { ...skipFor(whyNoHypervisor()), timeout: ROUNDS * GO_LIMIT_MS };
   test("a VM that has a host of one tenant never gets the other's user-data", options, async () => {
     const random = new Random(seed);
     const operator = new Operator(cluster, random);

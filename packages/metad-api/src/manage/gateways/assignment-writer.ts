@@ -67,7 +67,8 @@ export class AssignmentWriter {
     return this.#parts.feed.read((view) => {
       const plan = planAssignment(view, change, this.#parts);
       if (plan.type === 'problem') return plan.problem;
-      const { settings, result } = plan.value;
+      const { settings } = plan.value;
+      const { disruptive: _, ...result } = plan.value.result;
       const shown =
         settings.length === 0 ? result : { ...result, revision: revisionIn(view), warnings: [CHANGED_SINCE] };
       return documentAnswer(documentOf(shown), c.get('form'), { version: view.version(), headers: REPLAYED });

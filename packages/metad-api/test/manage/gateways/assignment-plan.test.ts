@@ -120,7 +120,7 @@ test('a report that arrives before its assignment is read again, also where it w
   const cluster = new AssigningCluster();
   Object.assign(await cluster.join('hv'), { nodes: [2], report: { vms: [guideVm(`${MAC}@red`)] } });
   await cluster.pass(TICK_MS);
-  expect(await cluster.verdicts()).toEqual({ hv: 'up warnings' });
+  expect(await cluster.verdicts()).toEqual({ hv: 'up warnings unserved' });
   await cluster.assign({ add: [RED] });
   await cluster.pass(TICK_MS);
   for (const node of NODES)
@@ -173,7 +173,10 @@ test('a late retry neither repeats a force nor brings a withdrawn network back',
   const force = (at: number) => assignOnce(cluster, 'job', { add: [BLUE], force: true }, at);
   const first = { gateways: ['hv'], skipped: [], revision: 2, cluster: 'c', replayed: false };
   const retried = { ...first, replayed: true };
-  expect(await Promise.all([force(1), force(2)])).toEqual(expect.arrayContaining([first, retried]));
+  const moved = { disruptive: true, warnings: [expect.stringContaining('moves br:20')] };
+  expect(await Promise.all([force(1), force(2)])).toEqual(
+    expect.arrayContaining([first, retried].map((one) => ({ ...one, ...moved }))),
+  );
   expect(await force(2)).toEqual(retried);
   await cluster.assign({ add: [RED], force: true });
   expect(await force(2)).toEqual({
