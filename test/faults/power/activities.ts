@@ -115,7 +115,9 @@ export async function erase({ cluster, victim, number }: Round): Promise<Activit
   await client.cluster.takeSnapshot();
   await client.data.delete('/secret');
   const copies = (id: number) => filesWith(secret, cluster.node(id).dataDir);
-  expect(copies(victim)).not.toEqual([]);
+  // The search fails if the node removes a file meanwhile.
+  const copiesWhileRunning = (id: number) => waitUntil(() => copies(id), 'a search of the files');
+  expect(await copiesWhileRunning(victim)).not.toEqual([]);
   let version: number | undefined;
   let hasFinished = false;
   const finish = async (id: number) => {
@@ -137,8 +139,7 @@ export async function erase({ cluster, victim, number }: Round): Promise<Activit
     async check() {
       for (const id of cluster.ids) {
         await finish(id);
-        // The search fails if the running node removes a file meanwhile.
-        expect(await waitUntil(() => copies(id), 'a search of the files')).toEqual([]);
+        expect(await copiesWhileRunning(id)).toEqual([]);
       }
     },
   };
