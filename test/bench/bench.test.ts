@@ -63,7 +63,9 @@ const TABLES = {
     sites: ['snapshot-300ms, metad', "the voters' writes", 'first boot, OpenStack', 'after SIGKILL'],
   }),
   'slow-links': ['a large write', 'at-leader', 'at-follower'],
-  ...(whyNoReleases() === null && { 'release-cluster': ['one client', 'large values', 'crash failover'] }),
+  ...(whyNoReleases() === null && {
+    'release-cluster': ['one client', 'large values', 'crash failover', 'start after a kill'],
+  }),
   waits: [
     '10 requests held, nothing happens',
     'one change answers 10',

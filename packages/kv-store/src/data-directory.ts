@@ -246,7 +246,7 @@ function restoreLostState(stateFile: string, log: LogStore, snapshots: SnapshotS
 }
 
 /** Throws unless the state and the log belong together. */
-function checkTogether(dataDir: string, log: LogStore, state: StateMachine): void {
+export function checkTogether(dataDir: string, log: LogStore, state: StateMachine): void {
   const { applied } = state;
   const name = stateFileName(log.stateGeneration);
   checkLogHas(dataDir, log, applied);

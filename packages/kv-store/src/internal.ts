@@ -98,6 +98,7 @@ export {
   syncFileAsync,
   writeDurably,
 } from './files/durable-file.ts';
+export { replayDirectory } from './replay-directory.ts';
 export type { ClientKind } from './state/grant-texts.ts';
 export type { Preview, PreviewOptions } from './state/preview.ts';
 export type { AccessChange, HostAccess } from './state/version-effects.ts';

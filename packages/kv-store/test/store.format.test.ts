@@ -258,6 +258,7 @@ const history: Record<
     2: 'd7d6d90d47c80591',
     3: '0843e6a6818c03ec',
     4: '0dd98a25b864b334',
+    5: '2c58ade9c4cf0fc9',
   },
 };
 
@@ -278,7 +279,8 @@ test.each([
   ['additions', 1, stateAdditions.slice(2).map(tablesOf)],
   ['additions', 2, logAdditions.slice(1, 2).map(tablesOf)],
   ['additions', 3, logAdditions.slice(2, 3).map(tablesOf)],
-  ['additions', 4, logAdditions.slice(3).map(tablesOf)],
+  ['additions', 4, logAdditions.slice(3, 4).map(tablesOf)],
+  ['additions', 5, logAdditions.slice(4).map(tablesOf)],
   ['write', WRITE_FORMATS[HOSTS_LEVEL], [Buffer.from(encodeCommand(hostsWrite)).toString('hex')]],
 ] as const)('the %s format %i has not changed since its release', (name, version, sample) => {
   const hash = createHash('sha256').update(JSON.stringify(sample)).digest('hex');

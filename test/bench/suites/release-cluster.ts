@@ -1,11 +1,12 @@
 import { join } from 'node:path';
 import { buildRelease, whyNoReleases } from '../../e2e/upgrades/earlier-releases.ts';
-import { median } from '../cells.mjs';
+import { median, until } from '../cells.mjs';
+import { statusOf } from '../cluster.mjs';
 import { CRASH, killNodes } from '../failover/faults.ts';
 import { metad, metadOf, type Node, untilSettled } from '../failover/products.ts';
 import { Proxies } from '../failover/proxies.ts';
 import type { SuiteOptions } from '../fleet/comparison.ts';
-import { runJob } from '../processes.mjs';
+import { end, runJob } from '../processes.mjs';
 import { digits, printTable } from '../report.mjs';
 import { selected } from '../slow/cases.ts';
 import { runRound } from './failover.ts';
@@ -32,12 +33,31 @@ const writesPerSecond =
     return perSecond;
   };
 
+/** Measures how long a follower takes from its start until it is ready. Writes first fill its write-ahead logs. */
+const startMs =
+  (signal: 'SIGTERM' | 'SIGKILL'): Measure =>
+  async (nodes, seconds) => {
+    const leader = await untilSettled(nodes);
+    const follower = nodes.find((node) => node !== leader) ?? leader;
+    await writesPerSecond(1, 100)(nodes, Math.min(seconds, 1));
+    await end(follower.child(), signal);
+    const started = performance.now();
+    follower.restart();
+    await until(async () => (await statusOf(follower.healthUrl)) === 200, {
+      everyMs: 5,
+      what: 'a ready follower',
+    });
+    return performance.now() - started;
+  };
+
 /** The crashes are last, because a restarted node is no longer warm. */
 const CASES: Record<string, Measure> = {
   'one client, writes/s': writesPerSecond(1, 100),
   '64 clients, writes/s': writesPerSecond(64, 100),
   'large values, writes/s': writesPerSecond(8, 120_000),
   'crash failover, ms': async (nodes) => (await runRound(CRASH, nodes, new Proxies())).ms,
+  'start after a stop, ms': startMs('SIGTERM'),
+  'start after a kill, ms': startMs('SIGKILL'),
 };
 
 /** Compares three healthy nodes with an earlier release. A second cluster of that release shows the noise. */

@@ -59,6 +59,10 @@ export class VirtualLog {
     return false;
   }
 
+  saveSyncMark(): void {
+    // There is no write-ahead log.
+  }
+
   checkpointBeyond(): void {
     // There is no write-ahead log.
   }

@@ -30,15 +30,20 @@ export class Checkpoints {
 
   /** The number of pages that wait for a checkpoint, without those that readers blocked at the last one. */
   get waitingPages(): number {
-    const [, pages, copied] = this.#status.get() ?? [0, 0, 0];
-    // After all pages were copied, the next write restarts the WAL from its beginning.
-    if (pages < this.#attemptedPages) this.#attemptedPages = 0;
+    const [, pages, copied] = this.#readStatus();
     return pages - Math.max(copied, this.#attemptedPages);
   }
 
   /** The length of the WAL, including copied pages. The WAL restarts only when a write finds all pages copied. */
   get pages(): number {
-    return this.#status.get()?.[1] ?? 0;
+    return this.#readStatus()[1];
+  }
+
+  #readStatus(): WalRow {
+    const row = this.#status.get() ?? [0, 0, 0];
+    // After all pages were copied, the next write restarts the WAL from its beginning.
+    if (row[1] < this.#attemptedPages) this.#attemptedPages = 0;
+    return row;
   }
 
   /** Runs a checkpoint if at least `pages` are waiting. */

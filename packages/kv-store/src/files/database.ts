@@ -79,6 +79,23 @@ export function openForReading(
   );
 }
 
+/** Throws a StoreError `locked` if another connection has an exclusive lock on the database. Changes no file. */
+export function refuseLocked(file: string): void {
+  let db: Database.Database | undefined;
+  try {
+    namingFile(file, () => {
+      db = new Database(file, { readonly: true, timeout: 0 });
+      // A read-only connection cannot get an exclusive lock, so it fails before it touches the write-ahead log.
+      setPragmas(db, 'locking_mode = EXCLUSIVE');
+      db.pragma('user_version', { simple: true });
+    });
+  } catch (error) {
+    if (error instanceof StoreError && error.code === 'locked') throw error;
+  } finally {
+    db?.close();
+  }
+}
+
 /** Limits the pages that a connection keeps in memory. Undefined: the limit stays. */
 export function limitCache(db: Database.Database, bytes: number | undefined): void {
   if (bytes !== undefined) setPragmas(db, `cache_size = -${Math.ceil(bytes / 1024)}`);

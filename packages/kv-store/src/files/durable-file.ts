@@ -174,6 +174,12 @@ export function copyPrivately(from: string, to: string): void {
   chmodSync(to, PRIVATE_FILE);
 }
 
+/** Copies a database that this process does not have open, with its write-ahead log. */
+export function copyDatabase(from: string, to: string): void {
+  copyPrivately(from, to);
+  if (existsSync(`${from}-wal`)) copyPrivately(`${from}-wal`, `${to}-wal`);
+}
+
 /** Creates a directory and its missing parents, by default for this user only, and makes their names durable. */
 export function createDirectory(directory: string, title = 'the data directory', mode = 0o700): void {
   for (const missing of missingLevels(resolve(directory))) {

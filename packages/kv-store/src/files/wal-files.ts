@@ -8,8 +8,10 @@ import { isSystemError, namingFile, unlessFull } from './store-error.ts';
  * Operations on the side files of a database, FILE-wal and FILE-shm, that SQLite does not offer.
  */
 
-const WAL_HEADER_BYTES = 32;
-const FRAME_HEADER_BYTES = 24;
+export const WAL_HEADER_BYTES = 32;
+export const WAL_SALT_OFFSET = 16;
+export const SALT_BYTES = 8;
+export const FRAME_HEADER_BYTES = 24;
 const CHUNK_BYTES = 1024 * 1024;
 
 /**

@@ -1,7 +1,8 @@
-import { closeSync, fdatasync, fdatasyncSync, openSync } from 'node:fs';
+import { closeSync, fdatasync, fdatasyncSync, openSync, readSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { syncDirectory } from './durable-file.ts';
 import { namingFile, namingFileAsync } from './store-error.ts';
+import { SALT_BYTES, WAL_SALT_OFFSET } from './wal-files.ts';
 
 /**
  * Syncs a database's write-ahead log. One sync covers all transactions that were committed before it. SQLite's own sync
@@ -42,6 +43,13 @@ export class WalSync {
       });
     });
     return namingFileAsync(this.#file, () => ended);
+  }
+
+  /** Reads the salt from the header of the file. Returns zeros if SQLite has not written a header yet. */
+  readSalt(): Buffer {
+    const salt = Buffer.alloc(SALT_BYTES);
+    namingFile(this.#file, () => readSync(this.#open(), salt, 0, SALT_BYTES, WAL_SALT_OFFSET));
+    return salt;
   }
 
   /** Closes the file as soon as the running syncs have ended. */

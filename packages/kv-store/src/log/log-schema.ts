@@ -57,6 +57,18 @@ const CHECKSUMS_TABLE = `
   ) STRICT, WITHOUT ROWID;
 `;
 
+/**
+ * See sync-marks.ts. The last entry of a batch carries the mark, so that the batch writes no additional page. Other
+ * transactions use the table.
+ */
+const SYNC_MARK_TABLE = `
+  ALTER TABLE entry ADD COLUMN sync_mark BLOB;
+  CREATE TABLE sync_mark (
+    id   INTEGER PRIMARY KEY CHECK (id = 1), -- there is at most one row
+    mark BLOB NOT NULL
+  ) STRICT;
+`;
+
 /** The Raft log and hard state of one node. */
 export const LOG_FORMAT: FileFormat = {
   title: "a metad node's log",
@@ -103,6 +115,7 @@ export const LOG_FORMAT: FileFormat = {
     cleared: CLEARED_TABLE,
     repair: REPAIR_TABLE,
     checksums: CHECKSUMS_TABLE,
+    sync_mark: SYNC_MARK_TABLE,
   },
   hasSmallIndexes: true,
 };
@@ -116,12 +129,6 @@ export const MAX_LOG_WAL_PAGES = 4_000;
 
 /** The maximum size of the write-ahead log: each page with its header, plus the write that crosses the limit. */
 export const RESERVED_WAL_BYTES = MAX_LOG_WAL_PAGES * (4096 + 24) + 1024 * 1024;
-
-/**
- * How far the commit index on disk may be behind. After a restart these entries wait for a leader before they are
- * applied.
- */
-export const MAX_UNSAVED_COMMITS = 64;
 
 export const LOG_CONNECTION: ConnectionOptions = {
   // Another process that has the lock is a running node, which keeps it.
@@ -158,7 +165,8 @@ export interface LogStatements {
   readonly stateGeneration: Database.Statement<[], number>;
   readonly saveStateGeneration: Database.Statement<[generation: number]>;
   readonly truncate: Database.Statement<[from: number]>;
-  readonly append: Database.Statement<[...EntryRow]>;
+  readonly append: Database.Statement<[...EntryRow, syncMark: Buffer | null]>;
+  readonly saveSyncMark: Database.Statement<[mark: Buffer]>;
   readonly identity: Database.Statement<[], IdentityRow>;
   readonly saveIdentity: Database.Statement<[...IdentityRow]>;
   readonly peerDisks: Database.Statement<[], PeerDiskRow>;
@@ -209,7 +217,8 @@ export function prepareLogStatements(db: Database.Database): LogStatements {
     stateGeneration: db.prepare<[], number>('SELECT generation FROM state_file').pluck(),
     saveStateGeneration: db.prepare('UPDATE state_file SET generation = ?'),
     truncate: db.prepare('DELETE FROM entry WHERE idx >= ?'),
-    append: db.prepare(`INSERT INTO entry (${columns}) VALUES (?, ?, ?, ?, ?, ?)`),
+    append: db.prepare(`INSERT INTO entry (${columns}, sync_mark) VALUES (?, ?, ?, ?, ?, ?, ?)`),
+    saveSyncMark: db.prepare('INSERT OR REPLACE INTO sync_mark VALUES (1, ?)'),
     identity: db.prepare<[], IdentityRow>('SELECT node, instance, cluster, proposal FROM identity').raw(),
     saveIdentity: db.prepare(
       'INSERT OR REPLACE INTO identity (id, node, instance, cluster, proposal) VALUES (1, ?, ?, ?, ?)',

@@ -20,6 +20,7 @@ import { StickyError } from '../files/sticky-error.ts';
 import { namingFile, unlessFull } from '../files/store-error.ts';
 import { reserveFile, rewriteWal } from '../files/wal-files.ts';
 import { WalSync } from '../files/wal-sync.ts';
+import { checkWal } from './check-wal.ts';
 import { LogChecksums, type SmallTable } from './log-checksums.ts';
 import { damagedLog, LogRows } from './log-rows.ts';
 import {
@@ -27,7 +28,6 @@ import {
   LOG_FORMAT,
   type LogStatements,
   MAX_LOG_WAL_PAGES,
-  MAX_UNSAVED_COMMITS,
   prepareLogStatements,
   RESERVED_WAL_BYTES,
 } from './log-schema.ts';
@@ -35,6 +35,7 @@ import {
   checkEntries,
   checkHardState,
   DEFAULT_PURGE_LIMITS,
+  EMPTY_BATCH,
   type ExtraRows,
   type LogBatch,
   type PurgeLimits,
@@ -48,6 +49,7 @@ import {
 } from './log-writes.ts';
 import type { NodeIdentity, PeerDisks } from './node-identity.ts';
 import { type RepairRecord, readRepairRecord } from './repair-record.ts';
+import { SyncMarks } from './sync-marks.ts';
 
 export interface LogSize {
   /** Number of entries, without the compacted ones. */
@@ -82,12 +84,15 @@ export class LogStore implements LogReader {
   readonly #size: DatabaseSize;
   readonly #checkpoints: Checkpoints;
   readonly #wal: WalSync;
-  readonly #commit: Database.Transaction<(batch: LogBatch, extra: ExtraRows) => void>;
+  readonly #marks: SyncMarks;
+  readonly #commit: Database.Transaction<(batch: LogBatch, extra: ExtraRows, committed?: LogIndex) => void>;
   readonly #purge: Database.Transaction<(upTo: LogIndex, limits: PurgeLimits) => boolean>;
   readonly #error: StickyError;
+  /** The commit index that the table `hard_state` had when the log was opened. */
+  readonly #committedAtOpen: LogIndex;
   #hardState: HardState;
-  /** The hard state on disk. Only its commit index may be older than that of `#hardState`. */
-  #savedHardState: HardState;
+  /** The last mark that `saveSyncMark` wrote. */
+  #idleMark: Buffer | null = null;
   #compacted: LogId;
   #lastLog: LogId;
   #stateGeneration: number;
@@ -106,23 +111,24 @@ export class LogStore implements LogReader {
     this.#size = new DatabaseSize(file, db);
     this.#checkpoints = new Checkpoints(db);
     this.#wal = wal;
+    this.#marks = new SyncMarks(db, () => ({ salt: wal.readSalt(), frames: this.#checkpoints.pages }));
     this.#repairRecord = readRepairRecord(file, db);
     this.#checksums = new LogChecksums(file, db, () => this.#repairRecord.remembered.featureLevel);
     this.resetTables = this.#checksums.checkAll();
-    this.#commit = db.transaction((batch, extra) => {
-      const write = () => writeBatch(this.#statements, this.#lastLog, batch, extra);
+    this.#commit = db.transaction((batch, extra, committed = this.#hardState.committed) => {
+      const mark = this.#marks.create(committed);
+      const write = () => writeBatch(this.#statements, this.#lastLog, batch, extra, mark);
       this.#checksums.around(tablesOf(batch, extra), write, extra.repairRecord?.remembered.featureLevel);
     });
     this.#purge = db.transaction((upTo, limits) => purgeFirst(this.#statements, upTo, limits));
     const { hardState, compacted } = this.#rows.hardState();
-    this.#hardState = hardState;
-    this.#savedHardState = hardState;
+    this.#committedAtOpen = hardState.committed;
+    const committed = this.#marks.readCommitted(hardState.committed);
+    this.#hardState = { ...hardState, committed };
     this.#compacted = compacted;
     this.#stateGeneration = this.#rows.stateGeneration();
     this.#lastLog = this.#rows.lastLog(compacted);
-    if (hardState.committed > this.#lastLog.index) {
-      throw damagedLog(file, `committed entry ${hardState.committed} is missing`);
-    }
+    if (committed > this.#lastLog.index) throw damagedLog(file, `committed entry ${committed} is missing`);
   }
 
   /**
@@ -130,6 +136,7 @@ export class LogStore implements LogReader {
    * first: the last process may have been killed between a write and its sync, or its sync may have failed.
    */
   static open(file: string): LogStore {
+    checkWal(file);
     const db = openForWriting(file, LOG_FORMAT, LOG_CONNECTION);
     const wal = new WalSync(file);
     try {
@@ -171,23 +178,42 @@ export class LogStore implements LogReader {
     this.#checkBatch(batch);
     const hardState = batch.hardState ?? this.#hardState;
     if (batch.sync) {
-      const saved = this.#mustSave(hardState) ? hardState : null;
-      this.#error.attempt(() => this.#commit.immediate({ ...batch, hardState: saved }, {}));
-      this.#savedHardState = saved ?? this.#savedHardState;
+      // The sync mark stores the commit index, so only a new term or vote needs the page of the hard state.
+      const { term, votedFor, committed } = hardState;
+      const saved = term === this.#hardState.term && votedFor === this.#hardState.votedFor ? null : hardState;
+      this.#error.attempt(() => this.#commit.immediate({ ...batch, hardState: saved }, {}, committed));
     }
     this.#hardState = hardState;
     this.#lastLog = logIdOfEntry(batch.entries.at(-1)) ?? this.#lastLog;
-    if (batch.sync) this.checkpointBeyond(MAX_LOG_WAL_PAGES);
+    const frames = batch.sync ? this.#error.run(() => this.#marks.noteAppend()) : 0;
+    if (frames >= MAX_LOG_WAL_PAGES) this.checkpointBeyond(MAX_LOG_WAL_PAGES);
   }
 
   /** Syncs all batches that were appended before this call, without blocking the thread. */
   sync(): Promise<void> {
-    return this.#error.runAsync(() => this.#wal.inBackground());
+    return this.#error.runAsync(async () => {
+      const end = this.#marks.takeEnd();
+      await this.#wal.inBackground();
+      this.#marks.synced = end;
+    });
   }
 
   /** `sync` that blocks the thread. */
   syncNow(): void {
     this.#error.run(() => this.#wal.now());
+    this.#marks.synced = this.#error.run(() => this.#marks.takeEnd());
+  }
+
+  /**
+   * Records the last sync and the commit index, if they have changed. Call it when the log is idle, because no later
+   * write records them then. Does nothing during a sync, or if the disk is full.
+   * @internal
+   */
+  saveSyncMark(): void {
+    const mark = this.#marks.create(this.#hardState.committed);
+    if (this.#wal.isRunning || this.#idleMark?.equals(mark)) return;
+    const save = () => this.#statements.saveSyncMark.run(mark);
+    if (unlessFull(() => this.#error.attempt(save), null) !== null) this.#idleMark = mark;
   }
 
   /**
@@ -206,7 +232,6 @@ export class LogStore implements LogReader {
     this.#checkBatch(batch);
     this.#commitSynced(batch, { identity });
     this.#hardState = batch.hardState ?? this.#hardState;
-    this.#savedHardState = this.#hardState;
     this.#lastLog = logIdOfEntry(batch.entries.at(-1)) ?? this.#lastLog;
   }
 
@@ -227,7 +252,6 @@ export class LogStore implements LogReader {
     this.#commitSynced({ ...batch, hardState }, { snapshot, repairRecord, ...(identity && { identity }) });
     this.#repairRecord = repairRecord;
     this.#hardState = hardState;
-    this.#savedHardState = hardState;
     this.#compacted = last;
     this.#lastLog = logIdOfEntry(batch.entries.at(-1)) ?? last;
     this.#stateGeneration = stateGeneration;
@@ -417,7 +441,7 @@ export class LogStore implements LogReader {
     if (!this.#db.open) return;
     try {
       const { committed } = this.#hardState;
-      if (committed > this.#savedHardState.committed && !this.#error.hasFailed) {
+      if (committed > this.#committedAtOpen && !this.#error.hasFailed) {
         const batch = { entries: [], hardState: this.#hardState, sync: true };
         unlessFull(() => this.#commitSynced(batch, {}), undefined);
       }
@@ -428,7 +452,11 @@ export class LogStore implements LogReader {
   }
 
   #change(table: SmallTable, write: () => void): void {
-    this.#error.attempt(() => this.#db.transaction(() => this.#checksums.around([table], write)).immediate());
+    const change = this.#db.transaction(() => {
+      this.#checksums.around([table], write);
+      this.#statements.saveSyncMark.run(this.#marks.create(this.#hardState.committed));
+    });
+    this.#error.attempt(() => change.immediate());
   }
 
   #saveWithRecord(changes: Partial<RepairRecord>, extra: ExtraRows): boolean {
@@ -442,17 +470,6 @@ export class LogStore implements LogReader {
   #commitSynced(batch: LogBatch, extra: ExtraRows): void {
     this.#error.run(() => this.#commit.immediate(batch, extra));
     this.syncNow();
-  }
-
-  /**
-   * Whether the hard state must be written now. A new commit index alone can wait: it would cost one more page for each
-   * batch.
-   */
-  #mustSave({ term, votedFor, committed }: HardState): boolean {
-    const saved = this.#savedHardState;
-    return (
-      term !== saved.term || votedFor !== saved.votedFor || committed - saved.committed >= MAX_UNSAVED_COMMITS
-    );
   }
 
   #checkBatch({ entries, hardState, sync }: LogBatch): void {
@@ -472,8 +489,6 @@ export class LogStore implements LogReader {
     return index === this.#compacted.index + 1 ? this.#compacted : this.logId(previousIndex(index));
   }
 }
-
-const EMPTY_BATCH: LogBatch = { entries: [], hardState: null, sync: true };
 
 function logIdOfEntry(entry: Entry | undefined): LogId | undefined {
   return entry && { term: entry.term, leader: entry.leader, index: entry.index };

@@ -20,11 +20,13 @@ export interface LogBatch {
   readonly entries: readonly Entry[];
   readonly hardState: HardState | null;
   /**
-   * False only if nothing but `committed` has changed. That value then stays in memory for a while, as losing it only
+   * False only if nothing but `committed` has changed. That value then stays in memory until the next sync mark, as losing it only
    * makes a recovery longer.
    */
   readonly sync: boolean;
 }
+
+export const EMPTY_BATCH: LogBatch = { entries: [], hardState: null, sync: true };
 
 /** A snapshot that becomes the state. */
 export interface SnapshotSwitch {
@@ -88,11 +90,14 @@ export function writeBatch(
   lastLog: LogId,
   { entries, hardState }: LogBatch,
   { identity, snapshot, stateGeneration, repairRecord }: ExtraRows,
+  syncMark: Buffer,
 ): void {
   const [first] = entries;
   if (snapshot !== undefined) writeSwitch(statements, snapshot);
   else if (first !== undefined && first.index <= lastLog.index) statements.truncate.run(first.index);
-  for (const entry of entries) statements.append.run(...encodeEntry(entry));
+  for (const entry of entries)
+    statements.append.run(...encodeEntry(entry), entry === entries.at(-1) ? syncMark : null);
+  if (first === undefined) statements.saveSyncMark.run(syncMark);
   if (hardState !== null) {
     statements.saveHardState.run(hardState.term, hardState.votedFor, hardState.committed);
   }

@@ -1,7 +1,8 @@
-import { copyFileSync, existsSync, mkdtempSync, rmSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { openForReading } from '../files/database.ts';
+import { copyDatabase } from '../files/durable-file.ts';
 import { namingFile } from '../files/store-error.ts';
 import { LOG_FORMAT } from './log-schema.ts';
 import { decodeIdentity, type NodeIdentity } from './node-identity.ts';
@@ -19,8 +20,7 @@ export function readIdentity(dataDir: string): NodeIdentity | null {
   const copy = join(folder, 'log.db');
   try {
     return namingFile(file, () => {
-      copyFileSync(file, copy);
-      if (existsSync(`${file}-wal`)) copyFileSync(`${file}-wal`, `${copy}-wal`);
+      copyDatabase(file, copy);
       return identityIn(copy);
     });
   } finally {

@@ -1,9 +1,9 @@
-import { closeSync, existsSync, fstatSync, fsyncSync, openSync } from 'node:fs';
+import { closeSync, fstatSync, fsyncSync, openSync } from 'node:fs';
 import Database from 'better-sqlite3';
 import { STATE_FORMAT } from '../apply/tables/state-schema.ts';
 import { tablesInOldLayout } from '../apply/tables/table-layout.ts';
 import { openForReading } from '../files/database.ts';
-import { copyPrivately, PRIVATE_FILE, removeDatabase, syncFile } from '../files/durable-file.ts';
+import { copyDatabase, PRIVATE_FILE, removeDatabase, syncFile } from '../files/durable-file.ts';
 import { SCRATCH_PRAGMAS, setPragmas } from '../files/pragmas.ts';
 import { ownDefinitions } from '../files/schema.ts';
 import { namingFile, StoreError } from '../files/store-error.ts';
@@ -70,7 +70,7 @@ export function buildSnapshot(plan: SnapshotPlan, rest: () => void = () => undef
 
 /** Copies the files of a state, and replaces each definition in the copy that SQLite can't parse by our own. */
 function mendSchema(file: string, to: string): void {
-  for (const end of ['', '-wal']) if (existsSync(file + end)) copyPrivately(file + end, to + end);
+  copyDatabase(file, to);
   const db = new Database(to).unsafeMode();
   try {
     // SQLite then skips those definitions.

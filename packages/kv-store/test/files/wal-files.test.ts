@@ -5,7 +5,7 @@ import { pathToFileURL } from 'node:url';
 import { logIndex, nodeId, term } from '@metad/raft-core';
 import { expect, onTestFinished, test } from 'vitest';
 import { reserveFile } from '../../src/files/wal-files.ts';
-import { MAX_UNSAVED_COMMITS, RESERVED_WAL_BYTES } from '../../src/log/log-schema.ts';
+import { RESERVED_WAL_BYTES } from '../../src/log/log-schema.ts';
 import { LogStore } from '../../src/log/log-store.ts';
 import { StateDatabase } from '../../src/state/state-database.ts';
 import { StateMachine } from '../../src/state/state-machine.ts';
@@ -52,7 +52,7 @@ test('if the disk is full, the file is unchanged', () => {
   expect(readFileSync(file, 'latin1')).toBe('kept\0\0');
 });
 
-test('a commit index is saved when it has moved far, with a term or a vote, and at the end', () => {
+test('a commit index is saved with each write, when the log is idle, and at the end', () => {
   const directory = temporaryDirectory();
   const file = join(directory, 'log.db');
   const log = LogStore.open(file);
@@ -60,24 +60,27 @@ test('a commit index is saved when it has moved far, with a term or a vote, and 
   const hardState = (committed: number, at = 1) => {
     return { term: term(at), votedFor: nodeId(1), committed: logIndex(committed) };
   };
-  const entries = Array.from({ length: MAX_UNSAVED_COMMITS + 5 }, (_, i) => blank(i + 1));
+  const entries = Array.from({ length: 9 }, (_, i) => blank(i + 1));
   appendSynced(log, { entries, hardState: hardState(0) });
   const next = (committed: number, at?: number) => {
     appendSynced(log, { entries: [blank(log.lastLog.index + 1)], hardState: hardState(committed, at) });
   };
-  next(MAX_UNSAVED_COMMITS - 1);
-  expect(savedNow()).toBe(0);
-  next(MAX_UNSAVED_COMMITS);
-  expect(savedNow()).toBe(MAX_UNSAVED_COMMITS);
-  next(MAX_UNSAVED_COMMITS + 1);
-  expect(savedNow()).toBe(MAX_UNSAVED_COMMITS);
-  next(MAX_UNSAVED_COMMITS + 2, 2);
-  expect(savedNow()).toBe(MAX_UNSAVED_COMMITS + 2);
-  next(MAX_UNSAVED_COMMITS + 3, 2);
+  const commit = (index: number) => log.append({ entries: [], hardState: hardState(index, 2), sync: false });
+  next(1);
+  expect(savedNow()).toBe(1);
+  next(2, 2);
+  commit(3);
+  expect(savedNow()).toBe(2);
+  log.savePeerDisks(new Map());
+  expect(savedNow()).toBe(3);
+  commit(4);
+  log.saveSyncMark();
+  expect(savedNow()).toBe(4);
+  commit(5);
   log.close();
   const reopened = LogStore.open(file);
   onTestFinished(() => reopened.close());
-  expect(reopened.hardState).toEqual(hardState(MAX_UNSAVED_COMMITS + 3, 2));
+  expect(reopened.hardState).toEqual(hardState(5, 2));
 });
 
 test('the index of a state’s write-ahead log is reserved at the start, without changing its contents', () => {

@@ -45,7 +45,9 @@ test('after a crash the log has all synced batches, and no part of a batch', () 
       const log = LogStore.open(join(directory, 'log.db'));
       const wal = join(directory, 'log.db-wal');
       const synced = [{ bytes: 0, last: 0 }];
+      let provenBytes = 0;
       for (const size of batches) {
+        provenBytes = statSync(wal).size;
         const next = log.lastLog.index + 1;
         const entries = Array.from({ length: size }, (_, offset) => put(next + offset));
         const committed = logIndex(next - 1);
@@ -58,6 +60,10 @@ test('after a crash the log has all synced batches, and no part of a batch', () 
       const offset = Math.floor(at * (synced.at(-1)?.bytes ?? 0));
       damage(join(crashed, 'log.db-wal'), offset, how);
 
+      if (how === 'flip' && offset < provenBytes) {
+        expect(() => LogStore.open(join(crashed, 'log.db'))).toThrow('log.db-wal is damaged');
+        return;
+      }
       const expected = synced.findLast(({ bytes }) => bytes <= offset) ?? { last: -1 };
       const reopened = LogStore.open(join(crashed, 'log.db'));
       const last = reopened.lastLog.index;

@@ -47,8 +47,8 @@ export function diskRollbackMessage(node: NodeId, loss: string): string {
 export function lostCommitMessage(node: NodeId, reason: string): string {
   return (
     `quarantined, because ${reason}. Most voters have lost writes that they had acknowledged, but this node still has them. ` +
-    'Save them with metadctl backup --local. ' +
-    `Then stop the node and rebuild it: ${replaceAdvice(node)}. ${MAJORITY_ADVICE}`
+    'Stop the node, and save them with metadctl backup FILE --from_data_dir DIR; metadctl backup --local saves only the writes that it has applied. ' +
+    `Then restore that backup, or accept the loss and rebuild the node: ${replaceAdvice(node)}. ${MAJORITY_ADVICE}`
   );
 }
 

@@ -7,7 +7,10 @@ import type { Runtime } from '../../process/runtime.ts';
 export interface LogCompactionOptions {
   readonly runtime: Runtime;
   readonly store: {
-    readonly log: Pick<LogStore, 'lastLog' | 'compacted' | 'size' | 'purge' | 'checkpointBeyond'>;
+    readonly log: Pick<
+      LogStore,
+      'lastLog' | 'compacted' | 'size' | 'purge' | 'checkpointBeyond' | 'saveSyncMark'
+    >;
     readonly state: Pick<StateMachine, 'applied' | 'makeDurableAsync' | 'shortenLog'>;
     readonly snapshots: Pick<SnapshotStore, 'removeUnread'>;
   };
@@ -72,6 +75,7 @@ export class LogCompaction {
       const { index } = store.log.lastLog;
       const isGoodMoment = index === this.#lastIndexAtTick && (syncMs?.() ?? 0) <= MAX_QUIET_SYNC_MS;
       if (isGoodMoment || isTight()) store.log.checkpointBeyond(QUIET_WAL_PAGES);
+      if (index === this.#lastIndexAtTick) store.log.saveSyncMark();
       this.#lastIndexAtTick = index;
       if (isTight()) this.#freeDiskSpace();
       const { entries, bytes } = store.log.size();

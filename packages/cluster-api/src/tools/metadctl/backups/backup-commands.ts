@@ -18,7 +18,7 @@ import {
 } from '../framework/manage-command.ts';
 import { describeSplit, findSplit } from '../framework/same-cluster-check.ts';
 import { encrypterFor } from './age-encryption.ts';
-import { stateFileSource } from './backup-of-state.ts';
+import { dataDirectorySource, stateFileSource } from './backup-of-state.ts';
 import { backUp } from './backup-to-file.ts';
 import { backUpToTarget } from './backup-to-target.ts';
 import { OBJECT_URL, targetAt } from './find-backup.ts';
@@ -69,6 +69,10 @@ function backupCommand(options: ProgramOptions): Command {
       '--from_state <file>',
       "Save this state file instead of asking a node, such as a repair's damaged-state.db",
     )
+    .option(
+      '--from_data_dir <dir>',
+      'Save the data of a stopped node, including all writes that can be recovered from its log',
+    )
     .option('--salvage', 'With --from_state: read only the tables, so that a damaged index does no harm')
     .action((destination: string, flags: BackupFlags, command: Command) =>
       withClient(command, options, (session) => backUpTo(destination, flags, session)),
@@ -85,6 +89,7 @@ interface BackupFlags {
   readonly force?: boolean;
   readonly local?: boolean;
   readonly from_state?: string;
+  readonly from_data_dir?: string;
   readonly salvage?: boolean;
 }
 
@@ -100,6 +105,8 @@ async function backUpTo(destination: string, flags: BackupFlags, session: Manage
   } = session;
   if (flags.salvage && flags.from_state === undefined)
     throw new CommandError('--salvage needs --from_state', EXIT.usage);
+  if (flags.from_state !== undefined && flags.from_data_dir !== undefined)
+    throw new CommandError('pass either --from_state or --from_data_dir, not both', EXIT.usage);
   // Removes the temporary files of killed runs. This comes first, so that it also happens if this run is skipped or
   // reaches no node.
   await withFileErrors(tmpdir(), removeAbandonedCopies, 'clean');
@@ -113,15 +120,18 @@ async function backUpTo(destination: string, flags: BackupFlags, session: Manage
     const saving = { file: destination, replaces: force, encrypt, signal, output, print };
     if (flags.from_state !== undefined)
       return backUp(stateFileSource(flags.from_state, flags.salvage), { ...saving, local: true });
+    if (flags.from_data_dir !== undefined)
+      return backUp(dataDirectorySource(flags.from_data_dir), { ...saving, local: true });
     // If the endpoints belong to several clusters, only warn: whoever merges the clusters wants a backup first. For a
     // folder or a bucket, the attempt to record the backup gives this warning.
     const split = findSplit(await session.probeEndpoints());
     if (split !== null) warn(`the backup is of only one cluster: ${describeSplit(split)}`);
     return backUp(cluster, { ...saving, local, warn });
   }
-  if (flags.from_state !== undefined)
+  const offlineFlag = (['from_state', 'from_data_dir'] as const).find((name) => flags[name] !== undefined);
+  if (offlineFlag !== undefined)
     throw new CommandError(
-      '--from_state needs a file or a pipe as the target, not a folder or a bucket',
+      `--${offlineFlag} needs a file or a pipe as the target, not a folder or a bucket`,
       EXIT.usage,
     );
   if (isUrl(destination) && OBJECT_URL.test(destination))

@@ -1,5 +1,7 @@
-import { createReadStream, statSync } from 'node:fs';
+import { createReadStream, existsSync, mkdirSync, rmSync, statSync } from 'node:fs';
+import { join } from 'node:path';
 import { buildSnapshot } from '@metad/kv-store';
+import { replayDirectory } from '@metad/kv-store/internal';
 import { withTemporaryCopy } from '../../../common/backup-streams/temporary-copy.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import type { BackupSource } from './take-backup.ts';
@@ -16,6 +18,25 @@ export function stateFileSource(stateFile: string, salvages = false): BackupSour
       withTemporaryCopy({ name: stateFile }, (to) => {
         buildSnapshot({ stateFile, to, cluster: null, salvages });
         return read(createReadStream(to));
+      }),
+  };
+}
+
+/** Creates backups from the state and the log of a stopped node, even if that node refuses to start. */
+export function dataDirectorySource(dataDir: string): BackupSource {
+  if (!existsSync(join(dataDir, 'log.db')))
+    throw new CommandError(`--from_data_dir: ${dataDir} has no log.db that this user can access`, EXIT.usage);
+  return {
+    withBackup: (read) =>
+      withTemporaryCopy({ name: dataDir }, async (scratch) => {
+        mkdirSync(scratch);
+        const to = join(scratch, 'backup');
+        try {
+          buildSnapshot({ stateFile: replayDirectory(dataDir, scratch), to, cluster: null });
+          return await read(createReadStream(to));
+        } finally {
+          rmSync(scratch, { recursive: true });
+        }
       }),
   };
 }

@@ -1,0 +1,105 @@
+import { closeSync, existsSync, openSync, readSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { refuseLocked } from '../files/database.ts';
+import { damagedError, namingFile } from '../files/store-error.ts';
+import { FRAME_HEADER_BYTES, SALT_BYTES, WAL_HEADER_BYTES, WAL_SALT_OFFSET } from '../files/wal-files.ts';
+import { syncedFramesIn } from './sync-marks.ts';
+
+// The format is described at https://www.sqlite.org/fileformat2.html#the_write_ahead_log.
+const HEADER_CHECKSUM_OFFSET = 24;
+const FRAME_SALT_OFFSET = 8;
+const FRAME_CHECKSUM_OFFSET = 16;
+/** log.db has always had SQLite's default page size. */
+const FRAME_BYTES = FRAME_HEADER_BYTES + 4096;
+const FRAMES_PER_READ = 64;
+
+/**
+ * Throws a StoreError if SQLite's recovery would discard frames that a sync mark proves to have been synced. An invalid
+ * frame without such proof is a torn write. Changes no file. Call it before SQLite opens the log, because SQLite
+ * silently stops at the first invalid frame, and later overwrites or deletes the rest.
+ */
+export function checkWal(logFile: string): void {
+  const wal = `${logFile}-wal`;
+  if (!existsSync(wal)) return;
+  const { intact, synced } = namingFile(wal, () => {
+    const handle = openSync(wal, 'r');
+    try {
+      return countFrames(handle);
+    } finally {
+      closeSync(handle);
+    }
+  });
+  if (synced <= intact) return;
+  // The file of a running node may have changed while it was read.
+  refuseLocked(logFile);
+  throw damagedError(
+    wal,
+    `${synced} frames were synced, but only the first ${intact} can be recovered, so this node may have lost acknowledged writes or a vote`,
+    'do not delete the file. If the other voters have a quorum, replace this node. Otherwise, or on a single node, ' +
+      `save the remaining data with metadctl backup FILE --from_data_dir ${dirname(logFile)}, and restore that backup. ` +
+      'See "A damaged log" in docs/operations/incidents.md',
+  );
+}
+
+/** Counts the frames before the first invalid frame, and searches the remaining frames for sync marks. */
+function countFrames(handle: number): { readonly intact: number; readonly synced: number } {
+  const header = Buffer.alloc(WAL_HEADER_BYTES);
+  readSync(handle, header);
+  const checksum = new WalChecksum();
+  const isHeaderValid = checksum
+    .add(header, 0, HEADER_CHECKSUM_OFFSET)
+    .matches(header, HEADER_CHECKSUM_OFFSET);
+  const headerSalt = header.readBigUInt64BE(WAL_SALT_OFFSET);
+  // A header of zeros has a valid checksum.
+  const isSaltKnown = isHeaderValid && headerSalt !== 0n;
+  let isIntact = isSaltKnown;
+  let [intact, synced] = [0, 0];
+  for (const frame of readFrames(handle)) {
+    const salt = frame.readBigUInt64BE(FRAME_SALT_OFFSET);
+    // Other frames are reserved space, or were checkpointed before SQLite last restarted the file.
+    const isCurrent = isSaltKnown ? salt === headerSalt : salt !== 0n;
+    isIntact &&= isCurrent && checksum.addFrame(frame).matches(frame, FRAME_CHECKSUM_OFFSET);
+    if (isIntact) intact += 1;
+    else if (isCurrent) {
+      const saltBytes = frame.subarray(FRAME_SALT_OFFSET, FRAME_SALT_OFFSET + SALT_BYTES);
+      synced = Math.max(synced, syncedFramesIn(frame.subarray(FRAME_HEADER_BYTES), saltBytes));
+    }
+  }
+  return { intact, synced };
+}
+
+/** Yields the complete frames from the current position of the file on. Reuses their memory. */
+function* readFrames(handle: number): Generator<Buffer> {
+  const chunk = Buffer.alloc(FRAMES_PER_READ * FRAME_BYTES);
+  for (let bytes = chunk.length; bytes === chunk.length; ) {
+    bytes = readSync(handle, chunk);
+    for (let at = 0; at + FRAME_BYTES <= bytes; at += FRAME_BYTES) yield chunk.subarray(at, at + FRAME_BYTES);
+  }
+}
+
+/** SQLite's cumulative checksum. SQLite computes it in the byte order of the machine, and stores it as big-endian. */
+class WalChecksum {
+  #first = 0;
+  #second = 0;
+
+  add(bytes: Buffer, from: number, to: number): this {
+    const words = new Int32Array(bytes.buffer, bytes.byteOffset + from, (to - from) / 4);
+    let first = this.#first;
+    let second = this.#second;
+    for (let at = 0; at < words.length; at += 2) {
+      first = (first + (words[at] ?? 0) + second) | 0;
+      second = (second + (words[at + 1] ?? 0) + first) | 0;
+    }
+    this.#first = first;
+    this.#second = second;
+    return this;
+  }
+
+  addFrame(frame: Buffer): this {
+    return this.add(frame, 0, FRAME_SALT_OFFSET).add(frame, FRAME_HEADER_BYTES, FRAME_BYTES);
+  }
+
+  matches(bytes: Buffer, at: number): boolean {
+    return bytes.readInt32BE(at) === this.#first && bytes.readInt32BE(at + 4) === this.#second;
+  }
+}
