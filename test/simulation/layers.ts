@@ -43,10 +43,9 @@ export function mutantNamed<T extends Pick<Mutant, 'name'>>(mutants: readonly T[
 export async function loadEngine(mutant: string | null, { layer, store, ticks }: Setting): Promise<Engine> {
   const profile = ticks === null ? {} : { profile: { ticks } };
   if (layer === 'node') {
-    const { simulate } = await (mutant === null
-      ? import('./node/simulation.ts')
-      : loadNodeMutant(mutantNamed(NODE_MUTANTS, mutant)));
-    return (seed, trace) => simulate({ seed, trace, ...profile });
+    const bug = mutant === null ? null : mutantNamed(NODE_MUTANTS, mutant);
+    const { simulate } = await (bug === null ? import('./node/simulation.ts') : loadNodeMutant(bug));
+    return (seed, trace) => simulate({ seed, trace, scenario: bug?.scenario, ...profile });
   }
   const { simulate } = await (mutant === null
     ? import('@metad/raft-core/simulation')

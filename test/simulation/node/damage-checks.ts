@@ -21,8 +21,8 @@ export class DamageChecks {
   readonly undetectable = new Set<number>();
   /** The entries that a node has applied after it had drifted. Only their answers may be wrong. */
   readonly drifted = new Set<number>();
-  /** The highest version that a node has served before it gave up its state, at a level that has renewals. */
-  discardedVersion = -1;
+  /** The highest version that each node has served before it gave up its state, at a level that has renewals. */
+  readonly discardedVersions = new Map<NodeId, number>();
   /** The nodes that have hashed a flaw, by the index of the comparison and the id of the flaw. */
   readonly #holders = new Map<number, Map<number, Set<NodeId>>>();
 
@@ -169,11 +169,11 @@ export class DamageWatch implements StoreWatch {
   }
 
   settingAside(reason: string, isOutvoted: boolean): void {
-    const { process, checks } = this.#options;
+    const { id, process, checks } = this.#options;
     const status = this.#parts?.node.status();
     const { version = 0, featureLevel = 0 } = this.#store?.state ?? {};
     if (this.#store?.damage === null && featureLevel >= RENEWAL_LEVEL && process.isAlive)
-      checks.discardedVersion = Math.max(checks.discardedVersion, version);
+      checks.discardedVersions.set(id, Math.max(checks.discardedVersions.get(id) ?? 0, version));
     if (this.#store?.damage === null) this.#termAtDamage = status?.term ?? 0;
     if (isOutvoted) process.met('damage found by a comparison');
     if (status?.role === 'leader') process.met('leader set its state aside');

@@ -158,6 +158,7 @@ export class Machine {
     this.#options.world.coverage.met('disk wiped');
     this.disk = new Disk();
     this.#disks += 1;
+    this.#options.damageChecks.discardedVersions.delete(this.id);
   }
 
   /** A node may fail at a failed sync, or at a snapshot that finds the disk full. Any other fault is a bug. */

@@ -38,17 +38,11 @@ export async function expectRepairs(cluster: Cluster): Promise<void> {
   }, MAX_TICKS);
   if (!isRepaired)
     throw new Violation('repair', `the states stay unequal without faults: ${cluster.describe()}`);
-  const { checks, damageChecks } = cluster;
-  if (
-    !(await world.until(
-      () => checks.latest.renewedAt > damageChecks.discardedVersion || damageChecks.discardedVersion < 0,
-      RENEWAL_TICKS,
-    ))
-  )
-    throw new Violation(
-      'renewal',
-      `guests may keep wrong values of version ${damageChecks.discardedVersion}`,
-    );
+  // Only members can report damage, because the cluster accepts no connection from a removed node.
+  const { checks, damageChecks, members } = cluster;
+  const discarded = Math.max(...members.flatMap(({ id }) => damageChecks.discardedVersions.get(id) ?? []));
+  if (!(await world.until(() => checks.latest.renewedAt > discarded, RENEWAL_TICKS)))
+    throw new Violation('renewal', `guests may keep wrong values of version ${discarded}`);
 }
 
 /** `Checks` compares all but the flaws. */

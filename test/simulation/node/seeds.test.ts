@@ -9,6 +9,7 @@ import { Counter } from '../../../packages/raft-core/simulation/coverage.ts';
 import { isLong, seeds } from '../../effort.ts';
 import { describeFailure } from '../play-seed.ts';
 import { NODE_EVENTS } from './events.ts';
+import { SCENARIOS, type Scenario } from './scenarios.ts';
 import { simulate } from './simulation.ts';
 
 /** `npm run simulate -- --layer node --seeds 10000` runs more seeds, on all cores. */
@@ -28,11 +29,11 @@ test('the production loop passes all checks, and meets every fault and path', as
   expect(covered.missing()).toEqual([]);
 });
 
-test.for([
-  [7402, 'a large entry finds the state damaged, and the placeholder does not fit on the disk'],
-  [9591, 'the emptiest voter needs a snapshot from a leader whose disk is full'],
-] as const)('seed %i passes: %s', async ([seed]) => {
-  expect((await simulate({ seed })).failure).toBeNull();
+test.for(Object.keys(SCENARIOS) as Scenario[])('scenario: %s', async (scenario) => {
+  for (const seed of seeds(isLong ? 50 : 3)) {
+    const { failure, trace } = await simulate({ seed, scenario, trace: true });
+    expect(failure, [`seed ${seed}`, ...trace.slice(-40)].join('\n')).toBeNull();
+  }
 });
 
 describe('a seed', () => {

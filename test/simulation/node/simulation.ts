@@ -14,6 +14,7 @@ import { Nemesis } from './nemesis.ts';
 import { Operator } from './operator.ts';
 import { drawProfile, type NodeProfile } from './profile.ts';
 import { expectProgressOfMajority, expectRecovery } from './progress.ts';
+import { playScenario, SCENARIO_PROFILE, type Scenario } from './scenarios.ts';
 import { expectProgressDespiteSlowness } from './slow-drills.ts';
 import { World } from './world.ts';
 
@@ -22,6 +23,8 @@ export interface NodeSimulationOptions {
   readonly seed: number;
   /** Replaces parts of the random profile. */
   readonly profile?: Partial<NodeProfile>;
+  /** Runs this script instead of random faults. */
+  readonly scenario?: Scenario | undefined;
   /** Records the trace, which takes time. */
   readonly trace?: boolean;
 }
@@ -36,19 +39,25 @@ export interface NodeSimulationResult extends Omit<SimulationResult, 'coverage'>
  */
 export async function simulate({
   seed,
+  scenario,
   profile,
   trace = false,
 }: NodeSimulationOptions): Promise<NodeSimulationResult> {
   const random = new Random(seed);
-  const world = new World(random, { ...drawProfile(random), ...profile }, trace);
-  world.hasPriorities = seed % 8 === 0;
+  const world = new World(
+    random,
+    { ...drawProfile(random), ...(scenario && SCENARIO_PROFILE), ...profile },
+    trace,
+  );
+  world.hasPriorities = scenario === undefined && seed % 8 === 0;
   const { voters, nodes, ticks, faults } = world.profile;
   world.trace.note(
     'all',
     () =>
       `seed ${seed}: ${voters} voters of ${nodes} nodes, ${ticks} ticks with the faults [${faults.join(', ')}]`,
   );
-  const failure = await withoutUnhandledRejections(() => play(world)).then(() => null, failureFrom);
+  const run = () => (scenario === undefined ? play(world) : playScenario(world, scenario));
+  const failure = await withoutUnhandledRejections(run).then(() => null, failureFrom);
   if (failure !== null) world.trace.note('all', () => failure.message);
   return {
     seed,

@@ -155,6 +155,27 @@ export const DRIVER_MUTANTS: readonly NodeMutant[] = [
     story: "The leader refuses writes while any voter's disk is full, although a majority has space.",
     file: 'disk/disk-watch.ts',
     edits: [{ from: '2 * config.filter(fits).length > config.length', to: 'config.every(fits)' }],
-    seed: 364,
+    scenario: 'one voter has a full disk',
+  },
+  {
+    name: 'full-leader-ignores-logs',
+    story:
+      'A leader with a full disk keeps choosing a successor that needs a snapshot, which it cannot build.',
+    file: 'disk/disk-watch.ts',
+    edits: [{ from: '(leastBytes, followsLog)', to: '(leastBytes)' }],
+    scenario: 'the emptiest voter needs a snapshot from a full leader',
+  },
+  {
+    name: 'large-entry-rethrows-damage',
+    story:
+      'A large entry finds damage on a full disk, and the node crashes instead of going into quarantine.',
+    file: 'consensus/storage.ts',
+    edits: [
+      {
+        from: ' && this.#survives(error)) return new Promise(() => undefined);',
+        to: ') this.#survives(error);',
+      },
+    ],
+    scenario: 'a large entry finds damage on a full disk',
   },
 ];

@@ -92,6 +92,23 @@ export const REPAIR_MUTANTS: readonly NodeMutant[] = [
     seed: 115,
   },
   {
+    name: 'drift-checked-once',
+    story: 'A disputed drift is not checked again when a new voter could decide which rows are right.',
+    file: 'comparisons/drift-check.ts',
+    edits: [
+      { from: 'this.#drifted.get(peer) !== this.#options.votersKey()', to: '!this.#drifted.has(peer)' },
+    ],
+    scenario: 'a new voter can decide about a drifted learner',
+  },
+  {
+    name: 'snapshot-hides-damage',
+    story:
+      "Raft's snapshot repairs a node before the node has reported its damage, so the version is not renewed.",
+    file: 'comparisons/data-checks.ts',
+    edits: [{ from: 'if (store.damage !== null) this.repair.request();', to: '' }],
+    scenario: 'a damaged node gets a snapshot right after a partition',
+  },
+  {
     name: 'no-renewal',
     story: 'A repair makes no new version, so guests keep the wrong values that they have read.',
     file: 'comparisons/data-checks.ts',

@@ -67,7 +67,11 @@ export class DataChecks {
     this.suspicion = new Suspicion({ ...options, comparisons: this.comparisons });
     const compare = async () =>
       ((await this.comparisons.confirm())?.verdict.result ?? 'incomplete') !== 'incomplete';
-    this.drift = new DriftCheck({ compare, logger: options.logger });
+    const votersKey = () => {
+      const { configs } = store.state.membership.membership;
+      return JSON.stringify([configs, configs.flat().filter((voter) => peers.mayReport(voter))]);
+    };
+    this.drift = new DriftCheck({ compare, votersKey, logger: options.logger });
     if (store.damage === null) this.drift.applied({ applied: store.state.applied, version: node.version });
     node.onApplied((batch) => {
       store.rememberMembership();
@@ -148,6 +152,9 @@ export class DataChecks {
     const meanwhile = before === null || before === from ? from : this.#options.node.id;
     if (!isConfirmed && !store.setUnconfirmedCopyOf(meanwhile))
       throw new StoreError('full', 'the disk is full');
+    // After a partition, Raft's snapshot can arrive before any peer has received a request for a repair. The peers must
+    // still learn of the damage, so that they renew the version.
+    if (store.damage !== null) this.repair.request();
     install();
     if (store.snapshots.received !== null && this.wants(manifest.meta.last.index))
       await this.repair.adopt(manifest);

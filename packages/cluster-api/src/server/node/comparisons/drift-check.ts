@@ -9,6 +9,8 @@ const MAX_BATCHES = 1024;
 export interface DriftCheckOptions {
   /** Compares the rows of all nodes. Resolves to false if too few took part, so that it is worth another try. */
   readonly compare: () => Promise<boolean>;
+  /** Identifies the current voters, and which of them can take part in a consistency check. */
+  readonly votersKey: () => string;
   readonly logger: Logger;
 }
 
@@ -26,9 +28,10 @@ export class DriftCheck {
   readonly #ahead = new Map<NodeId, DigestMark>();
   /**
    * The peers whose drift has already started a comparison. A drift lasts while no quorum agrees on the right rows, and
-   * each report of the peer would otherwise start another comparison.
+   * each report of the peer would otherwise start another comparison. The value is the `votersKey` at that time: after
+   * a voter has joined, left or reconnected, another check may be able to decide which rows are right.
    */
-  readonly #drifted = new Set<NodeId>();
+  readonly #drifted = new Map<NodeId, string>();
 
   constructor(options: DriftCheckOptions) {
     this.#options = options;
@@ -57,8 +60,8 @@ export class DriftCheck {
 
   #compare(peer: NodeId, { index, version: theirs }: DigestMark, own: number | undefined): void {
     if (own === theirs) this.#drifted.delete(peer);
-    else if (!this.#drifted.has(peer)) {
-      this.#drifted.add(peer);
+    else if (this.#drifted.get(peer) !== this.#options.votersKey()) {
+      this.#drifted.set(peer, this.#options.votersKey());
       this.#options.logger.warn(
         { peer, index, own, theirs },
         `node ${peer} has another version at the same index`,

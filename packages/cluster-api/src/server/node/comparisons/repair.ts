@@ -138,6 +138,11 @@ export class Repair {
     return true;
   }
 
+  /** Reports the damage to all peers, and requests a state that includes the entry `atLeast`. */
+  request(atLeast = this.#options.store.state.applied.index): void {
+    this.#options.peers.broadcast({ type: 'repair', atLeast, release: PACKAGE_VERSION });
+  }
+
   /** The leader says why it sends no state yet. */
   noteObstacle(reason: string, from: NodeId): void {
     if (from === this.#options.node.state.leader) this.noteOwnObstacle(reason);
@@ -188,9 +193,9 @@ export class Repair {
 
   #quarantineIf(damage: string, objection: string | null): boolean {
     if (objection === null) return false;
-    const { peers, onHopeless } = this.#options;
+    const { onHopeless } = this.#options;
     // The peers must learn that guests may have wrong values (see `Renewal`).
-    peers.broadcast({ type: 'repair', atLeast: NO_ENTRY, release: PACKAGE_VERSION });
+    this.request(NO_ENTRY);
     onHopeless(`${damage}, and it does not repair itself: ${objection}`);
     return true;
   }
@@ -229,8 +234,7 @@ export class Repair {
     // and gives up only at the next call.
     if (givesUp && this.#hasWarned && this.#quarantineIf(damage, why)) return;
     this.#hasWarned = givesUp;
-    const atLeast = givesUp ? NO_ENTRY : store.state.applied.index;
-    peers.broadcast({ type: 'repair', atLeast, release: PACKAGE_VERSION });
+    this.request(givesUp ? NO_ENTRY : store.state.applied.index);
   }
 
   #finish(): void {
