@@ -19,6 +19,7 @@ import { allows, type Identity } from '../../credentials/credential.ts';
 import { countEnrolled } from '../../delivery/gateways/refused-vms.ts';
 import { type Network, type Networks, parseNetwork, readNetwork } from '../../hosts/networks.ts';
 import { quote } from '../../render/quote.ts';
+import { readStandardMode } from '../../sessions/policy.ts';
 import type { Steps } from '../../steps.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
 
@@ -76,6 +77,9 @@ export function* warningsOfNextVms(
     if (warnings.length >= MAX_WARNINGS || !(isEdited || growth.has(name))) continue;
     warnings.push(...feed.read((view) => [...checkHosts(view, name, network, growth.get(name) ?? 0)]));
     if (!isEdited || enroll.length === 0) continue;
+    const defaultMode = feed.read(readStandardMode);
+    const blocksBoot = (one?: Network) => one?.enroll?.length && (one.session ?? defaultMode) === 'required';
+    if (blocksBoot(network) && !blocksBoot(networks.get(name))) warnings.push(tokenWarning(name));
     for (const one of names) {
       if (!profiles.has(one)) profiles.set(one, readProfile(one, sender, after));
       yield;
@@ -84,6 +88,19 @@ export function* warningsOfNextVms(
     warnings.push(...checkProfiles(name, network, offered));
   }
   return warnings.slice(0, MAX_WARNINGS);
+}
+
+/** Returns the warnings for a write that changes the default session mode to `required`. */
+export function warningsOfRequiredTokens(networks: Networks): string[] {
+  const affected = networks.enrolling.filter(([, { session }]) => session === null);
+  return affected.slice(0, MAX_WARNINGS).map(([name]) => tokenWarning(name));
+}
+
+function tokenWarning(network: string): string {
+  return (
+    `the network ${quote(network)} enrolls new VMs and requires session tokens, so a VM that boots with cloud-init's OpenStack or NoCloud source gets 401 instead of its boot files; ` +
+    `unless all VMs use the EC2 source or the drive snippet, run metadctl network set ${network} --session reported`
+  );
 }
 
 function editsOf(view: StateView, operation: Operations[number]): Edit[] {

@@ -19,6 +19,7 @@ import {
   WRITE_QUERY,
 } from '../base/common.ts';
 import { findLevelProblem } from '../hosts/level.ts';
+import { warningsOfRequiredTokens } from '../hosts/next-vms.ts';
 import { previewOf, refuseConditions, WRITE_HEADERS, WRITE_RESPONSES, write } from '../write/write.ts';
 
 /** Each node keeps the modes of all clients in memory. */
@@ -111,7 +112,7 @@ async function setSessions(
   // This node may not know the present signing key yet. Making a second one would invalidate all tokens.
   const problem = await freshness.ensure(c.var.http, null, 'linearizable');
   if (problem !== null) return respond(c, problem);
-  const { key, clients } = sessions.policy;
+  const { key, clients, standard } = sessions.policy;
   const change = changeOf(body, { hasKey: key !== null });
   const names = new Set([...clients.keys(), ...change.clients.map(([client]) => client)]);
   if (names.size > MAX_CLIENTS) {
@@ -121,7 +122,9 @@ async function setSessions(
   const conflict = findConflict(change, parts);
   if (conflict !== null) return respond(c, conflict);
   const operation = { type: 'setSettings', settings: settingsFor(change) } as const;
-  return write(c, { operations: [operation], isPreview }, parts);
+  const becomesRequired = change.standard === 'required' && standard !== 'required';
+  const warnings = becomesRequired ? warningsOfRequiredTokens(parts.networks) : [];
+  return write(c, { operations: [operation], warnings, isPreview }, parts);
 }
 
 /**

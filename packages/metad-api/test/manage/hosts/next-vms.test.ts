@@ -82,3 +82,24 @@ test("a tag that would join a file which can't be joined warns", async () => {
   const { headers } = await cluster.manage('PUT', '/v1/networks/lan', CHOICE);
   expect(headers.get(WARNING_HEADER)).toContain("which can't be joined");
 });
+
+test('the write that combines enrollment with required session tokens warns, in any order', async () => {
+  const cluster = new GatewayCluster();
+  const warnedNetworks = async (...request: [string, string, object]) => {
+    const response = await cluster.manage(...request);
+    expect(response.status).toBe(200);
+    return response.headers.get(WARNING_HEADER)?.match(/\w+(?= --session reported)/g) ?? [];
+  };
+  const set = (name: string, settings: object) => warnedNetworks('PATCH', `/v1/networks/${name}`, settings);
+  await cluster.manage('PUT', '/v1/profiles/base', BASE);
+  expect(await set('a', { session: 'required' })).toEqual([]);
+  expect(await set('a', { enroll: ['base'] })).toEqual(['a']);
+  expect(await set('a', { enrollLimit: 5 })).toEqual([]);
+  const relaxed = await cluster.manage('PATCH', '/v1/networks/a', { session: 'reported' });
+  expect(await warnedNetworks('POST', '/v1/undo', { version: versionOf(relaxed) })).toEqual(['a']);
+  expect(await set('a', { session: 'reported' })).toEqual([]);
+  expect(await set('b', { enroll: ['base'] })).toEqual([]);
+  expect(await warnedNetworks('PUT', '/v1/sessions', { default: 'required' })).toEqual(['b']);
+  expect(await set('c', { enroll: ['base'] })).toEqual(['c']);
+  expect(await set('a', { session: 'required' })).toEqual(['a']);
+});
