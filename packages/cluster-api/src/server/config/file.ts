@@ -14,6 +14,8 @@ const MAX_CONFIG_BYTES = 1024 * 1024;
  */
 const UNQUOTED_IPV6 =
   /^([\w-]+:[ \t]+|[ \t]*- +|[ \t]+\d+:[ \t]+)(\[[\da-f:.]+\]:\d+[^\s#"\\]*)(?=[ \t]*(?:$| #))/gim;
+/** Matches a no-break space in the indentation, or after a key's colon or a list's dash, as in text from a web page. */
+const NO_BREAK_SPACE = /^ *(?:[\w-]+:|-)?[\u00a0\u2007\u202f]/;
 
 /** Reads a YAML file with settings. `origin` is the flag or variable that named the file. */
 export function readConfigFile(file: string, origin: string): SettingsSource {
@@ -36,6 +38,19 @@ export function readConfigFile(file: string, origin: string): SettingsSource {
 /** Parses the text of a configuration file. `file` is its name, for messages. */
 export function parseConfigFile(file: string, content: string): SettingsSource {
   const text = content.replace(/\r\n?/g, '\n');
+  const source = parseSettings(file, text);
+  if (source.errors.length === 0) return source;
+  const causes = text
+    .split('\n')
+    .flatMap((line, index) =>
+      NO_BREAK_SPACE.test(line)
+        ? `${file}:${index + 1}: this line has a no-break space, which YAML does not treat as a space; type an ordinary space`
+        : [],
+    );
+  return causes.length > 0 ? { ...source, errors: causes } : source;
+}
+
+function parseSettings(file: string, text: string): SettingsSource {
   const lines = new LineCounter();
   const at = (offset: number | undefined) => `${file}:${lines.linePos(offset ?? 0).line}`;
   // This schema keeps every scalar as text, such as 0123 and yes. Each setting parses its own value.

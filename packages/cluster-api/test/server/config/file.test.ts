@@ -16,6 +16,24 @@ describe('a configuration file', () => {
     expect(given.get('listen')).toEqual({ value: ':80', origin: 'm.yaml:4' });
   });
 
+  test.for([
+    ['id:\u00a02\nlisten: :80\n', 1],
+    ['id: 2\r\nlisten:\u00a0:80\r\n', 2],
+    ['id:\u202f2', 1],
+    ['initial_cluster:\n\u00a0\u00a01: a:1\n', 2],
+    ['join:\n-\u00a0a:1\n', 2],
+  ] as const)('reports the no-break space in %j', ([text, line]) => {
+    expect(errorsOf(text)).toEqual([
+      expect.stringContaining(`m.yaml:${line}: this line has a no-break space`),
+    ]);
+  });
+
+  test('accepts a no-break space in a comment or a value', () => {
+    const text = '# note:\u00a0a\ndata_dir: "a:\u00a0b"\n';
+    expect(given(text)).toEqual({ data_dir: 'a:\u00a0b' });
+    expect(errorsOf(`${text}id:\n`)).toEqual(['m.yaml:3: id has no value']);
+  });
+
   test('keeps the text of numbers', () => {
     expect(given('cluster_token: 0123\nmanage_token: 1e3\n')).toEqual({
       cluster_token: '0123',
