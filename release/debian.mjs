@@ -22,6 +22,7 @@ export function buildDebianPackage({ tree, work, arch, out, compression = ['-Zxz
   symlinkSync('../metad-backup.timer', join(wanted, 'metad-backup.timer'));
   // Not a conffile: if it changed, an upgrade over SSH would stop at a question.
   put('metad.yaml', 'usr/share/metad/metad.yaml');
+  put('needrestart.conf', 'etc/needrestart/conf.d/metad.conf');
   mkdirSync(join(root, 'etc/metad'), { recursive: true });
   cpSync(join(tree.dir, 'LICENSE'), join(root, 'usr/share/doc/metad/copyright'), { recursive: true });
   write('usr/share/bash-completion/completions/metadctl', COMPLETION_FILES.bash);

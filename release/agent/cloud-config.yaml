@@ -20,5 +20,5 @@ runcmd:
       @CHECKSUMS@
       END
       # Unlike dpkg, apt-get can wait for another installation.
-      apt-get install --yes -o DPkg::Lock::Timeout=300 "./$file"
+      NEEDRESTART_SUSPEND=1 apt-get install --yes -o DPkg::Lock::Timeout=300 "./$file"
       systemctl enable --now metad-agent

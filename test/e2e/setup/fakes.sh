@@ -25,7 +25,8 @@ case $name in
   sudo)
     [ ! -e /etc/asks-for-password ] || { echo 'sudo: a password is required' >&2; exit 1; }
     shift; exec "$@" ;;
-  runuser) shift 3; exec "$@" ;;
+  # It resets PATH, as with ALWAYS_SET_PATH in /etc/login.defs.
+  runuser) shift 3; PATH=$LAB/bin:/usr/bin:/bin exec "$@" ;;
   # A package is a text, with its release and its name in the last two lines.
   dpkg-deb)
     case $1$3 in

@@ -1,5 +1,6 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { globSync } from 'node:fs';
+import { globSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { commandOf } from '../../../packages/cluster-api/src/tools/metadctl/bootstrap/machine.ts';
@@ -22,6 +23,27 @@ test.for(['packages/*/src/**/*.sh', 'release/**/{postinst,prerm,postrm}'])(
     });
   },
 );
+
+test.for([
+  ['sync without -d or -f, which flushes every mount with the Rust coreutils', /^[^#\n]*\bsync (?!-[df] )/m],
+  ['the test program, which ignores ACLs with the Rust coreutils', /runuser .*-- (test|\[) /],
+  ['apt-get without suspending needrestart', /^(?!.*export [^\n]*NEEDRESTART_SUSPEND=1).*apt-get install/s],
+] as const)('no script runs %s', ([, pattern]) => {
+  const scripts = globSync(join(ROOT, 'packages/*/src/**/*.sh'));
+  expect(scripts.filter((file) => pattern.test(readFileSync(file, 'utf8')))).toEqual([]);
+});
+
+test("the override for needrestart excludes only the node, and keeps the distribution's overrides", () => {
+  const program = `
+    $nrconf{override_rc} = { qr(^dbus) => 0 };
+    defined(do shift) or die;
+    for $unit (@ARGV) { print "$unit " if grep { $unit =~ $_ && !$nrconf{override_rc}{$_} } keys %{$nrconf{override_rc}} }`;
+  const units = ['dbus.service', 'metad.service', 'metad-agent.service'];
+  const file = join(ROOT, 'release/debian/needrestart.conf');
+  expect(execFileSync('perl', ['-e', program, file, ...units], { encoding: 'utf8' })).toBe(
+    'dbus.service metad.service ',
+  );
+});
 
 test("any value reaches a script unchanged, through the user's shell", () => {
   const unit = fc.constantFrom(...' \'"\\$`\n;#*~%=-é', '$(echo x)');

@@ -39,6 +39,7 @@ try_install() {
 }
 
 if [ "$ACTION" = check ]; then check; exit; fi
-export DEBIAN_FRONTEND=noninteractive
+# Without NEEDRESTART_SUSPEND, Ubuntu restarts other services of this machine after apt has run.
+export DEBIAN_FRONTEND=noninteractive NEEDRESTART_SUSPEND=1
 deadline=$(($(date +%s) + 300))
 try_install || { { dpkg --configure -a; apt-get update; } > log 2>&1; try_install; } || fail 1 "$(tail -n 10 log)"

@@ -17,5 +17,5 @@ files -exec mv -t old-part {} +
 old=$PWD/old-$(date -u +%Y%m%d-%H%M%S)-$$
 chown -h metad:metad old-part
 mv -T old-part "$old"
-sync .
+sync -d .
 echo "$old"

@@ -4,8 +4,9 @@ set -e
 cd /
 fact() { echo "$1 $(head -c 262144 | base64 -w 0)"; }
 content() { [ ! -f "$2" ] || fact "$1" < "$2"; }
-PATH=/usr/lib/metad/lib:$PATH timeout 120 runuser -u metad -- \
-  node --input-type=module-typescript - "$DATA" "$MANAGE_TOKEN" "$HOST" "$PORT" 2> /dev/null | fact node
+# Node.js needs an absolute path, because runuser resets PATH if /etc/login.defs sets ALWAYS_SET_PATH.
+timeout 120 runuser -u metad -- "$(PATH=/usr/lib/metad/lib:$PATH; command -v node)" \
+  --input-type=module-typescript - "$DATA" "$MANAGE_TOKEN" "$HOST" "$PORT" 2> /dev/null | fact node
 content tokens "$CLUSTER_TOKEN"
 content authorities "$CA"
 content certificate "$CERTIFICATE"

@@ -16,5 +16,5 @@ done
 grep -qsF "$CLUSTER" retired.json || exit 0
 if grep -qs ^retired: quarantined.txt; then rm quarantined.txt; fi
 rm retired.json
-sync .
+sync -d .
 [ -e quarantined.txt ] || echo taken back

@@ -10,4 +10,4 @@ fi
 [ -d restored ] || exit 0
 find restored -mindepth 1 -maxdepth 1 -exec mv -t . {} +
 rmdir restored
-sync .
+sync -d .

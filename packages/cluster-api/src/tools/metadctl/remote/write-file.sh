@@ -11,5 +11,5 @@ chmod "$MODE" "$new"
 check() { runuser -u metad -- metad --config "$new" --check "$@" > /dev/null; }
 # Damaged or retired data are no fault of the settings.
 [ "$FILE" != /etc/metad/metad.yaml ] || check --data_dir /nonexistent/metad || check 2> /dev/null
-sync "$new"
+sync -f "$new"
 mv "$new" "$FILE"
