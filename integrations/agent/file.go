@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -51,13 +52,18 @@ func (f file) equals(other *file) bool {
 }
 
 // stage writes the file beside its destination, because a rename is atomic only within one file system.
-func (f file) stage(dest string) (staged string, err error) {
+func (f file) stage(dest string, log *slog.Logger) (staged string, err error) {
 	if err := durable.MkdirAll(filepath.Dir(dest), 0o755); err != nil {
 		return "", err
 	}
 	out, err := os.CreateTemp(filepath.Dir(dest), filepath.Base(hiddenName(dest))+stagedSuffix+"*")
 	if err != nil {
 		return "", err
+	}
+	// Copy the ACL before the mode is set, because setting an ACL changes the mode. A failure is only a warning: a
+	// container may not be allowed to set labels, and must still be able to update its files.
+	if err := copyXattrs(dest, out.Name()); err != nil {
+		log.Warn("cannot copy the SELinux label or the ACL to the new file; if a service needs them, set them in reload_cmd", "dest", dest, "error", err)
 	}
 	if err := f.writeAndClose(out); err != nil {
 		return "", errors.Join(err, os.Remove(out.Name()))

@@ -10,6 +10,7 @@ import (
 	"metad/integrations/agent/command"
 	"metad/integrations/agent/state"
 	"metad/integrations/client"
+	"metad/integrations/internal/durable"
 )
 
 // reload is one distinct reload_cmd, with the targets (destination files) that share it. The command runs once, after all their
@@ -41,6 +42,14 @@ type endedReload struct {
 func (r *reload) isActive() bool  { return r.isReserved }
 func (r *reload) isRunning() bool { return r != nil && !r.startedAt.IsZero() }
 func (r *reload) isQueued() bool  { return r.isReserved && !r.isRunning() }
+
+// timeout returns the longest time limit among the resources that share the command.
+func (r *reload) timeout() (longest time.Duration) {
+	for _, t := range r.targets {
+		longest = max(longest, t.ReloadTimeout)
+	}
+	return longest
+}
 
 func (r *reload) release() {
 	state.Release(r.lock)
@@ -113,12 +122,20 @@ func (a *Agent) queueReloads() {
 			r.release()
 			r.isDue = true
 		} else if a.replacedTargets(r) == nil {
-			r.release()
-			r.queuedAt = time.Time{}
-			a.finish(&r.task, nil)
+			a.skip(r)
 		} else if r.queuedAt.IsZero() {
 			r.queuedAt = now
 		}
+	}
+}
+
+// skip releases a reload that has no replaced file. If its last attempt has failed and is not retried, the agent keeps
+// reporting that failure.
+func (a *Agent) skip(r *reload) {
+	r.release()
+	r.queuedAt, r.isDue = time.Time{}, false
+	if !r.isFinal {
+		a.finish(&r.task, nil)
 	}
 }
 
@@ -161,14 +178,13 @@ func (a *Agent) startReloads(ctx context.Context) {
 func (a *Agent) start(ctx context.Context, r *reload) {
 	r.queuedAt = time.Time{}
 	ended := endedReload{reload: r}
-	run := command.Command{Line: r.line, Limit: a.settings.CommandTimeout, Lock: r.lock}
+	run := command.Command{Line: r.line, Limit: r.timeout(), Lock: r.lock}
 	replaced := a.replacedTargets(r)
 	for _, t := range replaced {
 		ended.dests, run.Markers = append(ended.dests, t.Dest), append(run.Markers, a.dueReloads.File(t.Dest))
 	}
 	if ended.dests == nil {
-		r.release()
-		a.finish(&r.task, nil)
+		a.skip(r)
 		return
 	}
 	if a.maybePostpone(r, ended.dests[0]) {
@@ -181,6 +197,15 @@ func (a *Agent) start(ctx context.Context, r *reload) {
 		// Reload anyway. Otherwise one broken file would block all others with this command, and its check may even need this
 		// reload.
 		a.log.Warn("reloading although a file with the same reload has failed", "dest", ended.dests[0], "failed", r.targets[i].Dest)
+	}
+	if r.isFinal = slices.ContainsFunc(r.targets, func(t *target) bool { return !t.ReloadRetry }); r.isFinal {
+		// Remove the markers before the command starts, so that it is not repeated after a crash either.
+		for _, dest := range ended.dests {
+			a.clearReload(dest)
+		}
+		if err := durable.SyncFolder(a.settings.StateDir); err != nil {
+			a.log.Warn("a power failure may repeat this reload", "dest", ended.dests[0], "error", err)
+		}
 	}
 	r.startedAt, r.isDue = time.Now(), false
 	go func() {

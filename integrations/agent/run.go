@@ -68,7 +68,7 @@ func (a *Agent) runOnce(ctx context.Context) error {
 			return isNested && ctx.Err() == nil && !a.locks.hasConflict(state.Writing)
 		}
 		r := t.reload
-		return t.failure == nil && (r == nil || (r.failure == nil && !r.isDue) || !a.dueReloads.Has(t.Dest))
+		return t.failure == nil && (r == nil || (r.failure == nil && !r.isDue) || (!r.isFinal && !a.dueReloads.Has(t.Dest)))
 	})
 	if len(failed) > 0 {
 		return fmt.Errorf("%d of %d files are not applied; the first is %s", len(failed), len(a.targets), failed[0].Dest)

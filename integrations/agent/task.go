@@ -16,6 +16,8 @@ type task struct {
 	isDue bool
 	// Whether a failure is retried once without a pause, before it is reported to the nodes.
 	hasQuickRetry bool
+	// Whether a failure of the last attempt must not be retried, because of `reload_retry = false`.
+	isFinal bool
 	// Of the last attempt. Nil: success.
 	failure *failure
 	// Agent.progress at the end of the last attempt.
@@ -43,7 +45,7 @@ func (f *failure) keepsFile() bool {
 }
 
 func (t *task) needsRetry() bool {
-	return t.failure != nil && !t.failure.keepsFile()
+	return t.failure != nil && !t.failure.keepsFile() && !t.isFinal
 }
 
 func (t *task) hasTimedOut() bool {
@@ -52,7 +54,7 @@ func (t *task) hasTimedOut() bool {
 
 // A command that has used up its time limit gets no second try, because that would double the wait for the claim.
 func (t *task) getsQuickRetry() bool {
-	return t.hasQuickRetry && !t.hasTimedOut()
+	return t.hasQuickRetry && !t.hasTimedOut() && !t.isFinal
 }
 
 // finish records the outcome of an attempt. `f` is nil for a success.
@@ -64,6 +66,8 @@ func (a *Agent) logFailure(t *task, attributes ...any) {
 	level, message := slog.LevelError, string(t.failure.step)+" failed"
 	if t.getsQuickRetry() {
 		level, message = slog.LevelWarn, message+"; trying again"
+	} else if t.isFinal {
+		message += "; reload_retry is false, so the command runs again only when one of its files changes"
 	}
 	a.log.Log(context.Background(), level, message, append(attributes, "error", t.failure.err)...)
 }

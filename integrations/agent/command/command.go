@@ -14,6 +14,9 @@ import (
 	"time"
 )
 
+// NoLimit is a Command.Limit that is never reached. It is 68 years, so that the seconds for `sleep` fit into 32 bits.
+const NoLimit = math.MaxInt32 * time.Second
+
 const (
 	maxOutputBytes = 8 << 10
 	// How long to keep reading the output after the command has ended. A daemon that it has started may keep the pipe open for

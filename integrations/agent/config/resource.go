@@ -12,7 +12,9 @@ import (
 	"strconv"
 	"strings"
 	"text/template"
+	"time"
 
+	"metad/integrations/agent/command"
 	"metad/integrations/agent/render"
 )
 
@@ -33,6 +35,10 @@ type Resource struct {
 	UID, GID  int
 	CheckCmd  string
 	ReloadCmd string
+	// The time limit of ReloadCmd, which may be command.NoLimit.
+	ReloadTimeout time.Duration
+	// Whether ReloadCmd runs again after it has failed or was interrupted.
+	ReloadRetry bool
 	// Unknown settings in the file. Like confd, the agent ignores them.
 	Ignored []string
 	// The text of the setting `mode`, if it looks octal but has no leading zero, such as "755". Used for a warning.
@@ -47,10 +53,13 @@ type resourceTable struct {
 	UID, GID                int
 	CheckCmd                string `toml:"check_cmd"`
 	ReloadCmd               string `toml:"reload_cmd"`
+	// A string, or the number 0.
+	ReloadTimeout any  `toml:"reload_timeout"`
+	ReloadRetry   bool `toml:"reload_retry"`
 }
 
 func loadResource(name string, settings Settings) (Resource, error) {
-	file := struct{ Template resourceTable }{resourceTable{UID: -1, GID: -1}}
+	file := struct{ Template resourceTable }{resourceTable{UID: -1, GID: -1, ReloadRetry: true}}
 	ignored, err := decodeFile(name, &file)
 	if err != nil {
 		return Resource{}, err
@@ -70,7 +79,10 @@ func (t resourceTable) resolve(settings Settings) (r Resource, err error) {
 	if t.Dest == "" {
 		return r, errors.New("[template] needs dest")
 	}
-	r = Resource{UID: t.UID, GID: t.GID, CheckCmd: t.CheckCmd, ReloadCmd: t.ReloadCmd}
+	r = Resource{UID: t.UID, GID: t.GID, CheckCmd: t.CheckCmd, ReloadCmd: t.ReloadCmd, ReloadRetry: t.ReloadRetry}
+	if r.ReloadTimeout, err = t.reloadTimeout(settings); err != nil {
+		return r, err
+	}
 	r.Prefix = path.Join("/", cmp.Or(settings.Prefix, t.Prefix))
 	for _, key := range t.Keys {
 		r.Keys = append(r.Keys, path.Join(r.Prefix, key))
@@ -100,6 +112,18 @@ func (t resourceTable) resolve(settings Settings) (r Resource, err error) {
 	r.Dest, err = filepath.Abs(t.Dest)
 	r.RealDest = RealDest(r.Dest)
 	return r, err
+}
+
+func (t resourceTable) reloadTimeout(settings Settings) (time.Duration, error) {
+	if t.ReloadTimeout == nil {
+		return settings.CommandTimeout, nil
+	}
+	text := fmt.Sprint(t.ReloadTimeout)
+	timeout, err := time.ParseDuration(text)
+	if err != nil || (timeout != 0 && timeout < time.Millisecond) {
+		return 0, fmt.Errorf(`reload_timeout: %q is not a duration of at least 1ms; use a value like "90s" or "12h", or 0 for no limit`, text)
+	}
+	return min(cmp.Or(timeout, command.NoLimit), command.NoLimit), nil
 }
 
 func (r Resource) check() error {
