@@ -1,6 +1,7 @@
 package gateway
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -11,7 +12,7 @@ import (
 )
 
 // This file keeps the service from changing files. systemd's ProtectSystem covers only what is mounted at the start, and
-// Proxmox mounts /etc/pve later. Landlock also covers later mounts.
+// Proxmox mounts /etc/pve later. Landlock also covers later mounts, but Proxmox's kernels need a boot option to turn it on.
 
 const writeAccess = unix.LANDLOCK_ACCESS_FS_WRITE_FILE | unix.LANDLOCK_ACCESS_FS_REMOVE_DIR | unix.LANDLOCK_ACCESS_FS_REMOVE_FILE |
 	unix.LANDLOCK_ACCESS_FS_MAKE_CHAR | unix.LANDLOCK_ACCESS_FS_MAKE_DIR | unix.LANDLOCK_ACCESS_FS_MAKE_REG | unix.LANDLOCK_ACCESS_FS_MAKE_SOCK |
@@ -27,8 +28,17 @@ func confineService(runFolder string, log *slog.Logger) {
 	}
 	// The wires need /proc/sys/net, which differs between namespaces. The unit protects the rest of /proc/sys.
 	if err := writeOnlyBelow(runFolder, stateFile(""), "/proc"); err != nil {
-		log.Warn("can't use Landlock, so this service can write to file systems that are mounted later", "error", err)
+		log.Warn(landlockWarning(err), "error", err)
 	}
+}
+
+func landlockWarning(err error) string {
+	const warning = "can't use Landlock, so this service can write to file systems that are mounted later, such as /etc/pve"
+	if !errors.Is(err, unix.EOPNOTSUPP) {
+		return warning
+	}
+	return warning + "; this kernel has Landlock turned off, which is the default on Proxmox; to turn it on, boot with the " +
+		"kernel option lsm=landlock,LIST, where LIST is the content of /sys/kernel/security/lsm"
 }
 
 func writeOnlyBelow(folders ...string) error {

@@ -87,3 +87,11 @@ func expectReadOnly(t *testing.T, folder string) {
 		}
 	}
 }
+
+func TestTheWarningGivesTheBootOptionOnlyIfLandlockIsTurnedOff(t *testing.T) {
+	for err, hasOption := range map[error]bool{unix.EOPNOTSUPP: true, unix.ENOSYS: false, unix.EPERM: false} {
+		if warning := landlockWarning(err); strings.Contains(warning, "lsm=landlock,") != hasOption {
+			t.Errorf("%v: %s", err, warning)
+		}
+	}
+}

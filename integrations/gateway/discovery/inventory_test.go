@@ -201,3 +201,20 @@ func TestLibvirtTagsAreInTheDomainsOwnMetadata(t *testing.T) {
 		m.expectFacts(taps(tap(10, "vnet0", lan)), "libvirt/a"+want)
 	}
 }
+
+func TestACorruptListOfTransientDomainsFailsWithARemedy(t *testing.T) {
+	m := newMachine(t)
+	m.folders.Proxmox = filepath.Join(t.TempDir(), "pve/nodes")
+	m.folders.LibvirtDefinitions = t.TempDir()
+	inventory := m.inventory()
+	m.write(inventory.MemoryFile, `[{"Key":`)
+	if _, err := inventory.All(); err == nil || !strings.Contains(err.Error(), "if the file is corrupt, delete it") {
+		t.Fatalf("got %v", err)
+	}
+	if err := os.Remove(inventory.MemoryFile); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := inventory.All(); err != nil {
+		t.Fatal(err)
+	}
+}
