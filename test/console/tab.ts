@@ -154,7 +154,7 @@ export class Tab {
     await expect.poll(violations({ runOnly: ['color-contrast'] }), PATIENT).toEqual([]);
     await page.emulateMedia({ colorScheme: 'light' });
     await page.setViewportSize(NARROW);
-    const overflow = `Math.max(...['html', 'main'].map((name) => document.querySelector(name)).map((one) => one.scrollWidth - one.clientWidth))`;
+    const overflow = `Math.max(...[...document.querySelectorAll('html, main, .side, .side nav')].map((one) => one.scrollWidth - one.clientWidth))`;
     await expect.poll(() => page.evaluate(overflow), PATIENT).toBe(0);
     await page.setViewportSize(WIDE);
   }
