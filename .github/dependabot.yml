@@ -12,7 +12,7 @@ updates:
         update-types: ["version-update:semver-major"]
 
   - package-ecosystem: gomod
-    directories: [/integrations, /integrations/tools]
+    directories: [/integrations, /integrations/tools, /test/faults/porcupine]
     schedule: { interval: weekly }
     groups:
       go: { update-types: [minor, patch] }

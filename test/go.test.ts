@@ -2,6 +2,7 @@ import { globSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { BUILD_FLAGS } from '../release/go.ts';
+import { CHECKER_MODULE } from './faults/porcupine/checker.ts';
 import { buildAgent, missingGo } from './harness/agent.ts';
 import { GO_LIMIT_MS, OTHER_PACKAGES, runGo } from './harness/go.ts';
 import { ROOT } from './parts.ts';
@@ -24,6 +25,7 @@ describe('the Go code', { ...skipFor(missingGo), timeout: GO_LIMIT_MS }, () => {
 
   test('passes go vet', async () => {
     expect(await runGo('go', 'vet', ...BUILD_FLAGS, ...OTHER_PACKAGES)).toBe('');
+    expect(await runGo('go', '-C', CHECKER_MODULE, 'vet', ...BUILD_FLAGS, '.')).toBe('');
   });
 
   test('passes go test', async () => {

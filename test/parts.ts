@@ -112,6 +112,7 @@ const LONG: Patterns = {
   'bit-flips': ['test/faults/bit-flips'],
   'slow-nodes': ['test/faults/{narrow-links,slow-*}'],
   'power-loss': ['test/faults/power/*'],
+  porcupine: ['test/faults/porcupine/*'],
   faults: ['test/faults/**/*'],
   cluster: ['test/e2e/{failures,learners,membership}/*'],
   api: ['test/{conformance,console,garbage}/**/*', 'test/e2e/{api,identity,proxies,security}/*'],

@@ -72,3 +72,10 @@ jobs:
         shell: bash
         run: |
           if [ "$SUITE" = all ]; then bash .ci/run "$PART"; else bash .ci/run "--$SUITE" "$PART"; fi
+      - name: Keep the histories that Porcupine has rejected
+        if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: porcupine-${{ matrix.part }}
+          path: dist/porcupine
+          if-no-files-found: ignore

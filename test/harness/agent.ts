@@ -29,12 +29,16 @@ export function buildGateway(): Promise<string> {
 }
 
 /** Test files take turns. The first one compiles, and the others find that the program is up to date. */
-export async function buildProgram(program: string, source = `./cmd/${program}`): Promise<string> {
+export async function buildProgram(
+  program: string,
+  source = `./cmd/${program}`,
+  module = go.MODULE,
+): Promise<string> {
   const file = join(CACHE, program);
   const args = go.programBuild(source, file);
   mkdirSync(CACHE, { recursive: true });
   await promisify(execFile)('flock', [join(CACHE, 'lock'), go.pathOf('go'), ...args], {
-    cwd: go.MODULE,
+    cwd: module,
     env: go.GO_ENV,
   });
   return file;
