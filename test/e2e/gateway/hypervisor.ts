@@ -14,6 +14,8 @@ import { ALL_FRAMES, HARMLESS, namesIn } from './frames.ts';
 const FUNCTIONS = readFileSync(join(import.meta.dirname, 'machines.sh'), 'utf8');
 const PATH = `${process.env.PATH}:/usr/sbin`;
 const UNSHARE = ['--net', '--mount', '--pid', '--fork', '--kill-child', '--mount-proc'];
+/** Without --norc, bash can read the user's .bashrc, because Node.js gives it a socket as standard input. */
+const BASH = ['bash', '--norc', '-ec'];
 const NEEDS = `
   mount -t tmpfs none /run; ip link add br0 type bridge; ip link add tap0 type veth; ip tuntap add tap1 mode tap
   nft 'table bridge b { chain c { type filter hook forward priority 0; }; }
@@ -28,7 +30,7 @@ export const METADATA_PORT = 8080;
 
 /** A reason for `skipFor`, or null if a hypervisor can be made here. */
 export function whyNoHypervisor(): string | null {
-  const { status } = spawnSync('unshare', [...UNSHARE, 'bash', '-ec', NEEDS], { env: { PATH } });
+  const { status } = spawnSync('unshare', [...UNSHARE, ...BASH, NEEDS], { env: { PATH } });
   const reason =
     'the gateway needs root, ip, nft, curl, and a kernel with bridges, taps, IPv6, FUSE and nftables';
   return missingGo ?? (status === 0 ? null : reason);
@@ -65,7 +67,7 @@ export class Hypervisor {
   static async startEmpty(): Promise<Hypervisor> {
     const gateway = await buildGateway();
     const script = 'mount -t tmpfs none /run; ip link set lo up; echo ready; read';
-    const init = spawn('unshare', [...UNSHARE, 'bash', '-ec', script], { env: { PATH } });
+    const init = spawn('unshare', [...UNSHARE, ...BASH, script], { env: { PATH } });
     await once(init.stdout, 'data');
     return new Hypervisor(init, gateway);
   }
@@ -115,7 +117,7 @@ export class Hypervisor {
   /** Runs a script with the functions of machines.sh. Rejects with all output at the first command that fails. */
   async run(script: string): Promise<string> {
     const env = testEnvironment({ PATH: this.#path, no_proxy: '*', STATE_DIRECTORY: '/run/state' });
-    const args = this.enter('bash', '-ec', FUNCTIONS + script);
+    const args = this.enter(...BASH, FUNCTIONS + script);
     const { stdout } = await promisify(execFile)('nsenter', args, { env }).catch(
       ({ code, stdout, stderr }) => {
         throw new Error(`exit code ${code}\n${script}\n${stdout}${stderr}`);
