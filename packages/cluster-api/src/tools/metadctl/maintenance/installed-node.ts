@@ -19,7 +19,7 @@ import { SCRIPTS } from '../remote/scripts.ts';
 import type { Holder, RecordedNode } from '../setup/cluster-record.ts';
 import type { KnownCluster } from './known-cluster.ts';
 
-export const START = 'systemctl enable --now --quiet metad; sync -f /etc';
+export const START = 'systemctl enable --now --quiet metad && sync -f /etc';
 /** `hostname -I` leaves out the addresses on `lo`. */
 const CAN_LISTEN =
   '{ hostname -I; cat /proc/net/fib_trie; } | grep -qwF "$IP" || grep -qs 1 /proc/sys/net/ipv?/ip_nonlocal_bind';

@@ -6,3 +6,4 @@ put() { runuser -u metad -- tee "$1" > /dev/null; sync -d "$1" .; }
 echo "$SUCCESSOR" | put retired.json
 [ -s quarantined.txt ] || echo "retired: $REASON" | put quarantined.txt
 systemctl disable --quiet metad
+sync -f /etc

@@ -4,6 +4,7 @@
 set -e
 # A node that is disabled stays down after a reboot, while its files are half moved.
 systemctl disable --now --quiet metad
+sync -f /etc
 [ -d "$DATA" ] || exit 0
 cd "$DATA"
 files() { find . -mindepth 1 -maxdepth 1 ! -name "old-*" ! -name "restor*" ! -name lost+found "$@"; }

@@ -2,6 +2,7 @@
 # Puts backup.env.next in place, and runs the timer's service. If that fails, the former settings return.
 set -e
 cd /etc/metad
+trap 'sync -d .' EXIT
 rm -f backup.env.former
 [ ! -e backup.env ] || ln backup.env backup.env.former
 mv backup.env.next backup.env

@@ -13,3 +13,4 @@ check() { runuser -u metad -- metad --config "$new" --check "$@" > /dev/null; }
 [ "$FILE" != /etc/metad/metad.yaml ] || check --data_dir /nonexistent/metad || check 2> /dev/null
 sync -f "$new"
 mv "$new" "$FILE"
+sync -f "$FILE"
