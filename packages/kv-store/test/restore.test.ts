@@ -4,6 +4,7 @@ import { nodeId } from '@metad/raft-core';
 import Database from 'better-sqlite3';
 import { expect, test } from 'vitest';
 import { writeOf } from '../src/commands/command.ts';
+import { MAX_FEATURE_LEVEL } from '../src/commands/feature-level.ts';
 import { VERSION_STEP, version } from '../src/commands/version.ts';
 import { restoreBackup, versionAfterRestore } from '../src/restore.ts';
 import { verifyBackup } from '../src/snapshots/snapshot-manifest.ts';
@@ -99,7 +100,7 @@ test('a state file and a backup of a newer release are refused', async () => {
   expect(() => verifyBackup(store.stateFile)).toThrow(/has no manifest/);
   store.close();
   const db = new Database(file);
-  db.exec('UPDATE manifest SET feature_level = 9');
+  db.exec(`UPDATE manifest SET feature_level = ${MAX_FEATURE_LEVEL + 1}`);
   db.close();
   expect(() => verifyBackup(file)).toThrow(expect.objectContaining({ code: 'newerFormat' }));
 });
