@@ -27,10 +27,20 @@ const JOINABLE =
 const TOO_LARGE = `it has more than ${MAX_JOINED_BYTES} bytes when unpacked, or more than ${MAX_PARTS} parts`;
 const OTHER_FORMAT =
   "only cloud-init's cloud-configs, scripts and boothooks can, unlike Ignition, Talos or #include";
+const OWN_RULES = 'its merge_how or merge_type would change the order of the files';
 
 /** Returns why a file can't be joined with others; null if it can. */
 export function findJoinObstacle(bytes: Buffer): string | null {
   return split(bytes).obstacle;
+}
+
+/**
+ * Returns why a write must not join a file; null if it may. This also finds `merge_how` in JSON and in indented YAML.
+ * Release 0.8.0 accepted those files, so `joinFiles` still joins them. Otherwise their hosts would lose the other files.
+ */
+export function findJoinRefusal(bytes: Buffer): string | null {
+  const { obstacle, hasOwnRules } = split(bytes);
+  return hasOwnRules ? OWN_RULES : obstacle;
 }
 
 /**
@@ -74,8 +84,14 @@ function render({ type, filename, content }: MimePart): string {
 const split = cachedByContent(
   (bytes) => {
     const found = partsOf(bytes);
-    if (typeof found === 'string') return { parts: [], hasRuncmd: false, obstacle: found };
-    return { parts: found, hasRuncmd: found.some((part) => hasTopLevelKey(part, 'runcmd')), obstacle: null };
+    const parts = typeof found === 'string' ? [] : found;
+    const has = (key: string) => parts.some((part) => hasTopLevelKey(part, key));
+    return {
+      parts,
+      hasRuncmd: has('runcmd'),
+      hasOwnRules: has('merge_how') || has('merge_type'),
+      obstacle: typeof found === 'string' ? found : null,
+    };
   },
   ({ parts }) => sizeOf(parts),
 );
@@ -105,13 +121,11 @@ function partsOf(bytes: Buffer): SplitFile['parts'] | string {
   return filled.map(findPartObstacle).find((obstacle) => obstacle !== null) ?? filled;
 }
 
-function findPartObstacle(part: MimePart): string | null {
-  const { type, content } = part;
+function findPartObstacle({ type, content }: MimePart): string | null {
   const text = content.toString();
   if (!isUtf8(content)) return 'it is not UTF-8 text';
   if (type === 'text/plain' && !isForOtherAgent(content)) return `it ${whyUnknown(text)}`;
   if (!JOINABLE.test(type) || (type === 'text/jinja2' && findOtherAgentsFault(text) !== undefined))
     return OTHER_FORMAT;
-  const hasOwnRules = hasTopLevelKey(part, 'merge_how') || hasTopLevelKey(part, 'merge_type');
-  return hasOwnRules ? 'its merge_how or merge_type would change the order of the files' : null;
+  return /config|jinja/.test(type) && /^["']?merge_(?:how|type)["']? *:/m.test(text) ? OWN_RULES : null;
 }

@@ -12,7 +12,7 @@ export function hasTopLevelKey({ type, content }: MimePart, key: string): boolea
   const lines = content
     .toString()
     .split(/[\r\n]/)
-    .filter((line) => !/^\s*(?:#|\{[%#]|---\s*$|$)/.test(line));
+    .filter((line) => !/^\s*(?:#|\{[%#]|---\s*(?:#|$)|$)/.test(line));
   const has = (before: string) => {
     const pattern = new RegExp(`${before}["']?${key}["']? *:`);
     return lines.some((line) => pattern.test(line));

@@ -7,7 +7,7 @@ import {
   profilePathOf,
 } from '@metad/kv-store/internal';
 import { warningsOfForeignNics } from '../../boot/network/nics.ts';
-import { findJoinObstacle } from '../../boot/user-data/join.ts';
+import { findJoinObstacle, findJoinRefusal } from '../../boot/user-data/join.ts';
 import { emptyKeysIn, listsIn } from '../../boot/user-data/lists.ts';
 import { bootWarnings, bootWarningsByFile, lostList, MAX_WARNINGS_PER_FILE } from '../../boot/warnings.ts';
 import { allows, type Identity } from '../../credentials/credential.ts';
@@ -100,11 +100,7 @@ function* checkJoined(files: readonly (OwnedFile & { readonly bytes: Buffer })[]
   // The files are sorted by name, so all user-data comes first.
   for (const file of files) {
     const { name, owner, bytes } = file;
-    const obstacle = joined.includes(file) ? findJoinObstacle(bytes) : null;
-    const texts =
-      obstacle === null
-        ? []
-        : [`the file can't be joined, so the host loses a part of its ${name}: ${obstacle}`];
+    const texts = joined.includes(file) ? joinWarnings(name, bytes) : [];
     for (const key of listsIn(bytes))
       if (name === 'user-data') userLists.add(key);
       else if (userLists.has(key)) texts.push(lostList(key));
@@ -115,6 +111,16 @@ function* checkJoined(files: readonly (OwnedFile & { readonly bytes: Buffer })[]
   for (const name of SCRIPTS)
     warnings.push(...(yield* checkEmptyKeys(joined.filter((one) => one.name === name))));
   return warnings;
+}
+
+function joinWarnings(name: string, bytes: Buffer): string[] {
+  if (findJoinRefusal(bytes) === null) return [];
+  const obstacle = findJoinObstacle(bytes);
+  return [
+    obstacle === null
+      ? 'because of its merge_how or merge_type, cloud-init may apply the files in reverse order; remove that key'
+      : `the file can't be joined, so the host loses a part of its ${name}: ${obstacle}`,
+  ];
 }
 
 /** A key whose entries are all commented out is harmless in a single file. But as the last value, its null wins. */

@@ -1,11 +1,11 @@
 import type { Operations } from '@metad/kv-store';
 import { JOINED_FILES, profileNameOf, profilePathOf, type RegistryView } from '@metad/kv-store/internal';
-import { findJoinObstacle } from '../../boot/user-data/join.ts';
+import { findJoinRefusal } from '../../boot/user-data/join.ts';
 import { badRequest, type Checked, ok, refuse } from '../../http/problem.ts';
 import { quote } from '../../render/quote.ts';
 import type { Steps } from '../../steps.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
-import { type FileContent, WrittenFiles } from './written-files.ts';
+import { areSameFiles, type FileContent, WrittenFiles } from './written-files.ts';
 
 // Refuses a write that would join a boot file which can't be joined. The check is not part of the state machine, so
 // `joinFiles` must still cope with such a file.
@@ -61,22 +61,34 @@ class JoinReview {
   }
 
   faultsOf(registry: RegistryView, owner: string): string[] {
-    const files = this.#written.after(registry, owner).filter(({ name }) => JOINED_FILES.includes(name));
+    const files = this.#written.after(registry, owner).filter(isJoinedKind);
     return files.flatMap((file) => {
       const other = files.findLast((one) => one !== file && one.name === file.name);
       const isJoined = other !== undefined || (file.owner === owner && this.#written.merges(registry, owner));
       const obstacle = isJoined ? this.#obstacleOf(file) : null;
-      if (obstacle === null) return [];
+      if (obstacle === null || this.#isUnchanged(registry, owner, files)) return [];
       const partner = other ? `that of ${describe(other)}` : 'others';
       return `the ${file.name} of ${describe(file)} can't be joined with ${partner}: ${obstacle}; change the file, or turn merge off`;
     });
   }
 
+  /** A write may repeat what is stored, as when a PUT changes another part of a host or a profile. */
+  #isUnchanged(registry: RegistryView, owner: string, files: readonly FileContent[]): boolean {
+    return (
+      this.#written.merges(registry, owner) === registry.merges(owner) &&
+      areSameFiles(this.#written.before(registry, owner).filter(isJoinedKind), files)
+    );
+  }
+
   #obstacleOf({ base64 }: FileContent): string | null {
     if (!this.#obstacles.has(base64))
-      this.#obstacles.set(base64, findJoinObstacle(Buffer.from(base64, 'base64')));
+      this.#obstacles.set(base64, findJoinRefusal(Buffer.from(base64, 'base64')));
     return this.#obstacles.get(base64) ?? null;
   }
+}
+
+function isJoinedKind({ name }: FileContent): boolean {
+  return JOINED_FILES.includes(name);
 }
 
 function describe({ owner }: FileContent): string {

@@ -13,7 +13,7 @@ import {
   type RecordKind,
 } from '@metad/kv-store/internal';
 import { BOOT_FILES } from '@metad/kv-store/internal/host-model';
-import { findJoinObstacle } from '../../boot/user-data/join.ts';
+import { findJoinObstacle, findJoinRefusal } from '../../boot/user-data/join.ts';
 import { emptyKeysIn, listsIn } from '../../boot/user-data/lists.ts';
 import { allows, type Identity } from '../../credentials/credential.ts';
 import { countEnrolled } from '../../delivery/gateways/refused-vms.ts';
@@ -39,6 +39,8 @@ interface Profile {
   readonly merge: boolean;
   /** Those of `files` that can be joined with others. */
   readonly joinable: ReadonlySet<string>;
+  /** The joinable files that have `merge_how` or `merge_type`. */
+  readonly withOwnRules: ReadonlySet<string>;
   /** The boot files that the sender may read, each with the keys that have a list. */
   readonly files: ReadonlyMap<string, ReadonlySet<string>>;
   /** For each of `files`, the top-level keys that have no value. */
@@ -152,6 +154,7 @@ function readProfile(
 ): Profile {
   const [path, files] = [profilePathOf(name), new Map<string, Set<string>>()];
   const [joinable, emptyKeys] = [new Set<string>(), new Map<string, Set<string>>()];
+  const withOwnRules = new Set<string>();
   for (const file of allows(sender, 'read', bootPathOf(path)) ? BOOT_FILES : []) {
     // The `meta-data` of all profiles are merged.
     const base64 = file === 'meta-data' ? null : after('file', `${path}/${file}`);
@@ -160,9 +163,10 @@ function readProfile(
     files.set(file, new Set(listsIn(bytes)));
     emptyKeys.set(file, new Set(emptyKeysIn(bytes)));
     if (JOINED_FILES.includes(file) && findJoinObstacle(bytes) === null) joinable.add(file);
+    if (joinable.has(file) && findJoinRefusal(bytes) !== null) withOwnRules.add(file);
   }
   const { tenant = '', merge = false } = JSON.parse(after('profile', name) ?? '{}');
-  return { name, files, emptyKeys, joinable, tenant, merge };
+  return { name, files, emptyKeys, joinable, withOwnRules, tenant, merge };
 }
 
 function* checkHosts(
@@ -205,6 +209,9 @@ function* checkProfiles(
           .find(({ joinable }) => !joinable.has(file));
         if (odd)
           yield `${vmWith(odd, winner)} loses the ${file} of the profile ${quote(odd.name)}, which can't be joined; see docs/operations/profiles.md#files-that-add-up`;
+        const reordering = loser && [loser, winner].find(({ withOwnRules }) => withOwnRules.has(file));
+        if (reordering)
+          yield `${vmWith(loser, winner)} may apply its profiles in reverse order, because the ${file} of ${quote(reordering.name)} has merge_how or merge_type; remove that key`;
       } else if (loser)
         yield `${vmWith(loser, winner)} loses the ${file} of the profile ${quote(loser.name)}, because that of ${quote(winner.name)} replaces it; ${winner.joinable.has(file) && loser.joinable.has(file) ? `to join them, run metadctl profile set ${winner.name} --merge; ` : ''}see docs/operations/enrollment.md#warnings`;
     }

@@ -1,4 +1,5 @@
 import { gzipSync } from 'node:zlib';
+import { writeOf } from '@metad/kv-store';
 import { MERGE_LEVEL } from '@metad/kv-store/internal';
 import { expect, test } from 'vitest';
 import { MAX_JOINED_BYTES } from '../../../src/boot/user-data/join.ts';
@@ -29,6 +30,7 @@ test.for<[reason: RegExp, file: unknown]>([
   [/merge_how/, '#cloud-config\n{"packages": ["a"], "merge_how": "list(append)"}'],
   [/merge_how/, '#cloud-config\r\n---\r\n  packages: [a]\r\n  merge_type: list(append)'],
   [/merge_how/, '## template: jinja\n#cloud-config\n{% if a %}\n{merge_how: list(append)}\n{% endif %}'],
+  [/merge_how/, '#cloud-config\n--- # site\n  merge_how: list(append)'],
   [/damaged gzip/, { base64: gzipSync(FIRST).subarray(0, 15).toString('base64') }],
   [/when unpacked/, { base64: gzipSync(FIRST.padEnd(MAX_JOINED_BYTES + 1)).toString('base64') }],
 ])('each write that would join an unfit file is refused with %s', async ([reason, file]) => {
@@ -91,6 +93,23 @@ test('after an undo has brought in an unfit file, the later one wins, and the ho
   await must('POST /v1/undo', { version });
   expect(await served()).toBe(SECOND);
   expect(String((await get(HOST)).warnings)).toMatch(/can't be joined.*"base"/);
+});
+
+test.for([
+  '{"runcmd": ["second"], "merge_how": "list(append)"}',
+  '  runcmd: [second]\n  merge_type: list(append)',
+])('a file that 0.8.0 has accepted is still joined, and only a change is refused: %j', async (text) => {
+  const { node, must, get, refused, served } = await stacked();
+  const file = `#cloud-config\n${text}\n`;
+  node.replica.applyAll([writeOf([{ type: 'putProfile', name: 'web', files: [['user-data', btoa(file)]] }])]);
+  expect(await served()).toMatch(/second.*first/s);
+  expect(String((await get(HOST)).warnings)).toMatch(/reverse order; remove that key.*"web"/);
+  await must(`PUT ${WEB}`, { ...having(file), merge: true });
+  await must(`PUT ${HOST}`, { addresses: ['10.0.0.2'], profiles: ['base', 'web'] });
+  await refused(400, /merge_how/, `PUT ${WEB}`, having(`${file}# changed`));
+  await refused(400, /merge_how/, 'PUT /v1/hosts/new', { addresses: [], profiles: ['base', 'web'] });
+  await must(`PUT ${WEB}`, having(SECOND));
+  expect((await get(HOST)).warnings).toBeUndefined();
 });
 
 test('the option and its undo need the scope of the boot files', async () => {

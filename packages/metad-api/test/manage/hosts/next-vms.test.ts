@@ -56,6 +56,14 @@ test.for(['', ' \n'])('giving a profile the user-data %j warns', async (text) =>
   expect(response.headers.get(WARNING_HEADER)).toContain('user-data: the file is empty');
 });
 
+test('enrollment warns of a joined file that has merge_how in JSON', async () => {
+  const cluster = new GatewayCluster();
+  await cluster.manage('PUT', '/v1/profiles/base', having('user-data', '{"merge_how": "list(append)"}'));
+  await cluster.manage('PUT', '/v1/profiles/web', { ...BASE, merge: true });
+  const { headers } = await cluster.manage('PUT', '/v1/networks/lan', CHOICE);
+  expect(headers.get(WARNING_HEADER)).toMatch(/reverse order.*base\W+has merge_how/);
+});
+
 test('a host shows a nested list that both of its files have', async () => {
   const cluster = new GatewayCluster();
   const cloudInit = { ...BASE.cloudInit, ...having('vendor-data', 'ntp:\n    servers: [b]').cloudInit };
