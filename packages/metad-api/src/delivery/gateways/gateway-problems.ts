@@ -108,15 +108,12 @@ export function problemsOf(
 }
 
 /**
- * Lists the running VMs that should get metadata and do not, with or without a host. A NIC outside the gateway's networks,
- * such as one with SR-IOV, is not a problem if another NIC of its VM is served.
+ * Lists the running VMs that should get metadata and do not, with or without a host. A NIC that has never been in one of the
+ * gateway's networks, such as a macvtap NIC, is not a problem. If the gateway cannot read a VM's NICs, the row has no MAC address.
  */
-function unservedVmsOf({ vms, unserved }: GatewayReport['body']): string[] {
-  const served = new Set(unserved.length > 0 ? vms.map(({ name }) => name) : []);
+function unservedVmsOf({ unserved }: GatewayReport['body']): string[] {
   return unserved.flatMap(({ name, mac, state, network, pinnedNetwork, newNetwork }) => {
-    const isProblem = served.has(name)
-      ? state === 'unserved' && (network || newNetwork)
-      : state === 'unserved' || pinnedNetwork;
+    const isProblem = pinnedNetwork || (state === 'unserved' && (network || newNetwork || !mac));
     // A tap without a name and a MAC address may not belong to a VM.
     return isProblem && (name || mac) ? quote(name || mac) : [];
   });

@@ -32,10 +32,7 @@ test('every node shows a gateway that uses only the learner, and no version is m
     expect(await cluster.show('hv', node)).toEqual({
       name: 'hv',
       state: 'up',
-      problems: [
-        { kind: 'warnings', message: 'warns: odd' },
-        { kind: 'unserved', message: 'does not serve the running VMs "db"' },
-      ],
+      problems: [{ kind: 'warnings', message: 'warns: odd' }],
       removed: false,
       markedOff: null,
       lastContactMs: TICK_MS,

@@ -14,7 +14,15 @@ async function reporting(nic: object, vms: readonly object[] = []) {
 }
 
 test.each([
-  ['is unserved', {}, [], true],
+  ['is unserved in a network', { network: 'red' }, [], true],
+  ['cannot be read', { mac: '' }, [], true],
+  [
+    'has lost its network, while a VM of the same name is served',
+    { state: 'ignored', pinnedNetwork: 'blue' },
+    SERVED,
+    true,
+  ],
+  ['is of an unsupported kind', {}, [], false],
   ['has lost its network', { state: 'ignored', pinnedNetwork: 'red' }, [], true],
   ['is held, although another is served', { newNetwork: 'blue' }, SERVED, true],
   ['is of an unsupported kind, while another is served', {}, SERVED, false],
