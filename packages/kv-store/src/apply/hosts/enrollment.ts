@@ -73,6 +73,7 @@ export function findEnrollmentObstacle(
     featureLevel >= TENANT_BOUNDARY_LEVEL && findRegisteredForOtherTenant(registry, vm.network, vm.nics);
   if (foreign) return { cause: 'otherTenant', ...foreign };
   if (vm.uuid === '') return { cause: 'noUuid' };
+  // This also applies across tenants. A different fingerprint does not imply a different VM, because a migration changes it.
   const [host] = hostsWithUuid(registry, vm.uuid);
   if (host !== undefined) return { cause: 'uuidTaken', host };
   const [proven] = vm.proof ? registry.hostsBy('vm', vm.proof, { limit: 1 }) : [];

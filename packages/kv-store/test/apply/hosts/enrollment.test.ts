@@ -197,6 +197,15 @@ test("an enrolled host blocks another tenant's VM by its fingerprint, but not by
   expect(obstacle(vm(3, { proof }))).toMatchObject({ cause: 'vmHasHost' });
 });
 
+test("a VM whose fingerprint has changed is not enrolled in another tenant's network", () => {
+  const { write, hosts } = withTenants();
+  write([vm(1, { network: 'blue', nics: [nic(1, 'blue')], proof: 'a'.repeat(32) })]);
+  write([vm(1, { nics: [nic(2)], proof: 'b'.repeat(32) })]);
+  expect(hosts()).toHaveLength(1);
+  write([vm(2, { proof: 'c'.repeat(32) })]);
+  expect(hosts()).toHaveLength(2);
+});
+
 test('below its feature level, only the check before a proposal applies the tenant boundary', () => {
   const { write, hosts, obstacle } = withTenants(TENANT_BOUNDARY_LEVEL - 1);
   write([host({ macs: [nic(1, 'blue')] })]);

@@ -82,7 +82,7 @@ async function planReattach(
   const hasNewMac = nics.some((nic) => !macs.map(macOf).includes(macOf(nic)));
   if (hasNewMac && (vm?.drive === 'snippet' || isDriveUnknown))
     warnings.push(
-      `with Proxmox's cloud-init drive, a new MAC address causes a first boot. If the guest reports its boot, run metadctl host reset-report ${name}. If it has already started, also run cloud-init clean --reboot in the guest, because a reboot alone does not fetch its boot files; see docs/operations/drives.md#a-new-mac-address-or-uuid`,
+      `with Proxmox's cloud-init drive, a new MAC address causes a first boot. If the guest reports its boot, run metadctl host reset-report ${name}. If cloud-init status --wait shows an error in the guest, also run cloud-init clean --reboot there, because a reboot alone does not fetch its boot files; see docs/operations/drives.md#a-new-mac-address-or-uuid`,
     );
   return {
     warnings,
