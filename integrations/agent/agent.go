@@ -37,11 +37,11 @@ type Agent struct {
 	hangups <-chan os.Signal
 	timing  timing
 
-	dueReloads, staged *state.Markers
-	stops              state.Stops
-	registration       *state.Registration
-	locks              locks
-	writeLog           state.WriteLog
+	dueReloads, started, staged *state.Markers
+	stops                       state.Stops
+	registration                *state.Registration
+	locks                       locks
+	writeLog                    state.WriteLog
 
 	folder config.Folder
 	// The task of reading conf.d again.
@@ -97,6 +97,7 @@ func New(settings config.Settings, nodes *client.Client, log *slog.Logger, out i
 		out:          out,
 		timing:       timing{client.Backoff{First: time.Second, Max: time.Minute}, 3 * time.Second, time.Second, time.Second},
 		dueReloads:   state.DueReloads(settings.StateDir),
+		started:      state.StartedReloads(settings.StateDir),
 		stops:        state.Stops{Folder: settings.StateDir},
 		staged:       state.Staged(settings.StateDir),
 		registration: state.NewRegistration(settings.StateDir),

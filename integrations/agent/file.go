@@ -48,7 +48,11 @@ func readDestination(name string) (*file, error) {
 }
 
 func (f file) equals(other *file) bool {
-	return other != nil && f.attributes == other.attributes && bytes.Equal(f.content, other.content)
+	return f.hasContentOf(other) && f.attributes == other.attributes
+}
+
+func (f file) hasContentOf(other *file) bool {
+	return other != nil && bytes.Equal(f.content, other.content)
 }
 
 // stage writes the file beside its destination, because a rename is atomic only within one file system.

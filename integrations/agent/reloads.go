@@ -13,6 +13,9 @@ import (
 	"metad/integrations/internal/durable"
 )
 
+var errUnknownOutcome = errors.New("the outcome is unknown, because the agent stopped while the command ran, and no success was recorded; " +
+	"check the service, and then restart the agent to clear this failure")
+
 // reload is one distinct reload_cmd, with the targets (destination files) that share it. The command runs once, after all their
 // changed files are replaced.
 type reload struct {
@@ -36,6 +39,8 @@ type endedReload struct {
 	dests []string
 	// Whether the command is probably one that restarts the agent.
 	mayRestart bool
+	// Whether the agent was stopping when the command ended, and so cannot report a failure to the nodes.
+	isStopping bool
 	err        error
 }
 
@@ -130,13 +135,29 @@ func (a *Agent) queueReloads() {
 }
 
 // skip releases a reload that has no replaced file. If its last attempt has failed and is not retried, the agent keeps
-// reporting that failure.
+// reporting that failure. It also reports a one-off command that an earlier process has started, and that has not succeeded.
 func (a *Agent) skip(r *reload) {
-	r.release()
+	defer r.release()
 	r.queuedAt, r.isDue = time.Time{}, false
-	if !r.isFinal {
+	if dests := a.takeStarted(r); dests != nil {
+		r.isFinal, a.pendingClaims = true, nil
+		a.finish(&r.task, &failure{client.Reload, errUnknownOutcome})
+		a.logFailure(&r.task, "dest", dests[0], "files", len(dests))
+	} else if !r.isFinal {
 		a.finish(&r.task, nil)
 	}
+}
+
+// takeStarted removes and returns the reload's destinations in Agent.started. The caller must hold the reload's lock.
+func (a *Agent) takeStarted(r *reload) (dests []string) {
+	for _, t := range r.targets {
+		if a.started.Has(t.Dest) {
+			dests = append(dests, t.Dest)
+			// If the marker stays, the next process only reports a failure once more.
+			_ = a.started.Remove(t.Dest)
+		}
+	}
+	return dests
 }
 
 func (a *Agent) replacedTargets(r *reload) (replaced []*target) {
@@ -198,9 +219,16 @@ func (a *Agent) start(ctx context.Context, r *reload) {
 		// reload.
 		a.log.Warn("reloading although a file with the same reload has failed", "dest", ended.dests[0], "failed", r.targets[i].Dest)
 	}
+	if dests := a.takeStarted(r); dests != nil {
+		a.log.Warn("the outcome of the previous reload is unknown; reloading because a file has changed", "dest", dests[0])
+	}
 	if r.isFinal = slices.ContainsFunc(r.targets, func(t *target) bool { return !t.ReloadRetry }); r.isFinal {
-		// Remove the markers before the command starts, so that it is not repeated after a crash either.
+		// Replace the markers before the command starts, so that it is not repeated after a crash either.
 		for _, dest := range ended.dests {
+			if err := a.started.Add(dest); err != nil {
+				a.log.Warn("a restart would hide a failure of this reload; pass a writable -state-dir", "dest", dest, "error", err)
+			}
+			run.Markers = append(run.Markers, a.started.File(dest))
 			a.clearReload(dest)
 		}
 		if err := durable.SyncFolder(a.settings.StateDir); err != nil {
@@ -210,6 +238,7 @@ func (a *Agent) start(ctx context.Context, r *reload) {
 	r.startedAt, r.isDue = time.Now(), false
 	go func() {
 		ended.err = a.runAndCountStops(ctx, run, ended.dests[0])
+		ended.isStopping = ctx.Err() != nil
 		a.ended <- ended
 	}()
 }
@@ -217,8 +246,8 @@ func (a *Agent) start(ctx context.Context, r *reload) {
 func (a *Agent) endReload(ended endedReload) {
 	r, about := ended.reload, []any{"dest", ended.dests[0], "files", len(ended.dests)}
 	// A command that was killed by the agent's stop normally stays due. But if it restarts the agent, count it as a success,
-	// or it would restart the agent for ever.
-	if errors.Is(ended.err, command.ErrStopped) && ended.mayRestart {
+	// or it would restart the agent for ever. A one-off command is never repeated, so it needs no such exception.
+	if errors.Is(ended.err, command.ErrStopped) && ended.mayRestart && !r.isFinal {
 		ended.err = nil
 	}
 	if errors.Is(ended.err, command.ErrLeftRunning) {
@@ -229,6 +258,9 @@ func (a *Agent) endReload(ended endedReload) {
 		return
 	}
 	defer r.release()
+	if ended.err == nil || !ended.isStopping {
+		a.takeStarted(r)
+	}
 	for _, t := range r.targets {
 		t.isEditedByReload = t.destFingerprint != fingerprintOf(t.Dest)
 	}

@@ -1,6 +1,7 @@
 package agent
 
 import (
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -82,5 +83,67 @@ func TestInvalidReloadSettingsAreRefused(t *testing.T) {
 				t.Errorf("%s = %s: %v", setting, value, err)
 			}
 		}
+	}
+}
+
+func TestAOneOffReloadRunsOnlyForNewContent(t *testing.T) {
+	for name, c := range map[string]struct {
+		command, setting string
+		want             attributes
+	}{
+		"default owner":    {"chown 33:34", "", attributes{0o644, 33, 34}},
+		"configured owner": {"chown 33:34", "uid = 0", attributes{0o644, 0, 34}},
+		"configured mode":  {"chmod 640", `mode = "0600"`, attributes{0o600, os.Geteuid(), os.Getegid()}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			if strings.HasPrefix(c.command, "chown") && os.Geteuid() != 0 {
+				t.Skip("needs root")
+			}
+			g := newGuest(t, selfAt(1, `{"x":"1"}`))
+			g.resource("a", showX, c.setting, reloadCmd("cat out/a >> reloads; "+c.command+" out/a"), "reload_retry = false")
+			g.must(g.once())
+			g.must(g.once())
+			if got, err := readDestination("out/a"); err != nil || got.attributes != c.want {
+				t.Errorf("got %v, %v; want %v", got, err, c.want)
+			}
+			g.node.Set(selfAt(2, `{"x":"2"}`))
+			g.must(g.once())
+			g.expectFile("reloads", "12")
+		})
+	}
+}
+
+func TestAOneOffReloadDuringARestartIsAppliedOnlyIfItSucceeds(t *testing.T) {
+	for name, c := range map[string]struct {
+		stopWait time.Duration
+		command  string
+	}{
+		"succeeds after the stop": {time.Millisecond, "true"},
+		"fails after the stop":    {time.Millisecond, "false"},
+		"fails during the stop":   {time.Minute, "false"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			g := newGuest(t, selfAt(1, `{"x":"1"}`))
+			g.settings.CommandTimeout = c.stopWait
+			wait := g.gate("a")
+			if c.stopWait == time.Minute {
+				wait = "until [ -e state/stops-* ]; do sleep 0.01; done"
+			}
+			g.resource("a", showX, reloadCmd("echo >> reloads; "+wait+"; "+c.command), "reload_retry = false", "reload_timeout = 0")
+			stop := g.watch()
+			g.untilFile("reloads", "\n")
+			stop()
+			stop = g.watch()
+			g.open("a")
+			if c.command == "false" {
+				g.untilClaim("/self reload 1")
+				g.untilLog("the outcome is unknown")
+				g.expectNoClaim("applied")
+				stop()
+				g.watch()
+			}
+			g.untilClaim("/self applied 1")
+			g.expectFile("reloads", "\n")
+		})
 	}
 }

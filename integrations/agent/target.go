@@ -140,7 +140,23 @@ func (t *target) fileWith(content []byte, old *file) file {
 	} else if old != nil {
 		wanted.mode = old.mode
 	}
+	if t.skipsReload(wanted, old) {
+		// The command may have set the owner, and will not run to set it again.
+		if !t.HasUID {
+			wanted.uid = old.uid
+		}
+		if !t.HasGID {
+			wanted.gid = old.gid
+		}
+	}
 	return wanted
+}
+
+// skipsReload tells whether the target has a one-off command, which runs only for new content, and the content is unchanged.
+// It does not use t.reload, which is nil in a dry run.
+func (t *target) skipsReload(wanted file, old *file) bool {
+	isOneOff := func(other *target) bool { return !other.ReloadRetry && other.ReloadCmd == t.ReloadCmd }
+	return t.ReloadCmd != "" && slices.ContainsFunc(t.agent.targets, isOneOff) && wanted.hasContentOf(old)
 }
 
 // destMayBeNewer tells whether another agent process may have seen a later version than this one. An untouched file does not
@@ -177,7 +193,7 @@ func (t *target) replace(c *change) *failure {
 func (t *target) install(staged string, c *change) error {
 	a := t.agent
 	// The marker comes first: after a crash, the file alone does not tell whether it was reloaded.
-	isMarkerNew := t.reload != nil && !a.dueReloads.Has(t.Dest)
+	isMarkerNew := t.reload != nil && !t.skipsReload(c.wanted, c.old) && !a.dueReloads.Has(t.Dest)
 	if isMarkerNew {
 		if err := a.dueReloads.Add(t.Dest); err != nil {
 			a.log.Warn("a restart would forget this reload; pass a writable -state-dir", "dest", t.Dest, "error", err)

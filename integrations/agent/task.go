@@ -67,7 +67,7 @@ func (a *Agent) logFailure(t *task, attributes ...any) {
 	if t.getsQuickRetry() {
 		level, message = slog.LevelWarn, message+"; trying again"
 	} else if t.isFinal {
-		message += "; reload_retry is false, so the command runs again only when one of its files changes"
+		message += "; reload_retry is false, so the command runs again only when the content of one of its files changes"
 	}
 	a.log.Log(context.Background(), level, message, append(attributes, "error", t.failure.err)...)
 }

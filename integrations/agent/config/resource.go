@@ -31,10 +31,12 @@ type Resource struct {
 	Prefix string
 	Keys   []string
 	// If nil, an existing destination keeps its mode.
-	Mode      *fs.FileMode
-	UID, GID  int
-	CheckCmd  string
-	ReloadCmd string
+	Mode     *fs.FileMode
+	UID, GID int
+	// Whether the resource file sets `uid` and `gid`.
+	HasUID, HasGID bool
+	CheckCmd       string
+	ReloadCmd      string
 	// The time limit of ReloadCmd, which may be command.NoLimit.
 	ReloadTimeout time.Duration
 	// Whether ReloadCmd runs again after it has failed or was interrupted.
@@ -80,6 +82,7 @@ func (t resourceTable) resolve(settings Settings) (r Resource, err error) {
 		return r, errors.New("[template] needs dest")
 	}
 	r = Resource{UID: t.UID, GID: t.GID, CheckCmd: t.CheckCmd, ReloadCmd: t.ReloadCmd, ReloadRetry: t.ReloadRetry}
+	r.HasUID, r.HasGID = t.UID != -1, t.GID != -1
 	if r.ReloadTimeout, err = t.reloadTimeout(settings); err != nil {
 		return r, err
 	}
@@ -121,7 +124,7 @@ func (t resourceTable) reloadTimeout(settings Settings) (time.Duration, error) {
 	text := fmt.Sprint(t.ReloadTimeout)
 	timeout, err := time.ParseDuration(text)
 	if err != nil || (timeout != 0 && timeout < time.Millisecond) {
-		return 0, fmt.Errorf(`reload_timeout: %q is not a duration of at least 1ms; use a value like "90s" or "12h", or 0 for no limit`, text)
+		return 0, fmt.Errorf(`reload_timeout: %q is not a duration of at least 1ms; use a number with the unit ms, s, m or h, such as "90s", or 0 for no limit`, text)
 	}
 	return min(cmp.Or(timeout, command.NoLimit), command.NoLimit), nil
 }

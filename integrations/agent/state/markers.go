@@ -29,6 +29,11 @@ func DueReloads(folder string) *Markers {
 	return &Markers{folder, "reload-", true, map[string]bool{}}
 }
 
+// StartedReloads has the destinations whose one-off reload (`reload_retry = false`) has started, and has no known outcome yet.
+func StartedReloads(folder string) *Markers {
+	return &Markers{folder, "started-", true, map[string]bool{}}
+}
+
 // Staged has the destinations that may have a staged copy beside them.
 func Staged(folder string) *Markers {
 	return &Markers{folder, "staged-", false, map[string]bool{}}
