@@ -40,6 +40,8 @@ type Status struct {
 	Ports      []Port              `json:"ports"`
 	Warnings   []string            `json:"warnings"`
 	Assignment AssignmentStatus    `json:"assignment"`
+	// MoveError is set only in the response to a refused `move`.
+	MoveError string `json:"moveError,omitempty"`
 }
 
 // Port is a NIC with its host in the cluster, and the last response that it got.

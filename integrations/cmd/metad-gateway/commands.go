@@ -288,8 +288,13 @@ func move(in *invocation) error {
 	if !config.IsNetworkName(*network) {
 		return usagef("move needs --network with the name of the network that the tap's bridge or VLAN has now")
 	}
-	if err := gateway.Move(in.ctx, in.folders.Run, tap, *network); err != nil {
+	warning, err := gateway.Move(in.ctx, in.folders.Run, tap, *network)
+	if err != nil {
 		return err
+	}
+	if warning != "" {
+		fmt.Fprintln(in.stderr, "metad-gateway:", warning)
+		return nil
 	}
 	fmt.Fprintf(in.stdout, "%s is served in the network %s.\n", tap, *network)
 	return nil

@@ -77,7 +77,7 @@ func (b *binding) follow(segment topology.Segment, t *table) discovery.Place {
 		}
 	}
 	if b.IsHeld = b.IsHeld || handover > b.Revision || b.Network != "" && b.Network != first.Name; b.IsHeld {
-		problem := fmt.Sprintf("it was on %s before that passed to %s", segment, first.Name)
+		problem := fmt.Sprintf("%s was reassigned to the network %s while this tap was plugged into it", segment, first.Name)
 		return discovery.Place{Problem: problem, FirstNetwork: b.Network, NewNetwork: first.Name}
 	}
 	b.Network = first.Name

@@ -48,6 +48,9 @@ func (h holders) markDuplicates(nics []NIC, isIncomplete bool) holders {
 			next[nic.Name()] = nic.Index
 		} else if holder != nic.Index {
 			nics[i].MarkUnserved("%s had this MAC address in %s first", byIndex[holder].Tap, nic.Network)
+			if byIndex[holder].NewNetwork != "" {
+				nics[i].Reason += "; that tap is held, and keeps the address until its VM stops or it is served in another network"
+			}
 		}
 	}
 	return next

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"maps"
 	"path/filepath"
+	"time"
 
 	"metad/integrations/gateway/background"
 	"metad/integrations/gateway/topology"
@@ -72,6 +73,26 @@ func (p pins) enforce(nic *NIC, place Place, attachment string) {
 func (n *NIC) hold(newNetwork, cause string) {
 	n.Network, n.Segment, n.NewNetwork = "", "", newNetwork
 	n.MarkUnserved("%s; only if its VM belongs there, stop and start the VM, or run `metad-gateway move TAP --network NETWORK`", cause)
+}
+
+// CheckMove returns the reason why a held tap would not be served in its new network, or nil. It changes no pin and no holder.
+func (d *Discovery) CheckMove(t *topology.Topology, now time.Time, index int, network string) error {
+	pins, holders, places := d.pins, d.holders, d.Places
+	defer func() { d.pins, d.holders, d.Places = pins, holders, places }()
+	if d.Repin(index, network); places[index].NewNetwork != "" {
+		d.Places = maps.Clone(places)
+		d.Places[index] = Place{Network: network}
+	}
+	for _, nic := range d.Find(t, now) {
+		if nic.Index != index {
+			continue
+		}
+		if nic.State != Served {
+			return errors.New(nic.Reason)
+		}
+		return nil
+	}
+	return errors.New("its VM has stopped")
 }
 
 // Repin pins a tap to another network. It takes effect at the next Find, and must not be called before the first.

@@ -68,3 +68,25 @@ func TestADamagedFileOfPinsIsReportedAndReplaced(t *testing.T) {
 	m.restart()
 	m.expect(taps(tap(10, "vnet0", blue)), heldInLAN)
 }
+
+func TestCheckingAMoveChangesNothing(t *testing.T) {
+	m := withPinnedTap(t)
+	m.domain("db", os.Getpid(), bridged(mac, "vnet1"))
+	m.domain("clone", os.Getpid(), bridged(mac, "vnet2"))
+	check := func(links ...topology.Link) error {
+		bridges := []topology.Link{{Index: lan, Name: "br0", Kind: "bridge"}, {Index: blue, Name: "br1", Kind: "bridge"}}
+		return m.discovery.CheckMove(topology.New(append(bridges, links...)), m.now, 10, "blue")
+	}
+	web, db, clone := tap(10, "vnet0", blue), tap(11, "vnet1", blue), tap(12, "vnet2", lan)
+	const blocked = "clone unserved: vnet0 had this MAC address in lan first; that tap is held"
+	m.expect(taps(web, db, clone), heldInLAN, "db "+mac+"@blue", blocked)
+	if err := check(web, db, clone); fmt.Sprint(err) != "vnet1 had this MAC address in blue first" {
+		t.Errorf("got %v", err)
+	}
+	m.expect(taps(web, clone), heldInLAN, blocked)
+	m.discovery.Places = map[int]Place{10: {Problem: "handover", NewNetwork: "blue"}}
+	if err := check(tap(10, "vnet0", foreign), clone); err != nil {
+		t.Error(err)
+	}
+	m.expect(taps(tap(10, "vnet0", foreign), clone), "web unserved: handover", blocked)
+}

@@ -191,7 +191,7 @@ describe('the gateway', skipFor(whyNoHypervisor()), () => {
     await hypervisor.untilPort('vnet5', { state: 'served' });
   });
 
-  test('a NIC that moves loses its requests, is held, and is then the later one of two with its MAC address', async () => {
+  test('a NIC that moves loses its requests, is held, and stays held after a refused move', async () => {
     await hypervisor.untilPort('vnet2', { state: 'served' });
     await run('poll twin');
     await untilWaiting(1);
@@ -202,16 +202,17 @@ describe('the gateway', skipFor(whyNoHypervisor()), () => {
     expect(await move('vnet99 --network lan')).toMatch(/has no tap "vnet99".*exit code 1/s);
     expect(await move('vnet2 --network green')).toMatch(/was not moved.* belongs to lan\nexit code 1/);
     await hypervisor.untilPort('vnet2', { state: 'unserved', newNetwork: 'lan' });
-    expect(await move('vnet2 --network lan')).toContain('not served: vnet5 had');
-    const refused = { state: 'unserved', reason: 'vnet5 had this MAC address in lan first' } as const;
+    expect(await move('vnet2 --network lan')).toMatch(
+      /was not moved.*vnet5 had this MAC address in lan first\nexit code 1/,
+    );
+    const refused = { state: 'unserved', newNetwork: 'lan' } as const;
     await hypervisor.untilPort('vnet2', refused);
     expect(await passing('twin', 'outsider')).toEqual(HARMLESS);
 
-    // The tap of twin is the older one.
     await hypervisor.stopService('run');
     await hypervisor.startService('run');
     expect(await hypervisor.ports()).toContainEqual(expect.objectContaining({ tap: 'vnet2', ...refused }));
-    await run('ip link set vnet2 master br1; metad-gateway move vnet2 --network blue');
+    await run('ip link set vnet2 master br1');
     await hypervisor.untilPort('vnet2', { state: 'served' });
     expect(await run('echo $(ask web) $(ask twin)')).toBe('web twin\n');
   });

@@ -51,7 +51,7 @@ const WORDS = {
   ],
   otherTenant: ({ nic, host }) => [
     `its MAC address is registered as ${nic} for the host ${host}, which belongs to another tenant`,
-    "if it is that host's VM, move it back to its tenant's network. Otherwise give it another MAC address, or see docs/operations/enrollment.md#the-tenant-boundary",
+    "if it is that host's VM, connect it to its tenant's network, then stop and start it. Otherwise give it another MAC address, or see docs/operations/enrollment.md#the-tenant-boundary",
   ],
   noUuid: () => [
     'the gateway names no UUID for the VM',

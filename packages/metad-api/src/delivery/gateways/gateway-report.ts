@@ -13,6 +13,7 @@ import { parseWithSchema } from '../peer-queries/parse-json.ts';
 const MAX_NICS_PER_REPORT = 2000;
 const MAX_WARNINGS = 32;
 const FORBIDDEN_NICS = 'it has NICs in a network that its key does not allow';
+const UNASSIGNED_NICS = 'it has NICs in a network that the cluster does not assign to their bridge or VLAN';
 export const MAX_REPORT_BYTES = 4 * 1024 * 1024;
 
 /** Chosen by the gateway. Equal digests mean equal reports. */
@@ -145,8 +146,9 @@ export function readReport(text: string, digest: string, key: GatewayAccess): Ch
         reason,
         segment: vm.segment,
       });
-      if (!body.warnings.includes(FORBIDDEN_NICS))
-        body.warnings = [FORBIDDEN_NICS, ...body.warnings].slice(0, MAX_WARNINGS);
+      const warning = vm.segment && key.managedBridges ? UNASSIGNED_NICS : FORBIDDEN_NICS;
+      if (!body.warnings.includes(warning))
+        body.warnings = [warning, ...body.warnings].slice(0, MAX_WARNINGS);
     }
   }
   const vms = [...served.values()];

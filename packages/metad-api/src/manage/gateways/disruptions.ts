@@ -48,8 +48,10 @@ export function disruptionsOfAssignment(
       for (const { vm, id, network } of tapsOf(report)) {
         const [old, next] = [dropped.get(id) ?? on(before, id), on(draft, id)];
         if (old?.network === next?.network) continue;
-        const isUnserved = network ? network !== next?.network : next?.handover === draft.revision;
-        if (isUnserved) unserved.push(`${quote(vm)} on ${name}`);
+        // A handover holds even the taps of the new network, unless it repeats a handover that a restore has lost.
+        const isRepeated = network && report.body.assignment?.waiting?.length;
+        const isHeld = next?.handover === draft.revision && !isRepeated;
+        if (isHeld || (network && network !== next?.network)) unserved.push(`${quote(vm)} on ${name}`);
       }
     }
   }

@@ -49,6 +49,15 @@ test('assigning a renamed bridge warns of the taps that are pinned to another ne
   expect([await warningsFor('red'), await warningsFor('blue')]).toEqual([undefined, [UNSERVED]]);
 });
 
+test('giving a VLAN back to its first network warns that its taps stay held', async () => {
+  const nic = { tap: 't', mac: MAC, network: '', name: 'vm', state: 'unserved', reason: '' };
+  const { cluster, hv } = await withRed();
+  await cluster.assign({ add: [BLUE], force: true });
+  hv.report = { unserved: [{ ...nic, segment: 'br:20', pinnedNetwork: 'red', newNetwork: 'blue' }] };
+  await cluster.pass(TICK_MS);
+  expect((await cluster.assign({ add: [RED], force: true })).warnings).toContain(UNSERVED);
+});
+
 test.each([
   ['this release', { waiting: ['any text'], lost: [BLUE] }],
   ['release 0.8.0', { waiting: ['the cluster lacks blue on br:20', 'the cluster adds red on br:20'] }],
@@ -61,6 +70,9 @@ test.each([
       kind: 'restore',
       message: moving('blue', 'red'),
     });
+    expect(JSON.stringify((await cluster.show('hv')).problems)).toContain('the cluster does not assign');
+    const repeated = await cluster.assign({ add: [BLUE], force: true, dryRun: true });
+    expect(repeated.warnings).toEqual([moving('red', 'blue')]);
     expect((await cluster.assign({ accept: true })).warnings).toEqual([moving('blue', 'red'), UNSERVED]);
   },
 );
