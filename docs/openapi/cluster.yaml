@@ -287,6 +287,12 @@ components:
             - election_timeout
             - propose_timeout
           description: The settings that must allow for the round trips
+        snapshots_to:
+          type: array
+          items:
+            type: integer
+            minimum: 0
+          description: "On the leader: the members that are waiting for a snapshot"
         leader_priority:
           type: integer
           minimum: 0
@@ -769,6 +775,7 @@ components:
         - slow
         - round_trips_ms
         - timeouts_ms
+        - snapshots_to
         - leader_priority
         - clock_skew_ms
         - stuck_threads

@@ -3027,6 +3027,12 @@ components:
             - election_timeout
             - propose_timeout
           description: The settings that must allow for the round trips
+        snapshots_to:
+          type: array
+          items:
+            type: integer
+            minimum: 0
+          description: "On the leader: the members that are waiting for a snapshot"
         leader_priority:
           type: integer
           minimum: 0
@@ -3509,6 +3515,7 @@ components:
         - slow
         - round_trips_ms
         - timeouts_ms
+        - snapshots_to
         - leader_priority
         - clock_skew_ms
         - stuck_threads
@@ -3836,6 +3843,14 @@ components:
             - election_timeout
             - propose_timeout
           description: The settings that must allow for the round trips
+        snapshots_to:
+          type:
+            - array
+            - "null"
+          items:
+            type: integer
+            minimum: 0
+          description: "On the leader: the members that are waiting for a snapshot"
         leader_priority:
           type:
             - integer

@@ -68,6 +68,8 @@ export interface ClusterStatus {
   readonly round_trips_ms?: ById<number | null> | null;
   /** The settings that must allow for the round trips. */
   readonly timeouts_ms?: { readonly election_timeout: number; readonly propose_timeout: number } | null;
+  /** On the leader: the members that are waiting for a snapshot. */
+  readonly snapshots_to?: readonly number[] | null;
   /** The preference for this node as the leader. */
   readonly leader_priority?: number | null;
   /** If the node is slow: its main delay, and the same delay on the fastest other voter. */

@@ -256,6 +256,10 @@ export const FAR_BEHIND: MemberCheck = {
   describe: ({ nodes }) => ({ fault: `${nodes} is far behind`, remedy: WAIT_OR_CHECK(nodes) }),
 };
 
+export function awaitsSnapshot({ id }: Member, { leader }: ClusterView): boolean {
+  return leader?.snapshots_to?.includes(id) === true;
+}
+
 /** Makes a check for stale members with one cause, which `has` detects. */
 function staleBy(
   has: MemberCheck['has'],
@@ -283,6 +287,11 @@ export const STALE: readonly MemberCheck[] = [
   staleBy(
     ({ status }, { leader }) => status !== null && leader !== null && status.links[leader.id] === false,
     ({ nodes }, { leader }) => `repair the network between ${nodes} and the leader, node ${leader?.id}`,
+  ),
+  staleBy(
+    awaitsSnapshot,
+    ({ nodes }, { leader }) =>
+      `wait for node ${leader?.id} to send a snapshot to ${nodes}. If that takes too long, check the log and the snapshot_rate_limit of node ${leader?.id}`,
   ),
   staleBy(
     () => true,

@@ -48,9 +48,10 @@ export function findShortTimeouts({ members, invited }: ClusterView): Fault[] {
     const { from, to, ms } = worst;
     // One more round trip leaves a margin, so that the warning does not return with the next measurement.
     const seconds = Math.ceil(((roundTrips + 1) * ms) / 1000);
+    const alsoLeaderWait = onlyVoters ? `, and leader_wait to at least ${3 * seconds}s` : '';
     return {
       fault: `${setting} is ${timeoutOf(from)} ms on node ${from.id}, but a round trip from that node to node ${to.id} takes ${ms} ms, so ${consequence}`,
-      remedy: `if this round trip is normal for your network, set ${setting} to ${seconds}s on ${onlyVoters ? 'all nodes' : `node ${from.id}`}. The change takes effect at a restart`,
+      remedy: `if this round trip is normal for your network, set ${setting} to ${seconds}s on all nodes${alsoLeaderWait}. The change takes effect at a restart`,
     };
   });
 }

@@ -606,14 +606,19 @@ test.each<[string, Situation, RegExp | null]>([
   [
     'a voter at 400 ms',
     reporting(2, distant(400)),
-    /^election_timeout is 1000 ms on node 2, .* to node 1 takes 400 ms.* to 2s on all nodes/,
+    /^election_timeout is 1000 ms on node 2, .* to node 1 takes 400 ms.* to 2s on all nodes, and leader_wait to at least 6s/,
   ],
   ['that voter with the advised timeout', reporting(2, distant(400, 2000)), null],
   ['a learner at 400 ms', reporting(4, distant(400)), null],
-  ['a learner at 1,300 ms', reporting(4, distant(1300)), /set propose_timeout to 7s on node 4/],
+  ['a learner at 1,300 ms', reporting(4, distant(1300)), /set propose_timeout to 7s on all nodes/],
 ])('the timeouts of %s', (_, situation, text) =>
   expectSaid(situation, text ? { 'warning timeouts': text } : {}),
 );
+
+test('the advice for a stale learner mentions the snapshot that it is waiting for', () => {
+  const situation = { ...reporting(4, { stale: true }), all: { snapshots_to: [4] } };
+  expectSaid(situation, { current: /node 4 is stale.* => wait for node 1 to send a snapshot to node 4/ });
+});
 
 test('no transfer is advised if all voters are slow', () => {
   expect(said({ all: slow('disk') })).toHaveProperty('warning slow');

@@ -86,6 +86,7 @@ export function statusOf(parts: StatusParts): NodeStatus {
     erased_version: state.erasedVersion,
     cleared_version: log.clearedVersion,
     rewrite: parts.snapshots.rewrites.progress,
+    snapshots_to: [...status.peers].flatMap(([id, peer]) => (peer.state === 'snapshot' ? [id] : [])),
     release: PACKAGE_VERSION,
     console_url: consoleUrlOf(parts.currentConfig()),
     ...healthOf(membership, parts),

@@ -162,6 +162,7 @@ const TYPED = {
   timeouts_ms: z
     .object({ election_timeout: COUNT, propose_timeout: COUNT })
     .describe('The settings that must allow for the round trips'),
+  snapshots_to: z.array(COUNT).describe('On the leader: the members that are waiting for a snapshot'),
   leader_priority: COUNT.describe('The preference for this node as the leader'),
   clock_skew_ms: z.number().nullable().describe("How far the node's clock is ahead of the cluster's time"),
   stuck_threads: z.array(z.string()).describe("Threads of the node that don't respond"),

@@ -14,7 +14,7 @@ import {
   summarizeInvited,
 } from '../../shared/invited-learner-checks.ts';
 import { backupPlacesOf, describeBackup, describePlace, lastBackupOf } from '../../shared/last-backup.ts';
-import { isServing } from '../../shared/member-checks.ts';
+import { awaitsSnapshot, isServing } from '../../shared/member-checks.ts';
 import { formatRoundTrip, roundTripOf } from '../../shared/round-trips.ts';
 import { slowNoteOf, slownessOf } from '../../shared/slow-nodes.ts';
 import { formatBytes, printable } from '../../shared/text.ts';
@@ -81,12 +81,21 @@ function tableOf(
   const rows = [...members, ...shown].map((member) => rowOf(member, view, lastEraseVersion));
   const omittedCount = invited.length - shown.length;
   const slow = members.filter((member) => slownessOf(member) !== null);
+  const leaderPriority = view.leader?.leader_priority ?? Number.POSITIVE_INFINITY;
+  const isOutranked = members.some(
+    ({ isVoter, status }) => isVoter && (status?.leader_priority ?? 0) > leaderPriority,
+  );
   const backup = lastBackupOf(view);
   return [
     formatTable([HEADINGS, ...rows]).replace(/ +$/gm, ''),
     ...(omittedCount > 0 ? [`${summarizeInvited(view)}; --all shows the ${omittedCount} without a row`] : []),
     ...(slow.length > 0
       ? [`requests that depend on ${listNodes(slow)} are delayed; metadctl check health shows what to do`]
+      : []),
+    ...(isOutranked
+      ? [
+          'a voter with a higher priority will become the leader after it has been healthy for 10 s, or for up to 8 minutes if it has failed repeatedly',
+        ]
       : []),
     ...(isChanging ? ['a change of the voters is in progress'] : []),
     ...(view.asked.feature_level < COMPARISON_LEVEL ? [] : [`last comparison: ${describeComparison(view)}`]),
@@ -178,6 +187,7 @@ function rowOf(member: Member, view: ClusterView, lastEraseVersion: number): str
       ...(status.stuck_threads ?? []).map((name) => `${name} thread stuck`),
       ...(status.dropped_log_lines ? [`${status.dropped_log_lines} log lines dropped`] : []),
       ...(isStale && isServing(member) && !isStuck({ status }) ? ['stale'] : []),
+      ...(awaitsSnapshot(member, view) ? ['waiting for a snapshot'] : []),
       ...(status.sync_fault ? [printable(status.sync_fault)] : []),
       ...(slowNote === null ? [] : [slowNote]),
       ...(status.disk_short ? ['disk nearly full'] : []),
