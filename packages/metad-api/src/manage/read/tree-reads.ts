@@ -102,7 +102,9 @@ export class TreeReads {
     const problem = await freshness.ensure(http, search, 'linearizable');
     if (problem !== null) return problem;
     const { page, at } = asked.value;
-    const selection = stored === null ? null : select(this.#kind.tree, path, stored);
+    // A mirror needs every client that /v1/changes reports. Both routes require the same scopes.
+    const hasAllClients = page?.includesHidden === true && !search?.has('network');
+    const selection = stored === null ? null : select(this.#kind.tree, path, stored, hasAllClients);
     if (at !== null && selection !== null) return this.#past(selection, at, request);
     const { format } = page === null ? form : documentForm(form);
     const lag = await catchUpWithTags(http, { query: search, format }, this.#parts);
@@ -166,12 +168,15 @@ interface Selection extends Branch {
 
 /**
  * Selects the leaves at a path. The root of the mappings stands for the IP addresses of one network, as it does in a
- * write. The clients of all networks are stored together, so MAC addresses and other networks are filtered out.
+ * write. The clients of all networks are stored together, so MAC addresses and other networks are filtered out,
+ * unless `hasAllClients` is set.
  */
-function select(tree: TreeName, path: string, stored: string): Selection {
+function select(tree: TreeName, path: string, stored: string, hasAllClients: boolean): Selection {
   const key = `${tree} ${stored}`;
   if (tree === 'data' || path !== ROOT)
     return { tree, path: stored, takes: null, key, concerns: (change) => concernsTree(change, tree, stored) };
+  if (hasAllClients)
+    return { tree, path, takes: null, key: `${tree} all`, concerns: ({ type }) => type === tree };
   const network = networkAt(stored);
   const isInNetwork = (client: string): boolean => coveringNetworkOf(client) === network;
   return {
