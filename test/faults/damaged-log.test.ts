@@ -155,11 +155,14 @@ class Outage {
   }
 
   /** Follows the advice of the refusal. Returns the writes that the restored cluster does not have. */
-  async restoreFrom(id: number): Promise<string[]> {
+  async restoreFrom(id: number, { isDamaged = false } = {}): Promise<string[]> {
     const { cluster } = this;
     const backup = join(cluster.scratch('backup'), 'recovered.backup');
     const before = this.hashes(id);
-    expect(await metadctlOk('backup', backup, '--from_data_dir', this.path(id))).toMatch(/version:? +\d+/);
+    const output = await metadctlOk('backup', backup, '--from_data_dir', this.path(id));
+    expect(output).toMatch(/version:? +\d+/);
+    expect(output).toMatch(/cluster:? +[0-9a-f]{8}/);
+    expect(output.includes('may be missing acknowledged writes'), output).toBe(isDamaged);
     expect(this.hashes(id)).toEqual(before);
     const restored = (await cluster.add(10 + cluster.ids.length)).id;
     await cluster.start(restored, '--restore', backup);
@@ -280,7 +283,7 @@ describe('a damaged log after a power cut', { ...skipFor(whyNoPowerLoss()), time
     expect(await backUp(folder, join(folder, 'a'))).toContain('has no log.db');
     expect(await backUp(outage.path(1), folder)).toContain('needs a file or a pipe');
     expect(await backUp(outage.path(1), join(folder, 'a'), '--from_state', 'b')).toContain('not both');
-    expect(await outage.restoreFrom(1)).toEqual(outage.acknowledged.slice(-1));
+    expect(await outage.restoreFrom(1, { isDamaged: true })).toEqual(outage.acknowledged.slice(-1));
   });
 
   test('0.8.0 and this release open the logs that the other has left in a power cut', LONG_ONLY, async () => {

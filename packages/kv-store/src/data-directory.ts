@@ -21,7 +21,13 @@ import {
   syncDirectory,
   syncFile,
 } from './files/durable-file.ts';
-import { isCausedByContent, namingFile, REBUILD_ADVICE, StoreError } from './files/store-error.ts';
+import {
+  DAMAGED_LOG_ADVICE,
+  isCausedByContent,
+  namingFile,
+  REBUILD_ADVICE,
+  StoreError,
+} from './files/store-error.ts';
 import { LogStore } from './log/log-store.ts';
 import { canRepair, contradiction, remember } from './remembered.ts';
 import { verifySnapshot } from './snapshots/snapshot-manifest.ts';
@@ -206,7 +212,11 @@ function checkNoLaterState(dataDir: string, log: LogStore): void {
     isNewLog && later === RESTORED_GENERATION
       ? `if a restore was interrupted, ${restoreAdvice}. Otherwise, `
       : '';
-  throw mismatch(dataDir, `${what}: ${ifRestored}log.db was lost or replaced by an older one`);
+  throw mismatch(
+    dataDir,
+    `${what}: ${ifRestored}log.db was lost or replaced by an older one`,
+    DAMAGED_LOG_ADVICE,
+  );
 }
 
 /**
@@ -268,7 +278,7 @@ function checkLogHas(dataDir: string, log: LogStore, applied: LogId): void {
   const { compacted, lastLog } = log;
   if (applied.index > lastLog.index) {
     const what = `${name} has applied entry ${applied.index}, but log.db ends at entry ${lastLog.index}`;
-    throw mismatch(dataDir, `${what}: log.db was lost, replaced or truncated`);
+    throw mismatch(dataDir, `${what}: log.db was lost, replaced or truncated`, DAMAGED_LOG_ADVICE);
   }
   if (applied.index < compacted.index) return;
   const logged = applied.index === compacted.index ? compacted : log.logId(applied.index);
@@ -284,9 +294,9 @@ function checkLogHas(dataDir: string, log: LogStore, applied: LogId): void {
 function checkSnapshot({ dataDir, log: { lastLog }, snapshots: { newest } }: Directory): void {
   if (newest === null || newest.last.index <= lastLog.index) return;
   const what = `a snapshot holds entry ${newest.last.index}, but log.db ends at entry ${lastLog.index}`;
-  throw mismatch(dataDir, `${what}: log.db was lost, replaced or truncated`);
+  throw mismatch(dataDir, `${what}: log.db was lost, replaced or truncated`, DAMAGED_LOG_ADVICE);
 }
 
-function mismatch(dataDir: string, what: string): StoreError {
-  return new StoreError('damaged', `${dataDir}: ${what}; ${REBUILD_ADVICE}`);
+function mismatch(dataDir: string, what: string, advice = REBUILD_ADVICE): StoreError {
+  return new StoreError('damaged', `${dataDir}: ${what}; ${advice}`);
 }

@@ -173,7 +173,7 @@ test.each([
 test('a lost log is detected', () => {
   const directory = filledDirectory();
   rmSync(join(directory, 'log.db'));
-  const message = /state\.db has applied entry 41, but log\.db ends at entry 0/;
+  const message = /state\.db has applied entry 41, but log\.db ends at entry 0.*"A damaged log"/;
   expect(() => Store.open(directory)).toThrow(failure('damaged', message));
   expect(() => Store.open(directory)).toThrow(advice);
 });

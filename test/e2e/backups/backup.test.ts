@@ -173,7 +173,9 @@ describe('an existing data directory', () => {
 
   test('is not overwritten by a restore while its node is stopped', async () => {
     const { dataDir } = cluster.node(1);
-    expect(await metadctlFailure('restore', file, '--data_dir', dataDir)).toContain(dataDir);
+    expect(await metadctlFailure('restore', file, '--data_dir', dataDir)).toContain(
+      `${dataDir} already contains the data of a node; choose an empty directory, or stop that node`,
+    );
     const process = cluster.launch(1, '--restore', file);
     expect(await process.exited).toMatchObject({ code: 1 });
     expect(process.log).toMatch(/start metad without --restore/);

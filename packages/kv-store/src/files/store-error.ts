@@ -151,6 +151,12 @@ const CHECK_ACCESS = 'check that this user may write to that directory';
 const CHECK_DISK = 'check this disk: the system log has the details';
 
 /** The advice for a data directory that can't be trusted any more. */
-export const REBUILD_ADVICE =
-  'remove this node from the cluster, and once that is done add it again with a new data directory; ' +
-  'if no other node has the data, follow "A corrupt state" in docs/operations/incidents.md, or restore a backup into a new cluster';
+export const REBUILD_ADVICE = rebuildAdvice('A corrupt state');
+export const DAMAGED_LOG_ADVICE = rebuildAdvice('A damaged log');
+
+function rebuildAdvice(section: string): string {
+  return (
+    'remove this node from the cluster, and once that is done add it again with a new data directory; ' +
+    `if no other node has the data, follow "${section}" in docs/operations/incidents.md, or restore a backup into a new cluster`
+  );
+}

@@ -20,15 +20,7 @@ const FRAMES_PER_READ = 64;
  */
 export function checkWal(logFile: string): void {
   const wal = `${logFile}-wal`;
-  if (!existsSync(wal)) return;
-  const { intact, synced } = namingFile(wal, () => {
-    const handle = openSync(wal, 'r');
-    try {
-      return countFrames(handle);
-    } finally {
-      closeSync(handle);
-    }
-  });
+  const { intact, synced } = countWalFrames(wal);
   if (synced <= intact) return;
   // The file of a running node may have changed while it was read.
   refuseLocked(logFile);
@@ -41,8 +33,26 @@ export function checkWal(logFile: string): void {
   );
 }
 
+interface FrameCounts {
+  readonly intact: number;
+  readonly synced: number;
+}
+
+/** The file is damaged if more frames were synced than are intact. A missing file has no frames. */
+export function countWalFrames(wal: string): FrameCounts {
+  if (!existsSync(wal)) return { intact: 0, synced: 0 };
+  return namingFile(wal, () => {
+    const handle = openSync(wal, 'r');
+    try {
+      return countFrames(handle);
+    } finally {
+      closeSync(handle);
+    }
+  });
+}
+
 /** Counts the frames before the first invalid frame, and searches the remaining frames for sync marks. */
-function countFrames(handle: number): { readonly intact: number; readonly synced: number } {
+function countFrames(handle: number): FrameCounts {
   const header = Buffer.alloc(WAL_HEADER_BYTES);
   readSync(handle, header);
   const checksum = new WalChecksum();

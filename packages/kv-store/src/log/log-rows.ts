@@ -10,7 +10,7 @@ import {
   type StoredMembership,
   term,
 } from '@metad/raft-core';
-import { decoding, REBUILD_ADVICE, StoreError } from '../files/store-error.ts';
+import { DAMAGED_LOG_ADVICE, decoding, StoreError } from '../files/store-error.ts';
 import { decodeEntry, decodeLogId, type EntryRow } from './entry-codec.ts';
 import type { LogStatements } from './log-schema.ts';
 import { decodeIdentity, type NodeIdentity, type PeerDisks } from './node-identity.ts';
@@ -122,5 +122,5 @@ export class LogRows {
 }
 
 export function damagedLog(file: string, what: string, cause?: unknown): StoreError {
-  return new StoreError('damaged', `${file} is damaged: ${what}; ${REBUILD_ADVICE}`, { cause });
+  return new StoreError('damaged', `${file} is damaged: ${what}; ${DAMAGED_LOG_ADVICE}`, { cause });
 }

@@ -1,6 +1,6 @@
 import type Database from 'better-sqlite3';
 import type { ConnectionOptions, FileFormat } from '../files/database.ts';
-import { REBUILD_ADVICE } from '../files/store-error.ts';
+import { DAMAGED_LOG_ADVICE } from '../files/store-error.ts';
 import type { EntryRow, LogIdRow } from './entry-codec.ts';
 import type { IdentityRow } from './node-identity.ts';
 
@@ -75,7 +75,7 @@ export const LOG_FORMAT: FileFormat = {
   applicationId: 0x6d65_646c,
   // Don't use 3: development builds wrote it.
   version: 2,
-  advice: REBUILD_ADVICE,
+  advice: DAMAGED_LOG_ADVICE,
   ddl: `
     CREATE TABLE entry (
       idx      INTEGER PRIMARY KEY, -- log index; contiguous after compacted_index, older rows will be removed

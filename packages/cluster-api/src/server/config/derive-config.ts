@@ -240,9 +240,14 @@ function chooseStart({ settings, withOrigin, fail }: SettingsCheck): Start {
   const startSettings = (['standby', 'join', 'initial_cluster', 'restore'] as const).filter((name) =>
     Boolean(settings[name]),
   );
-  if (startSettings.length > 1)
-    fail(`${startSettings.map(withOrigin).join(' and ')}: use only one of these settings`);
   const { initial_cluster: initial, join, standby, id } = settings;
+  if (startSettings.length > 1) {
+    const advice =
+      standby && initial !== null
+        ? '; to add or replace a node of an existing cluster, remove initial_cluster'
+        : '';
+    fail(`${startSettings.map(withOrigin).join(' and ')}: use only one of these settings${advice}`);
+  }
   if (initial !== null) {
     if (!initial.has(id)) {
       fail(

@@ -443,6 +443,11 @@ describe('how a cluster starts', () => {
     ]);
   });
 
+  test('the error for standby with initial_cluster says which setting to remove', () => {
+    const path = file('initial_cluster: 1=127.0.0.1:21001\n');
+    expect(errors(['--config', path, '--standby'])[0]).toMatch(/replace a node.*remove initial_cluster$/);
+  });
+
   test('restore founds a cluster of one node, and needs the address of that node', () => {
     expect(config([]).restore).toBeNull();
     expect(config(['--restore', '/b/metad.backup']).restore).toEqual({

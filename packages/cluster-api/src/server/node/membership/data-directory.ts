@@ -109,7 +109,7 @@ export async function restoreFrom(
   input: Omit<BackupInput, 'parent'>,
   target: RestoredNode,
 ): Promise<Restored> {
-  refuseExistingData(target.dataDir);
+  refuseExistingData(target.dataDir, 'stop that node and move its directory aside');
   // A temporary copy goes to the disk of the data: TMPDIR may be small or read-only.
   let parent = resolve(target.dataDir);
   while (!existsSync(parent)) parent = dirname(parent);
@@ -149,9 +149,12 @@ function restoreCluster(backup: string, target: RestoredNode): Restored {
 }
 
 /** Throws a StoreError if a backup can't be restored to this directory. */
-export function refuseExistingData(dataDir: string): void {
+export function refuseExistingData(
+  dataDir: string,
+  alternative = 'start metad without --restore to use the existing data',
+): void {
   if (!['log.db', QUARANTINE_FILE].some((file) => existsSync(join(dataDir, file)))) return;
-  const advice = 'choose an empty directory, or start metad without --restore to use the existing data';
+  const advice = `choose an empty directory, or ${alternative}`;
   throw new StoreError('io', `${dataDir} already contains the data of a node; ${advice}`);
 }
 
@@ -161,6 +164,7 @@ export async function restoreIfAsked(
   { logger, signal }: { readonly logger: Logger; readonly signal: AbortSignal },
 ): Promise<void> {
   if (restore === null) return;
+  refuseExistingData(dataDir);
   const { file, addr } = restore;
   const input = { path: file, interruption: () => signal };
   const { version, cluster, backup, warning } = await restoreFrom(input, { dataDir, node: id, addr });

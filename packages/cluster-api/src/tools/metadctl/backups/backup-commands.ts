@@ -121,7 +121,7 @@ async function backUpTo(destination: string, flags: BackupFlags, session: Manage
     if (flags.from_state !== undefined)
       return backUp(stateFileSource(flags.from_state, flags.salvage), { ...saving, local: true });
     if (flags.from_data_dir !== undefined)
-      return backUp(dataDirectorySource(flags.from_data_dir), { ...saving, local: true });
+      return backUp(dataDirectorySource(flags.from_data_dir, warn), { ...saving, local: true });
     // If the endpoints belong to several clusters, only warn: whoever merges the clusters wants a backup first. For a
     // folder or a bucket, the attempt to record the backup gives this warning.
     const split = findSplit(await session.probeEndpoints());

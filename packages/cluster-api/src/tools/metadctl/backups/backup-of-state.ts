@@ -23,7 +23,7 @@ export function stateFileSource(stateFile: string, salvages = false): BackupSour
 }
 
 /** Creates backups from the state and the log of a stopped node, even if that node refuses to start. */
-export function dataDirectorySource(dataDir: string): BackupSource {
+export function dataDirectorySource(dataDir: string, warn: (message: string) => void): BackupSource {
   if (!existsSync(join(dataDir, 'log.db')))
     throw new CommandError(`--from_data_dir: ${dataDir} has no log.db that this user can access`, EXIT.usage);
   return {
@@ -32,7 +32,13 @@ export function dataDirectorySource(dataDir: string): BackupSource {
         mkdirSync(scratch);
         const to = join(scratch, 'backup');
         try {
-          buildSnapshot({ stateFile: replayDirectory(dataDir, scratch), to, cluster: null });
+          const { stateFile, cluster, isLogDamaged } = replayDirectory(dataDir, scratch);
+          if (isLogDamaged)
+            warn(
+              `the log in ${dataDir} is damaged, so this backup may be missing acknowledged writes. ` +
+                'Check whether another node or backup has a higher version; see "A damaged log" in docs/operations/incidents.md',
+            );
+          buildSnapshot({ stateFile, to, cluster });
           return await read(createReadStream(to));
         } finally {
           rmSync(scratch, { recursive: true });
