@@ -60,6 +60,7 @@ function maybeAppend(state: RaftState, { previous, entries, committed }: AppendE
   const { log } = state;
   // Every later leader has the entries that are committed here, so the logs match up to the commit index.
   const known = previous.index < log.committed;
+  if (previous.index === log.committed) checkCommitted(log, previous);
   if (!known && !log.holds(previous))
     return { type: 'rejected', rejected: previous.index, hint: hint(state, previous) };
   takeOver(state, known ? behindCommitted(log, previous, entries) : entries);
@@ -67,7 +68,8 @@ function maybeAppend(state: RaftState, { previous, entries, committed }: AppendE
   // (paper §5.3).
   const verified = addToIndex(previous.index, entries.length);
   log.commitTo(minIndex(committed, verified));
-  return { type: 'accepted', matched: maxIndex(verified, log.committed) };
+  // After an empty probe, the leader must still send its entries. They reveal if it has lost committed ones.
+  return { type: 'accepted', matched: entries.length === 0 ? verified : maxIndex(verified, log.committed) };
 }
 
 /** Returns the entries after this node's commit index. Throws a LostCommitError if the others contradict its log. */

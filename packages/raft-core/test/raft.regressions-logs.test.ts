@@ -63,10 +63,17 @@ describe('appends', () => {
   test.each([
     ['that ends before the last committed entry', [1, 1], [3]],
     ['without entries', [3, 2], []],
+    ['that begins right after the last committed entry', [3, 3], [3]],
   ] as const)('an append %s is compared with committed entries, too', (_, previous, terms) => {
     const solo = new Solo({ terms: [2, 2], committed: 3 });
     const wrong = append(solo, { from: 2, term: 3, previous: [...previous], terms: [...terms] });
     expect(() => solo.act((raft) => raft.step(wrong))).toThrow(LostCommitError);
+  });
+
+  test('an empty probe is acknowledged only up to its own index, so that the leader sends entries to compare', () => {
+    const solo = new Solo({ terms: [2, 2], committed: 3 });
+    const sent = solo.receive(append(solo, { from: 2, term: 3, previous: [1, 1], terms: [] }));
+    expect(one(sent, 'appendEntriesResponse').result).toEqual({ type: 'accepted', matched: 1 });
   });
 
   test('a late rejection does not reset a peer', () => {
