@@ -99,7 +99,7 @@ export const DRIVER_MUTANTS: readonly NodeMutant[] = [
         to: '() => resume(() => this.#finish(this.#turn ?? turn)),',
       },
     ],
-    seed: 31,
+    seed: 413,
   },
   {
     name: 'snapshot-within-turn',

@@ -37,7 +37,7 @@ export const REPAIR_MUTANTS: readonly NodeMutant[] = [
     story: 'Applying goes on before the thread has begun to read, so the nodes hash different versions.',
     file: 'comparisons/comparisons.ts',
     edits: [{ from: 'return pinned;', to: 'return Promise.resolve();' }],
-    seed: 7,
+    seed: 16,
   },
   {
     name: 'missed-comparison-awaited',

@@ -16,7 +16,7 @@ export const SLOWNESS_MUTANTS: readonly NodeMutant[] = [
     story: 'A node starts the next election while its disk still syncs the vote of the last one.',
     file: `${CORE}/follower.ts`,
     edits: [{ from: 'if (isSyncingVote(state)) return;', to: '' }],
-    seed: 7,
+    seed: 10,
   },
   {
     name: 'rivals-depose-winner',
@@ -37,7 +37,7 @@ export const SLOWNESS_MUTANTS: readonly NodeMutant[] = [
     story: 'Entries are written to the link at once, and heartbeats wait behind them.',
     file: '../peers/pacing.ts',
     edits: [{ from: 'return isBulkMessage(frame.messages[0]);', to: 'return false;' }],
-    seed: 6,
+    seed: 12,
   },
   {
     name: 'slow-leader-stays',
@@ -58,6 +58,6 @@ export const SLOWNESS_MUTANTS: readonly NodeMutant[] = [
     story: 'A preferred voter is considered slow because it is far away.',
     file: 'slowness/decisions.ts',
     edits: [{ from: 'return !isExcused && ', to: 'return ' }],
-    seed: 8,
+    seed: 24,
   },
 ];
