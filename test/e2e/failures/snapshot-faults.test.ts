@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import net from 'node:net';
@@ -121,10 +122,13 @@ test('a wait on a node that installs a snapshot returns the new state and versio
 });
 
 describe('with a large state', () => {
+  // Repetitive values would be compressed so well that the transfer ends before the cut.
+  const randomValue = () => randomBytes(LEAF_BYTES).toString('base64').slice(0, LEAF_BYTES);
+
   beforeAll(async () => {
     for (let part = 0; part < 3; part += 1) {
       const leaves = Object.fromEntries(
-        Array.from({ length: LEAVES_PER_WRITE }, (_, number) => [`k${number}`, 'v'.repeat(LEAF_BYTES)]),
+        Array.from({ length: LEAVES_PER_WRITE }, (_, number) => [`k${number}`, randomValue()]),
       );
       expect((await cluster.manage(1, 'PUT', `/v1/data/large/${part}`, leaves)).status).toBe(200);
     }
