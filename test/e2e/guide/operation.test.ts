@@ -59,11 +59,14 @@ function followEarlier(page: string, heading: string): Promise<void> {
 async function follow(page: string, heading: string, text?: string): Promise<void> {
   const steps = stepsIn(page, heading, text);
   expect(steps).not.toEqual([]);
+  // The guide of an earlier release does not have the last column of metadctl status.
+  const shape = (output: string) =>
+    shapeOf(text === undefined ? output : output.replace(/ +RTT$|(?<=iB) +(\d+ ms|-)$/gm, ''));
   for (const { command, output } of steps) {
     const pattern = patternOf(output ?? '…');
-    const look = async (): Promise<string> => shapeOf((await operator.run(command)).output);
+    const look = async (): Promise<string> => shape((await operator.run(command)).output);
     if (LOOKS.test(command)) await expect.poll(look, { timeout: 60_000, interval: 250 }).toMatch(pattern);
-    else expect(shapeOf(await run(command)), command).toMatch(pattern);
+    else expect(shape(await run(command)), command).toMatch(pattern);
   }
 }
 
