@@ -44,12 +44,16 @@ export function asksForFreshness(query: URLSearchParams): boolean {
  * but a positive integer is ignored.
  */
 export function readPreviousVersion(query: URLSearchParams): Version | null {
-  return readVersion(query.get('prev_version') ?? query.get('pre_version'));
+  return readVersion(previousVersionText(query));
+}
+
+function previousVersionText(query: URLSearchParams): string | null {
+  return query.get('prev_version') ?? query.get('pre_version');
 }
 
 /** Returns the value of `prev_version` if it is not a version, else null. A first long poll may send 0 or an empty value. */
 export function findIgnoredVersion(query: URLSearchParams): string | null {
-  const text = query.get('prev_version') ?? query.get('pre_version') ?? '';
+  const text = previousVersionText(query) ?? '';
   return /^0*$/.test(text) || readVersion(text) !== null ? null : text;
 }
 
@@ -58,7 +62,7 @@ export function findIgnoredVersion(query: URLSearchParams): string | null {
  * like this after it switches nodes.
  */
 export function wantsPresentState(query: URLSearchParams): boolean {
-  return (query.get('prev_version') ?? query.get('pre_version')) === '0';
+  return previousVersionText(query) === '0';
 }
 
 /** The minimum version of the answer: `min_version`, or the version header of an earlier answer if that is newer. */

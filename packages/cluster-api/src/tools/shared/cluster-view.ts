@@ -294,3 +294,12 @@ export function listNodes(nodes: readonly { readonly id: number }[]): string {
   const names = nodes.slice(0, MAX_LISTED).map(({ id }) => `node ${id}`);
   return names.join(', ') + (nodes.length > MAX_LISTED ? ` and ${nodes.length - MAX_LISTED} more` : '');
 }
+
+/** Returns a voter with a higher `leader_priority` than `leader`. A leader that reports no priority ignores priorities. */
+export function findPreferredVoter(
+  members: readonly Member[],
+  leader: ClusterStatus | null,
+): Member | undefined {
+  const priority = leader?.leader_priority ?? Number.POSITIVE_INFINITY;
+  return members.find(({ isVoter, status }) => isVoter && (status?.leader_priority ?? 0) > priority);
+}

@@ -1,6 +1,7 @@
 import {
   type ClusterView,
   describeTolerance,
+  findPreferredVoter,
   isInvited,
   isStuck,
   listNodes,
@@ -81,10 +82,7 @@ function tableOf(
   const rows = [...members, ...shown].map((member) => rowOf(member, view, lastEraseVersion));
   const omittedCount = invited.length - shown.length;
   const slow = members.filter((member) => slownessOf(member) !== null);
-  const leaderPriority = view.leader?.leader_priority ?? Number.POSITIVE_INFINITY;
-  const isOutranked = members.some(
-    ({ isVoter, status }) => isVoter && (status?.leader_priority ?? 0) > leaderPriority,
-  );
+  const isOutranked = findPreferredVoter(members, view.leader) !== undefined;
   const backup = lastBackupOf(view);
   return [
     formatTable([HEADINGS, ...rows]).replace(/ +$/gm, ''),

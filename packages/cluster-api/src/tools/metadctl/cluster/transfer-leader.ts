@@ -1,6 +1,7 @@
 import type { Command } from 'commander';
 import { reasonOf } from '../../../common/process/reason.ts';
 import { SETTINGS } from '../../../server/for-tools.ts';
+import { findPreferredVoter } from '../../shared/cluster-view.ts';
 import { slowNoteOf } from '../../shared/slow-nodes.ts';
 import { CommandError } from '../framework/command-error.ts';
 import { flagParser } from '../framework/flag-parser.ts';
@@ -48,10 +49,7 @@ export function transferLeaderCommand(options: ProgramOptions): Command {
           warn(
             `node ${next} has a ${slowNote}, so it will transfer the leadership to a faster voter, unless avoid_slow_leader is false. After a recent automatic transfer, that can take up to 8 minutes`,
           );
-        const priority = leader?.status?.leader_priority ?? Number.POSITIVE_INFINITY;
-        const preferred = view?.members.find(
-          ({ isVoter, status }) => isVoter && (status?.leader_priority ?? 0) > priority,
-        );
+        const preferred = view && findPreferredVoter(view.members, leader?.status ?? null);
         if (preferred)
           warn(
             `node ${preferred.id} has a higher leader_priority than node ${next}, so the leadership will soon move again if node ${preferred.id} is healthy. To keep node ${next} as the leader, give it the highest leader_priority`,
