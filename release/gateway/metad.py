@@ -87,6 +87,11 @@ def store(path, files):
         file.flush()
         os.fsync(file.fileno())
     os.rename(path + ".new", path)
+    folder = os.open(os.path.dirname(path), os.O_RDONLY)
+    try:
+        os.fsync(folder)
+    finally:
+        os.close(folder)
 
 
 def fetch_all():
