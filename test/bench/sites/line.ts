@@ -3,13 +3,16 @@ import net from 'node:net';
 import type { Link } from '../../faults/causes/slow-link.ts';
 import { Proxies } from '../failover/proxies.ts';
 
-/** Handshakes and heartbeats before and after a transfer stay below this size. */
+/** Heartbeats are smaller. They can add up to any amount while the leader prepares a snapshot. */
+const MIN_BULK_BYTES = 1024;
+/** The larger packets before and after a transfer, such as handshakes, stay below this size. */
 const EDGE_BYTES = 32 * 1024;
 
 /** The line to a distant site. It records the data that it carries, in both directions. */
 export class Line {
   readonly link: Partial<Link>;
   bytes = 0;
+  #bulkBytes = 0;
   readonly #bitsPerSecond: number;
   readonly #packets: { readonly at: number; readonly total: number }[] = [];
 
@@ -20,7 +23,9 @@ export class Line {
       delayMs: roundTripMs / 2,
       onDelivered: (bytes) => {
         this.bytes += bytes;
-        this.#packets.push({ at: performance.now(), total: this.bytes });
+        if (bytes < MIN_BULK_BYTES) return;
+        this.#bulkBytes += bytes;
+        this.#packets.push({ at: performance.now(), total: this.#bulkBytes });
       },
     };
   }
@@ -28,7 +33,7 @@ export class Line {
   /** The percentage of the bandwidth that was used from the start of the transfer to its end. */
   get usedPercent(): number | undefined {
     const first = this.#packets.find(({ total }) => total >= EDGE_BYTES);
-    const last = this.#packets.find(({ total }) => total >= this.bytes - EDGE_BYTES);
+    const last = this.#packets.find(({ total }) => total >= this.#bulkBytes - EDGE_BYTES);
     if (first === undefined || last === undefined || last.at <= first.at) return undefined;
     return (100 * (last.total - first.total) * 8000) / (last.at - first.at) / this.#bitsPerSecond;
   }

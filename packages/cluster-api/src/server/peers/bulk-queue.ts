@@ -29,6 +29,8 @@ const PERIOD_MS = 5000;
 /** Each measurement leaves the line idle for two round trips. A link with a wide window is working well, and measures less often. */
 const WIDE_PERIOD_MS = 6 * PERIOD_MS;
 const WIDE_WINDOW_BYTES = 256 * 1024;
+/** A link with a wide window skips a measurement if a round trip without a queue has confirmed its distance this recently. */
+const BASE_VALID_MS = WIDE_PERIOD_MS / 2;
 
 export interface BulkQueueOptions {
   readonly now: () => number;
@@ -63,6 +65,7 @@ export class BulkQueue {
   #baseMs = Number.POSITIVE_INFINITY;
   /** The first fragment that is sent from this time on measures `#baseMs` again. */
   #measureAt = 0;
+  #baseSeenAt = 0;
   /** The total time that the line has needed to transmit the confirmed fragments, without its idle time. */
   #busyMs = 0;
   #confirmedAt = 0;
@@ -121,6 +124,7 @@ export class BulkQueue {
     if (this.#waitingBytes > 0 || 2 * this.#unconfirmedBytes >= this.#windowBytes) this.#windowUsedAt = now;
     const targetDelayMs = Math.max(TARGET_DELAY_MS, this.#baseMs / 4);
     const hasQueue = roundTripMs > this.#baseMs + targetDelayMs / 4;
+    if (!hasQueue) this.#baseSeenAt = now;
     this.#busyMs += Math.min(roundTripMs - this.#baseMs, now - this.#confirmedAt);
     this.#confirmedAt = now;
     const targetMs = this.#baseMs + targetDelayMs;
@@ -140,7 +144,12 @@ export class BulkQueue {
   }
 
   #send(): void {
-    this.#sendUpTo(this.#options.now() >= this.#measureAt ? MIN_WINDOW_BYTES : this.#windowBytes);
+    const now = this.#options.now();
+    const maySkip =
+      this.#windowBytes > WIDE_WINDOW_BYTES && this.#measureAt - this.#baseSeenAt < BASE_VALID_MS;
+    // Decide only before the measurement begins, because the queue disappears during it.
+    if (maySkip && now < this.#measureAt) this.#measureAt = Number.POSITIVE_INFINITY;
+    this.#sendUpTo(now >= this.#measureAt ? MIN_WINDOW_BYTES : this.#windowBytes);
   }
 
   #sendUpTo(windowBytes: number): void {

@@ -60,6 +60,15 @@ test.for([20, 100, 300])('loses less than ten round trips of %i ms at the start'
   expect(lineOf(100, ms).run((50 * ms) / 1000).usage).toBeGreaterThan(0.8);
 });
 
+test('a new transfer does not pause for a measurement, whenever it starts', () => {
+  const usages = Array.from({ length: 30 }, (_, second) => {
+    const { run } = lineOf(100, 300);
+    run(second, 0);
+    return run(12).usage;
+  });
+  expect(Math.max(...usages) - Math.min(...usages)).toBeLessThan(0.01);
+});
+
 test.for([1, 100])(
   'fills the line again after its round trip has grown from %i ms during a transfer',
   (ms) => {
