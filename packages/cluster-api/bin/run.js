@@ -5,6 +5,7 @@ import { fileURLToPath } from 'node:url';
 // imports the program after the check. On Node.js 20, the SQLite addon would end the process without a message.
 
 const MINIMUM = [24, 12];
+const EARLY_SIGNAL_MS = 100;
 
 /** Runs the bundled program `name`, `metad` or `metadctl`, in this process. */
 export async function run(name) {
@@ -24,8 +25,27 @@ export async function run(name) {
     process.exitCode = 1;
     return;
   }
+  disableDebuggerSignal();
   keepCompiledCode();
   await import(`../dist/${name}.js`);
+}
+
+/**
+ * By default, SIGUSR1 makes Node.js open its debugger, which gives every local user the secrets of this process. A listener
+ * replaces that default however the program was started. The flag `--disable-sigusr1` would depend on each launcher.
+ */
+function disableDebuggerSignal() {
+  process.on('SIGUSR1', () => undefined);
+  const hasInspectFlag = [...process.execArgv, process.env.NODE_OPTIONS].join(' ').includes('--inspect');
+  if (hasInspectFlag || !process.features.inspector) return;
+  // A signal may have arrived before the listener existed. Node.js handles that signal on another thread, so wait for it.
+  // It opens the debugger a second time while polling for I/O, which comes before `setImmediate`.
+  setTimeout(() => setImmediate(closeDebugger), EARLY_SIGNAL_MS).unref();
+}
+
+function closeDebugger() {
+  const inspector = process.getBuiltinModule('node:inspector');
+  if (inspector.url() !== undefined) inspector.close();
 }
 
 /**

@@ -49,6 +49,7 @@ async function main(args: readonly string[]): Promise<void> {
   const logger = createLogger(config);
   logStandardError(logger);
   reportDroppedLines(logger);
+  logIgnoredSignals(logger);
   logger.info({ id: config.id, data: config.dataDir }, `starting metad ${PACKAGE_VERSION}`);
   for (const warning of warnings) logger.warn(warning);
   saveCompiledCode();
@@ -142,6 +143,17 @@ function announce(config: NodeConfig, bound: BoundPorts, logger: Logger): void {
     ...(bound.cluster > 0 && { cluster: formatAddress({ ...config.listenCluster, port: bound.cluster }) }),
   };
   logger.info(addresses, 'metad is up');
+}
+
+/** Many logrotate recipes send one of these signals to make a daemon reopen its log file. */
+function logIgnoredSignals(logger: Logger): void {
+  for (const signal of ['SIGUSR1', 'SIGUSR2'])
+    process.on(signal, () =>
+      logger.warn(
+        { signal },
+        'ignored a signal: metad logs to standard output and reopens no log file; send SIGHUP to reload the settings',
+      ),
+    );
 }
 
 /** Calls `stop` for the first SIGTERM or SIGINT, and ignores later ones. */
