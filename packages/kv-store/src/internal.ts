@@ -7,6 +7,7 @@
 
 export { REPAIR_AUTHOR } from './apply/command-applier.ts';
 export { ERASED } from './apply/history/history-changes.ts';
+export { KEPT_LIMITS } from './apply/history/kept-values.ts';
 export type { AccessPrior, EarlierAccess } from './apply/hosts/earlier-access.ts';
 export {
   DEFAULT_ENROLL_LIMIT,

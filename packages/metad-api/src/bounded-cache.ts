@@ -29,6 +29,15 @@ export class BoundedCache<V> {
     this.#entries.delete(key);
   }
 
+  values(): Iterable<V> {
+    return this.#entries.values();
+  }
+
+  /** Deletes the entries that match. It visits every entry. */
+  deleteWhere(matches: (value: V) => boolean): void {
+    for (const [key, value] of [...this.#entries]) if (matches(value)) this.#entries.delete(key);
+  }
+
   /** Each `LRUCache.clear` takes 700 µs once the cache has held 100,000 entries. A new cache takes 0.5 µs. */
   clear(): void {
     const { size, maxSize, maxEntrySize } = this.#entries;

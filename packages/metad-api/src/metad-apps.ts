@@ -100,6 +100,11 @@ export interface MetadApps extends CompatibleMembers {
   budgets(): BudgetsInUse;
   /** The size, the hits and the misses of the answer cache. */
   cache(): CacheUse;
+  /**
+   * Releases cache entries of removed hosts and data. Call it about once a second.
+   * @internal
+   */
+  sweepCaches(): void;
   /** The number of reads without a valid session token so far, by session mode. */
   readsWithoutToken(): ReadsWithoutToken;
   /** The number of requests and streams that are held open. */
@@ -362,6 +367,10 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     staleness,
     budgets: () => ({ waits: { used: held(), limit: waits.limit }, transfers, queue: trees.budget }),
     cache: () => answers.cacheUse,
+    sweepCaches() {
+      answers.sweep();
+      entitlements.sweep((version) => feed.covers(version));
+    },
     readsWithoutToken: () => sessions.readsWithoutToken,
     waiters: held,
     stop() {

@@ -5,6 +5,13 @@ export interface Cached {
   weight: number;
 }
 
+/** Returns whether the entry is unused since the last call, and clears its mark. */
+export function takeIsIdle(entry: Cached): boolean {
+  const { isUsed } = entry;
+  entry.isUsed = false;
+  return !isUsed;
+}
+
 /** Bounds the time of one eviction when all entries are in use. */
 const MAX_CHANCES = 1000;
 
@@ -19,9 +26,11 @@ export class SecondChanceCache<K, V extends Cached> {
   readonly #entries = new Map<K, V>();
   /** Stays at the oldest entry. A new iterator would have to skip all that were deleted. */
   #oldest: MapIterator<[K, V]> | null = null;
+  /** The position of `sweep`. */
+  #sweep: MapIterator<[K, V]> | null = null;
   #weight = 0;
 
-  /** `onDrop` is called for each entry that is evicted or too heavy. */
+  /** `onDrop` is called for each entry that is evicted, dead or too heavy. */
   constructor(maxWeight: number, onDrop: (entry: V) => void = () => undefined) {
     this.#maxWeight = maxWeight;
     this.#onDrop = onDrop;
@@ -54,6 +63,24 @@ export class SecondChanceCache<K, V extends Cached> {
     this.#entries.delete(key);
     // An iterator that does not advance keeps each outgrown table of its map alive.
     this.#oldest = null;
+  }
+
+  /**
+   * Checks the next `count` entries, and drops the dead ones. It stops at the newest entry, and the next call starts again
+   * at the oldest. With a finite `count`, call it regularly, because an idle iterator keeps outgrown tables alive.
+   */
+  sweep(count: number, isDead: (entry: V) => boolean): void {
+    this.#sweep ??= this.#entries.entries();
+    let left = count;
+    for (const [key, entry] of this.#sweep) {
+      if (isDead(entry)) {
+        this.delete(key);
+        this.#onDrop(entry);
+      }
+      left -= 1;
+      if (left === 0) return;
+    }
+    this.#sweep = null;
   }
 
   clear(): void {

@@ -78,6 +78,8 @@ export class Gateways {
   /** By the header with the NIC. A guest's requests all name it alike. */
   readonly #nics = new Map<string, KnownNic>();
   readonly #maxNics: number;
+  /** The number of clients that have changed their owner since `#forgetRemovedNics` last cleared `#nics`. */
+  #ownerChanges = 0;
 
   /** `now` returns the cluster's time. */
   constructor(feed: Feed, now: () => number, maxEntries: number) {
@@ -86,11 +88,23 @@ export class Gateways {
     this.#now = now;
     this.#maxNics = maxEntries / 4;
     feed.listen((changes) => {
+      for (const change of changes) if (change.type === 'owner') this.#forgetRemovedNics(change.hosts.length);
       // A repair replaces the rows without a new version.
       if (!changes.some(({ type }) => type === 'reset')) return;
       this.#found.clear();
       this.#assignments = null;
     });
+  }
+
+  /**
+   * Clears `#nics` once many entries may belong to removed hosts. Deleting a single entry would not be enough, because
+   * the guest's last request follows the removal, and adds the entry again.
+   */
+  #forgetRemovedNics(changed: number): void {
+    this.#ownerChanges += changed;
+    if (this.#ownerChanges < this.#nics.size) return;
+    this.#ownerChanges = 0;
+    this.#nics.clear();
   }
 
   /** Returns a valid key, or why it is refused. It may open a read transaction, so it must not run inside one. */

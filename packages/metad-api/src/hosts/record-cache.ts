@@ -1,5 +1,5 @@
 import type { Change, StateView, Version } from '@metad/kv-store';
-import { type Cached, SecondChanceCache } from '../second-chance-cache.ts';
+import { type Cached, SecondChanceCache, takeIsIdle } from '../second-chance-cache.ts';
 
 /** The parts of `ChangeFeed` that this folder uses. They are declared again, because `wait/` imports this folder. */
 export interface Feed {
@@ -20,6 +20,9 @@ interface CacheOptions<V> {
   readonly load: (view: StateView, name: string) => V;
 }
 
+/** A sweep visits every entry, so it waits for this many invalidations, and for one per four entries. */
+const MIN_INVALIDATIONS_PER_SWEEP = 1024;
+
 /**
  * Caches values that are read from the state, by name. They are never older than `feed.version`, and a write drops only
  * the entries that it names. Create it before any feed listener that uses it, so that it is updated first.
@@ -27,6 +30,7 @@ interface CacheOptions<V> {
 export class RecordCache<V> {
   readonly #options: CacheOptions<V>;
   readonly #entries: SecondChanceCache<string, Cached & { readonly value: V; readonly readAt: Version }>;
+  #invalidations = 0;
 
   constructor(options: CacheOptions<V>) {
     this.#options = options;
@@ -35,9 +39,18 @@ export class RecordCache<V> {
       for (const change of changes) {
         if (change.type === 'reset') this.#entries.clear();
         else if (change.type !== 'data' && options.changedBy.includes(change.type))
-          for (const name of change.hosts) this.#entries.delete(name);
+          for (const name of change.hosts) this.#invalidate(name);
       }
     });
+  }
+
+  #invalidate(name: string): void {
+    this.#entries.delete(name);
+    this.#invalidations += 1;
+    if (this.#invalidations < Math.max(MIN_INVALIDATIONS_PER_SWEEP, this.#entries.weight / 4)) return;
+    this.#invalidations = 0;
+    // The last request of a removed host caches null or false, and no later change invalidates that entry.
+    this.#entries.sweep(Number.POSITIVE_INFINITY, (entry) => !entry.value && takeIsIdle(entry));
   }
 
   /** Returns the cached value, or loads it. It may open a read transaction, so it must not run inside one. */

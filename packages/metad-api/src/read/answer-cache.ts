@@ -1,7 +1,8 @@
 import { randomInt } from 'node:crypto';
 import type { Version } from '@metad/kv-store';
 import type { Answer, Body } from '../http/answer.ts';
-import { type Cached, SecondChanceCache } from '../second-chance-cache.ts';
+import { STATUS_OF } from '../http/problem.ts';
+import { type Cached, SecondChanceCache, takeIsIdle } from '../second-chance-cache.ts';
 import { RecentSeeds } from '../view/boot-files.ts';
 import type { Entitlement } from '../view/entitlements.ts';
 import { sharedSourceAt } from '../view/scope.ts';
@@ -36,6 +37,8 @@ export class Fragment implements Entry, Content {
   contentType = '';
   body: Body = '';
   length = 0;
+  /** Whether the fragment was renewed, or found valid in a cached answer, since `AnswerCache.sweep` last checked it. */
+  isNeeded = true;
 
   constructor(key: string, readAt: Version, slots: Slots) {
     this.key = key;
@@ -216,6 +219,7 @@ export class AnswerCache {
     // A long read may end after a newer one.
     if (fragment.readAt > version) return fragment;
     fragment.readAt = version;
+    fragment.isNeeded = true;
     fill(fragment, content);
     const { body, length } = content;
     // V8 takes two bytes for each character of a text that is not Latin-1.
@@ -242,6 +246,35 @@ export class AnswerCache {
     const cached = new CachedAnswer(client, resource, { readAt: version, slots, fragments });
     this.#entries.set(cachedAnswerKey(client, resource), cached, bytes);
     this.#noteInReply(resource, cached, version);
+  }
+
+  /**
+   * Checks the next `count` entries, and releases those of removed clients and removed data. Otherwise they would stay
+   * until the cache is full. Valid responses with data stay even if nobody reads them, because long polls need them later.
+   */
+  sweep(count: number): void {
+    this.#entries.sweep(count, (entry) => {
+      if (entry instanceof CachedAnswer) return !this.#markFragmentsIfLive(entry);
+      const { isNeeded } = entry;
+      entry.isNeeded = false;
+      return !isNeeded;
+    });
+  }
+
+  /** Returns whether the answer is worth keeping. If it is, marks its valid fragments as needed. */
+  #markFragmentsIfLive(cached: CachedAnswer): boolean {
+    if (this.#isOutdated(cached)) return false;
+    const fragments = cached.fragments instanceof Fragment ? [cached.fragments] : cached.fragments;
+    // The last response to a removed host is a 404, which would stay valid forever.
+    if (fragments[0]?.status === STATUS_OF.notFound && takeIsIdle(cached)) return false;
+    if (fragments.some(({ status }) => status === EVICTED)) return false;
+    // An outdated fragment stays for one more round of the sweep, in which any reader can renew it for all clients.
+    for (const fragment of fragments) fragment.isNeeded ||= !this.#isOutdated(fragment);
+    return true;
+  }
+
+  #isOutdated({ slots, readAt }: Entry): boolean {
+    return this.#stamps.lastChange(slots) > readAt;
   }
 
   /**

@@ -57,6 +57,9 @@ const FIELD_LIMITS: ReadLimits = {
  */
 const SKIPPED_AFTER_LARGE = 100;
 
+/** The number of cache entries that one `sweep` checks. It bounds the pause for requests. */
+const ENTRIES_PER_SWEEP = 5000;
+
 export interface CacheUse {
   readonly bytes: number;
   readonly limitBytes: number;
@@ -111,6 +114,11 @@ export class Answers {
       hits: this.#hits,
       misses: this.#misses,
     };
+  }
+
+  /** Releases some of the cached responses that no client can use again. */
+  sweep(): void {
+    this.#cache.sweep(ENTRIES_PER_SWEEP);
   }
 
   /** The body shows the state at the version of the answer. Returns a promise only for a large answer. */

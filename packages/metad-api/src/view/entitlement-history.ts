@@ -24,7 +24,17 @@ export class EntitlementHistory<Entitlement> {
   /** Periods of one client must be added in the order of their versions. */
   add(client: string, period: Period<Entitlement>): void {
     const earlier = this.#byClient.get(client) ?? [];
-    this.#byClient.set(client, [...earlier, period].slice(-MAX_PERIODS_PER_CLIENT));
+    const periods = [...earlier, period].slice(-MAX_PERIODS_PER_CLIENT);
+    this.#byClient.set(client, periods, periods.length);
+  }
+
+  /** Forgets the clients whose periods all ended at versions that are no longer needed. */
+  prune(isNeeded: (version: Version) => boolean): void {
+    this.#byClient.deleteWhere((periods) => !periods.some(({ until }) => isNeeded(until)));
+  }
+
+  *entitlements(): Generator<Entitlement> {
+    for (const periods of this.#byClient.values()) for (const { entitlement } of periods) yield entitlement;
   }
 
   at(client: string, version: Version): Entitlement | null {

@@ -93,6 +93,9 @@ const SELF_READS_FRACTION = 1 / 8;
 /** From this fill on, the cache counts as full: new entries would soon evict others. */
 const FULL_FRACTION = 0.95;
 
+/** `sweep` visits every entry, so it runs only after this fraction of the cache's capacity was replaced. */
+const SWEEP_FRACTION = 1 / 32;
+
 /** Limits `#periods`, as a request may name any network. Beyond this number, the cache is cleared. */
 const MAX_NETWORKS = 100_000;
 
@@ -116,6 +119,8 @@ export class Entitlements {
   /** The current period of each network, and of `PROFILES`. */
   readonly #periods = new Map<string, Period>();
   readonly #maxWeight: number;
+  readonly #replacedPerSweep: number;
+  #replacedSinceSweep = 0;
   #lastId = NO_ENTITLEMENT.id;
   /** Whether any host had a profile at the version that was read last. */
   #profileUse: { readonly at: Version; readonly isUsed: boolean } | null = null;
@@ -126,6 +131,7 @@ export class Entitlements {
     this.#byRules = new BoundedCache({ maxWeight: options.maxCachedClients });
     this.#history = new EntitlementHistory(options);
     this.#maxWeight = Math.floor(options.maxCachedClients / 8);
+    this.#replacedPerSweep = options.maxCachedClients * SWEEP_FRACTION;
   }
 
   /** The cached entitlement; null when it is missing or may be out of date. */
@@ -211,6 +217,21 @@ export class Entitlements {
   }
 
   /**
+   * Releases the entitlements that no client has anymore, such as those of removed hosts. `isNeeded` tells whether
+   * `earlier` may still be called for a version.
+   */
+  sweep(isNeeded: (version: Version) => boolean): void {
+    if (this.#replacedSinceSweep < this.#replacedPerSweep) return;
+    this.#replacedSinceSweep = 0;
+    this.#history.prune(isNeeded);
+    const used = new Set(this.#history.entitlements());
+    for (const { entitlement } of this.#byClient.values()) used.add(entitlement);
+    const usedRules = new Set([...used].map(({ access }) => access));
+    this.#byContent.deleteWhere((entitlement) => !used.has(entitlement));
+    this.#byRules.deleteWhere((access) => !usedRules.has(access));
+  }
+
+  /**
    * Returns the weight of an entitlement in the cache, where a large entitlement counts as several clients. The weight is
    * capped, so even the largest entitlement is cached: it costs most to compile.
    */
@@ -238,6 +259,7 @@ export class Entitlements {
     // An entitlement that was read at this version or later already includes the change.
     if (cached === undefined || cached.readAt >= changed) return;
     this.#addToHistory(client, version(changed - 1));
+    this.#replacedSinceSweep += 1;
     this.#byClient.delete(client);
   }
 

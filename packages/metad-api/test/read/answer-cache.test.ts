@@ -85,6 +85,7 @@ test.for([...WORLDS, FIELDS])('$name: a cached response equals a new read of its
     clients: fc.shuffledSubarray([...world.clients], { minLength: 1 }),
     // Any other path makes a node keep the client's entitlement.
     isOnlySelf: fc.boolean(),
+    sweeps: fc.constantFrom(0, 0, 1, 3),
   });
   const counts = { hit: 0, miss: 0 };
   const property = fc.asyncProperty(
@@ -102,12 +103,13 @@ test.for([...WORLDS, FIELDS])('$name: a cached response equals a new read of its
       try {
         replica.applyAll([{ type: 'setFeatureLevel', level: MERGE_LEVEL }]);
         replica.applyAll(start.map((command) => writeOf([command])));
-        for (const { commands, publication, clients, isOnlySelf } of steps) {
+        for (const { commands, publication, clients, isOnlySelf, sweeps } of steps) {
           if (publication === 'late') replica.holdBack();
           else replica.publishHeldBack();
           const batch = replica.applyAll(commands.map((command) => writeOf([command])));
           if (publication === 'reset')
             replica.publish({ ...batch, changes: [{ type: 'reset', version: batch.version }] });
+          for (let sweep = 0; sweep < sweeps; sweep += 1) apps.sweepCaches();
           // The first client asks again, so that some answers come from the cache however much the writes change.
           for (const client of [...clients, ...clients.slice(0, 1)])
             for (const path of isOnlySelf ? ['/self'] : world.queries)
@@ -159,6 +161,51 @@ async function fleet(hosts: number, settings = {}) {
     takeReads: () => pages.mock.calls.splice(0).map(([, path]) => path),
   };
 }
+
+function sweepAll(node: TestNode) {
+  for (let round = 0; round < 4; round += 1) node.apps.sweepCaches();
+}
+
+test.each(['true', 'false'])('the responses of removed hosts leave the cache, with data=%s', async (data) => {
+  const { node, readAll } = await fleet(3);
+  node.replica.applyAll([{ type: 'setFeatureLevel', level: MERGE_LEVEL }]);
+  await readAll();
+  const { bytes } = node.apps.cache();
+  for (let n = 1; n <= 20; n += 1) {
+    const client = `10.2.0.${n}`;
+    const read = async (path: string) => (await node.metadata(path, { client })).status;
+    const statuses = () => Promise.all(['/self', '/self/node/a', '/nocloud/user-data'].map(read));
+    const host = { addresses: [client], data: { a: '1' }, cloudInit: { 'user-data': '#cloud-config\n' } };
+    await node.write('PUT', `/v1/hosts/vm-${n}`, host);
+    expect(await statuses()).toEqual([200, 200, 200]);
+    await node.write('DELETE', `/v1/hosts/vm-${n}?data=${data}`);
+    if (n % 2 === 0) expect(await statuses()).toEqual([404, 404, 404]);
+  }
+  const { misses } = node.apps.cache();
+  sweepAll(node);
+  await readAll();
+  expect(node.apps.cache()).toMatchObject({ bytes, misses });
+});
+
+test('the responses for removed keys of a live host leave the cache', async () => {
+  const { node } = await fleet(1);
+  await node.write('PUT', '/v1/data/shop/job', 'x');
+  expect(await node.json('/self/shop/job', '10.1.0.1')).toBe('x');
+  await node.write('DELETE', '/v1/data/shop/job');
+  sweepAll(node);
+  expect(node.apps.cache().bytes).toBe(0);
+});
+
+test('a sweep between a shared write and its first reader costs the other readers nothing', async () => {
+  const { node, readAll } = await fleet(3);
+  await readAll();
+  sweepAll(node);
+  await node.write('PUT', '/v1/data/shop/release', '2');
+  node.apps.sweepCaches();
+  const { misses } = node.apps.cache();
+  await readAll();
+  expect(node.apps.cache().misses).toBe(misses + 1);
+});
 
 test('a write costs readers only the branch that it changed', async () => {
   const { node, readAll, takeReads } = await fleet(3);

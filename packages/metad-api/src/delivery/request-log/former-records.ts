@@ -1,5 +1,5 @@
 import type { StateView, Version } from '@metad/kv-store';
-import type { HostRecord } from '@metad/kv-store/internal';
+import { type HostRecord, KEPT_LIMITS } from '@metad/kv-store/internal';
 import { dataPathOf, hostNamedBy } from '@metad/kv-store/internal/host-model';
 import type { ClientRecord } from './client-record.ts';
 
@@ -8,6 +8,8 @@ interface FormerRecord {
   /** See `machineOf`. */
   readonly machine: string;
   readonly record: ClientRecord;
+  /** The version of the state when the record was added. */
+  readonly version: number;
 }
 
 /**
@@ -22,6 +24,7 @@ export interface Untracked {
 
 export const MAX_FORMER_PATHS = 8;
 const MAX_PER_MACHINE = 4;
+const RECORDS_PER_TIDY = 8;
 /** Each id of a host begins with this. */
 const HOST_ID_PREFIX = 'h-';
 
@@ -78,7 +81,7 @@ export class FormerRecords {
   }
 
   /** Copies the reads of the present owner of an address. Returns false if the quota of former records is used up. */
-  maybeAdd(machine: string, from: ClientRecord, now: number): boolean {
+  maybeAdd(machine: string, from: ClientRecord, now: number, version: number): boolean {
     const record = from.copyOfReads(MAX_FORMER_PATHS, now);
     if (record.size === 0 && record.forgotten === null) return true;
     const [oldest, ...others] = this.#byMachine.get(machine) ?? [];
@@ -90,7 +93,7 @@ export class FormerRecords {
       );
     }
     if (this.#all.size >= this.#maxRecords) return false;
-    const former = { machine, record };
+    const former = { machine, record, version };
     this.#all.add(former);
     this.#byMachine.set(machine, [...(this.#byMachine.get(machine) ?? []), former]);
     return true;
@@ -101,14 +104,17 @@ export class FormerRecords {
   }
 
   /**
-   * Checks two records, and drops those from before `time` whose machine no longer exists. Newer ones stay, because an
-   * undo may bring a host back.
+   * Checks a few records, and drops the expired ones whose machine no longer exists. A record expires if its reads are from
+   * before `time`, or if the undo data no longer cover its version. Until then, an undo may bring the host back.
    */
   tidy(view: StateView, time: number): void {
-    for (let count = 0; count < 2; count += 1) {
+    const oldestUndo = view.version() - KEPT_LIMITS.maxVersions;
+    const hasExpired = ({ version, record }: FormerRecord) =>
+      version < oldestUndo || record.isSilentSince(time);
+    for (let count = 0; count < RECORDS_PER_TIDY; count += 1) {
       const { done, value: former } = this.#sweep.next();
       if (done) this.#sweep = this.#all.values();
-      else if (former.record.isSilentSince(time) && !exists(view, former.machine)) this.#delete(former);
+      else if (hasExpired(former) && !exists(view, former.machine)) this.#delete(former);
     }
   }
 

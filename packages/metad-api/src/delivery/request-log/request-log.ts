@@ -242,7 +242,7 @@ export class RequestLog {
   #keepFormer(view: StateView, machine: string, record: ClientRecord): void {
     record.isCopied = true;
     this.former.tidy(view, this.#expiryTime);
-    if (!this.former.maybeAdd(machine, record, this.now()))
+    if (!this.former.maybeAdd(machine, record, this.now(), view.version()))
       this.former.noteUntracked({ after: 0, version: view.version() });
   }
 

@@ -1,4 +1,5 @@
-import type { HostRecord } from '@metad/kv-store/internal';
+import { type HostRecord, KEPT_LIMITS } from '@metad/kv-store/internal';
+import { dataPathOf } from '@metad/kv-store/internal/host-model';
 import type { Steps } from '../../steps.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
 
@@ -12,6 +13,7 @@ const VERSIONS_PER_STEP = 128;
 /** Beyond these limits, the oldest names and lives are forgotten. */
 const MAX_NAMES = 100_000;
 const MAX_LIVES_PER_NAME = 8;
+const CHECKS_PER_HOST = 2;
 
 /**
  * An index of the removed hosts by name. Their data stay at `/nodes/NAME`, so the isolation warnings need to know whose
@@ -20,7 +22,9 @@ const MAX_LIVES_PER_NAME = 8;
  */
 export class EndedHosts {
   readonly #feed: ChangeFeed;
-  readonly #byName = new Map<string, readonly Life[]>();
+  /** `version` is at or after the last removal. */
+  readonly #byName = new Map<string, { readonly lives: readonly Life[]; readonly version: number }>();
+  #sweep = this.#byName.entries();
   #readUpTo = 0;
 
   constructor(feed: ChangeFeed) {
@@ -36,13 +40,32 @@ export class EndedHosts {
       if (last === null) return;
       this.#readUpTo = last;
       for (const [name, { id, networks, tenant }] of hosts) this.#add(name, { id, networks, tenant });
+      this.#tidy(CHECKS_PER_HOST * hosts.length);
       yield;
     }
   }
 
   /** Returns the ended lives of a name, the newest first. */
   livesOf(name: string): readonly Life[] {
-    return this.#byName.get(name) ?? [];
+    return this.#byName.get(name)?.lives ?? [];
+  }
+
+  /** Checks the next names, and forgets those that have no data left and whose removal is too old for an undo. */
+  #tidy(count: number): void {
+    const oldestUndo = this.#readUpTo - KEPT_LIMITS.maxVersions;
+    const hasData = (name: string): boolean =>
+      this.#feed.read(
+        (view) => view.leavesPage('data', dataPathOf(name), { after: null, limit: 1 }).length > 0,
+      );
+    for (let checked = 0; checked < count; checked += 1) {
+      const { done, value } = this.#sweep.next();
+      if (done) {
+        this.#sweep = this.#byName.entries();
+        return;
+      }
+      const [name, { version }] = value;
+      if (version < oldestUndo && !hasData(name)) this.#byName.delete(name);
+    }
   }
 
   #add(name: string, life: Life): void {
@@ -51,7 +74,10 @@ export class EndedHosts {
       ({ networks, tenant }) => tenant !== life.tenant || networks.join() !== life.networks.join(),
     );
     this.#byName.delete(name);
-    this.#byName.set(name, [life, ...others].slice(0, MAX_LIVES_PER_NAME));
+    this.#byName.set(name, {
+      lives: [life, ...others].slice(0, MAX_LIVES_PER_NAME),
+      version: this.#readUpTo,
+    });
     const [oldest = ''] = this.#byName.keys();
     if (this.#byName.size > MAX_NAMES) this.#byName.delete(oldest);
   }

@@ -51,6 +51,8 @@ const READ_TURN_MS = 5;
 /** How long open requests may take to end when the node stops. */
 const STOP_GRACE_MS = 5_000;
 
+const CACHE_SWEEP_INTERVAL_MS = 1_000;
+
 interface WorkerData extends HttpThreadData {
   /** Connects this thread with the consensus thread. */
   readonly channel: MessagePort;
@@ -413,6 +415,7 @@ function createApps(
     isRestart,
     onError,
   });
+  setInterval(apps.sweepCaches, CACHE_SWEEP_INTERVAL_MS).unref();
   logStaleness(apps.staleness, { replica, config, logger });
   clusterRoutes(apps.manage.app, (task, signal) => replica.runTask(task, signal));
   invitationRoutes(apps.manage.app, replica);
