@@ -20670,6 +20670,162 @@ paths:
             text/plain; charset=utf-8:
               schema:
                 type: string
+  /v1/cluster/debug:
+    post:
+      operationId: collectDiagnostics
+      tags:
+        - node
+      summary: Profile this node, and return its diagnostics for a support bundle. It needs no quorum
+      security:
+        - {}
+        - token:
+            - admin
+      x-max-body-values: 5000
+      parameters:
+        - name: Accept
+          in: header
+          description: The format of the response. Without this header it is text
+          schema:
+            type: string
+            default: application/json
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                duration_ms:
+                  type: integer
+                  minimum: 100
+                  maximum: 60000
+              required:
+                - duration_ms
+              additionalProperties: false
+      responses:
+        "200":
+          description: The diagnostics
+          headers:
+            X-Metad-RequestID:
+              description: Names the request in the audit, error and debug log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the response shows or has made, if any
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                type: object
+                properties:
+                  Ok:
+                    type: object
+                    properties:
+                      id:
+                        type: integer
+                      process:
+                        type: object
+                        additionalProperties: {}
+                        description: Versions, uptime, and the use of memory and CPU
+                      settings:
+                        type:
+                          - object
+                          - "null"
+                        additionalProperties: {}
+                        description: Redacted. Null if the consensus thread did not respond
+                      consensus:
+                        type:
+                          - object
+                          - "null"
+                        properties:
+                          heap:
+                            type: object
+                            additionalProperties: {}
+                            description: V8's heap statistics
+                          profile:
+                            type: object
+                            additionalProperties: {}
+                            description: A CPU profile in the format of Chrome DevTools
+                          log:
+                            type: array
+                            items:
+                              type: object
+                              properties:
+                                time:
+                                  type: string
+                              required:
+                                - time
+                              additionalProperties: {}
+                            description: Recent log lines, redacted
+                        required:
+                          - heap
+                          - profile
+                          - log
+                        description: Null if the consensus thread did not respond
+                      http:
+                        type: object
+                        properties:
+                          heap:
+                            type: object
+                            additionalProperties: {}
+                            description: V8's heap statistics
+                          profile:
+                            type: object
+                            additionalProperties: {}
+                            description: A CPU profile in the format of Chrome DevTools
+                          log:
+                            type: array
+                            items:
+                              type: object
+                              properties:
+                                time:
+                                  type: string
+                              required:
+                                - time
+                              additionalProperties: {}
+                            description: Recent log lines, redacted
+                        required:
+                          - heap
+                          - profile
+                          - log
+                    required:
+                      - id
+                      - process
+                      - settings
+                      - consensus
+                      - http
+                required:
+                  - Ok
+        default:
+          description: A problem
+          headers:
+            X-Metad-RequestID:
+              description: Names the request in the audit, error and debug log
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the response shows or has made, if any
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: With status 401
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
   /.well-known/openid-configuration:
     get:
       operationId: getOpenidConfiguration

@@ -236,6 +236,10 @@ const EXAMPLES: Readonly<Record<'manage' | 'cluster', Readonly<Record<string, re
     'DELETE /v1/cluster/backup-places': [{ at: '?name=unknown', status: 404 }, { status: 400 }],
     'POST /v1/cluster/snapshot': [{}],
     'POST /v1/cluster/shrink': [{}],
+    'POST /v1/cluster/debug': [
+      { body: { duration_ms: 100 } },
+      { body: { duration_ms: 60_001 }, status: 400 },
+    ],
     'POST /v1/cluster/compare': [
       { body: {} },
       { body: { trust: 9 }, status: 409 },

@@ -83,7 +83,14 @@ export {
   type ManagedRules,
   MetadManageClient,
 } from './manage-client.ts';
-export type { Invitation, InvitationTerms, ManagedCluster, NewInvitation } from './managed-cluster.ts';
+export type {
+  Invitation,
+  InvitationTerms,
+  ManagedCluster,
+  NewInvitation,
+  NodeDiagnostics,
+  ThreadDiagnostics,
+} from './managed-cluster.ts';
 export type {
   CredentialScopes,
   ManagedCredential,

@@ -15,6 +15,26 @@ const INVITATIONS = '/v1/cluster/invitations';
 const SNAPSHOT_TIMEOUT_MS = 30 * 60_000;
 const SNAPSHOT_LIMITS = { timeoutMs: SNAPSHOT_TIMEOUT_MS, attemptTimeoutMs: SNAPSHOT_TIMEOUT_MS };
 
+/** The time that a node has to respond after a CPU profile. It is longer than the node waits for a stuck thread. */
+const DEBUG_GRACE_MS = 15_000;
+
+/** The diagnostics of one thread of a node. The fields inside these documents can change between releases. */
+export interface ThreadDiagnostics {
+  readonly heap: object;
+  /** A CPU profile in the format of Chrome DevTools. */
+  readonly profile: object;
+  readonly log: readonly { readonly time: string }[];
+}
+
+/** A node's part of a support bundle. `settings` and `consensus` are null if the consensus thread did not respond. */
+export interface NodeDiagnostics {
+  readonly id: number;
+  readonly process: object;
+  readonly settings: object | null;
+  readonly consensus: ThreadDiagnostics | null;
+  readonly http: ThreadDiagnostics;
+}
+
 export interface FileSizes {
   readonly bytes_before: number;
   readonly bytes: number;
@@ -198,6 +218,16 @@ export class ManagedCluster extends ManagedBackups {
     return expectDocument(document, isFileSizes, 'the sizes of files').Ok;
   }
 
+  /** Profiles one node for 100 to 60,000 ms, and returns its diagnostics without secrets. Needs `admin`. */
+  async debug(durationMs: number, options: CallOptions = {}): Promise<NodeDiagnostics> {
+    const timeoutMs = options.timeoutMs ?? durationMs + DEBUG_GRACE_MS;
+    const document = await this.#calls.ask(
+      { method: 'POST', target: '/v1/cluster/debug', body: { duration_ms: durationMs }, isWrite: false },
+      { ...options, timeoutMs, attemptTimeoutMs: timeoutMs },
+    );
+    return expectDocument(document, isDiagnostics, 'the diagnostics of a node').Ok;
+  }
+
   async #change(
     name: string,
     body: unknown,
@@ -226,6 +256,10 @@ function isInvitationList(document: unknown): document is { readonly Ok: readonl
 
 function isSnapshot(document: unknown): document is { readonly Ok: Snapshot } {
   return isRecord(document) && isRecord(document.Ok) && typeof document.Ok.version === 'number';
+}
+
+function isDiagnostics(document: unknown): document is { readonly Ok: NodeDiagnostics } {
+  return isRecord(document) && isRecord(document.Ok) && isRecord(document.Ok.http);
 }
 
 function isFileSizes(document: unknown): document is { readonly Ok: FileSizes } {

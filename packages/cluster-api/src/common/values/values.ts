@@ -258,3 +258,6 @@ export function formatSize(bytes: number): string {
   if (bytes >= 1024 ** 2 && bytes % 1024 ** 2 === 0) return `${bytes / 1024 ** 2}MiB`;
   return bytes >= 1024 && bytes % 1024 === 0 ? `${bytes / 1024}KiB` : `${bytes} bytes`;
 }
+
+/** The limits for the duration of a CPU profile, which both metadctl and the node check. */
+export const PROFILE_MS = { min: 100, max: 60_000 };

@@ -2,6 +2,7 @@ import { createRequire } from 'node:module';
 import { isatty } from 'node:tty';
 import { type DestinationStream, type Level, type Logger, pino, stdTimeFunctions } from 'pino';
 import { logStream } from './log-output.ts';
+import { rememberLine } from './recent-log.ts';
 
 export type { Logger };
 
@@ -51,6 +52,7 @@ export function createLogger(
       timestamp: stdTimeFunctions.isoTime,
       formatters: { level: (label) => ({ level: label }) },
       redact: { paths: REDACTED_PATHS, censor: '[redacted]' },
+      hooks: { streamWrite: rememberLine },
     },
     format === null ? output.stream : formatted(format, output.stream),
   );

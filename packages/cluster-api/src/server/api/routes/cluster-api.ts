@@ -4,13 +4,15 @@ import { type Result, Transfers } from '@metad/metad-api';
 import type { Logger } from 'pino';
 import { GUARDED_PORTS } from '../../config/exposures.ts';
 import type { NodeConfig } from '../../config/node-config.ts';
+import { redactedConfig } from '../../config/redacted-config.ts';
 import type { MetricRegistry } from '../../node/metrics/metric-registry.ts';
 import { auditLog } from '../../process/audit-log.ts';
+import { diagnoseThread } from '../../process/thread-diagnostics.ts';
 import type { Connections } from '../ports/connections.ts';
 import { RequestMetrics, sampleHttpBudgets } from '../ports/metrics.ts';
 import type { ClusterParts } from './cluster-app.ts';
 import type { InvitationTask, InvitationTaskDeps } from './invitation-tasks.ts';
-import type { NodeTask } from './operator-routes.ts';
+import type { DebugTask, NodeTask } from './operator-routes.ts';
 
 export interface ClusterApiParts
   extends Omit<
@@ -54,13 +56,14 @@ export class ClusterApi {
   reload({
     manageTokens,
     clusterTokens,
+    neutronSecrets,
     tls,
-  }: Pick<NodeConfig, 'manageTokens' | 'clusterTokens' | 'tls'>): void {
+  }: Pick<NodeConfig, 'manageTokens' | 'clusterTokens' | 'neutronSecrets' | 'tls'>): void {
     const startConfig = this.#parts.config;
     const ports = { ...tls.ports };
     for (const port of GUARDED_PORTS)
       if (startConfig.tls.ports[port].mode === 'off') ports[port] = startConfig.tls.ports[port];
-    this.#config = { ...startConfig, manageTokens, clusterTokens, tls: { ...tls, ports } };
+    this.#config = { ...startConfig, manageTokens, clusterTokens, neutronSecrets, tls: { ...tls, ports } };
   }
 
   /** Loads the code now. Otherwise the first request does. */
@@ -88,7 +91,12 @@ export class ClusterApi {
   }
 
   /** Carries out a task that came through the manage port. */
-  async runTask(task: NodeTask | InvitationTask, signal?: AbortSignal): Promise<Result> {
+  async runTask(task: NodeTask | InvitationTask | DebugTask, signal?: AbortSignal): Promise<Result> {
+    if (task.type === 'debug') {
+      const { jsonAnswer } = await import('./openraft-json.ts');
+      const consensus = await diagnoseThread(task.durationMs, signal);
+      return jsonAnswer({ consensus, settings: redactedConfig(this.#config, this.#parts.logger.level) });
+    }
     if (task.type === 'invitations') {
       const { runInvitationTask } = await import('./invitation-tasks.ts');
       return runInvitationTask(task, this.#parts);

@@ -44,6 +44,12 @@ export type NodeTask =
   | { readonly type: 'retireBackupPlace'; readonly name: string }
   | { readonly type: 'backup'; readonly consistency: 'local' | 'linearizable' };
 
+/** Requests the settings and the diagnostics of the consensus thread, for a support bundle. */
+export interface DebugTask {
+  readonly type: 'debug';
+  readonly durationMs: number;
+}
+
 /** Carries out a task. The signal of a long task is aborted when its client has disconnected. */
 export type RunTask = (task: NodeTask, signal?: AbortSignal) => Promise<Result>;
 

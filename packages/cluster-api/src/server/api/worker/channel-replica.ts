@@ -23,7 +23,7 @@ import type { PeerQueryOutcome, SigningRequest } from '@metad/metad-api/internal
 import { signingUnavailable, type TokenOutcome } from '../../peers/wire/token-call.ts';
 import { ThreadWatch } from '../../process/vitals.ts';
 import type { InvitationTask } from '../routes/invitation-tasks.ts';
-import type { NodeTask } from '../routes/operator-routes.ts';
+import type { DebugTask, NodeTask } from '../routes/operator-routes.ts';
 import type { AppliedVersion } from './applied-version.ts';
 import {
   type PackedOutcomes,
@@ -252,7 +252,7 @@ export class ChannelReplica implements Replica {
   }
 
   /** Lets the consensus thread carry out a task. Rejects when it fails because of a bug or a fault. */
-  async runTask(task: NodeTask | InvitationTask, signal?: AbortSignal): Promise<Result> {
+  async runTask(task: NodeTask | InvitationTask | DebugTask, signal?: AbortSignal): Promise<Result> {
     const result = await this.#ask(this.#tasks, (id) => {
       signal?.addEventListener('abort', () => this.#post({ type: 'abortTask', id }));
       return { type: 'task', id, task };

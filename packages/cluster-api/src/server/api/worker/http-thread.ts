@@ -22,7 +22,7 @@ import { ThreadWatch } from '../../process/vitals.ts';
 import { ListenError } from '../ports/server-port.ts';
 import type { ClusterApi } from '../routes/cluster-api.ts';
 import type { InvitationTask } from '../routes/invitation-tasks.ts';
-import type { NodeTask } from '../routes/operator-routes.ts';
+import type { DebugTask, NodeTask } from '../routes/operator-routes.ts';
 import { AppliedVersion } from './applied-version.ts';
 import {
   type HttpPorts,
@@ -309,7 +309,7 @@ export class HttpThread {
     });
   }
 
-  async #runTask(id: number, task: NodeTask | InvitationTask): Promise<void> {
+  async #runTask(id: number, task: NodeTask | InvitationTask | DebugTask): Promise<void> {
     const client = new AbortController();
     this.#tasks.set(id, client);
     const result = await this.#service.clusterApi

@@ -31,6 +31,7 @@ import { cacheMetrics } from './cache-metrics.ts';
 import { ChangeDemand } from './change-demand.ts';
 import { ChannelReplica } from './channel-replica.ts';
 import { clusterRoutes } from './cluster-routes.ts';
+import { debugRoute } from './debug-route.ts';
 import { GATEWAY_POLL_MS, gatewaysText } from './gateway-metrics.ts';
 import { GuestMetrics } from './guest-metrics.ts';
 import { invitationRoutes } from './invitation-routes.ts';
@@ -419,6 +420,7 @@ function createApps(
   logStaleness(apps.staleness, { replica, config, logger });
   clusterRoutes(apps.manage.app, (task, signal) => replica.runTask(task, signal));
   invitationRoutes(apps.manage.app, replica);
+  debugRoute(apps.manage.app, replica);
   return apps;
 }
 

@@ -4,7 +4,7 @@ import type { SigningRequest } from '@metad/metad-api/internal';
 import type { NodeConfig } from '../../config/node-config.ts';
 import type { TokenOutcome } from '../../peers/wire/token-call.ts';
 import type { InvitationTask } from '../routes/invitation-tasks.ts';
-import type { NodeTask } from '../routes/operator-routes.ts';
+import type { DebugTask, NodeTask } from '../routes/operator-routes.ts';
 import type { PackedBatch, PackedProposals } from './packing.ts';
 import type { PeerQueryMessage } from './peer-query-channel.ts';
 
@@ -54,7 +54,7 @@ export type ToConsensus =
   | { readonly type: 'barrier'; readonly id: number }
   | { readonly type: 'metrics'; readonly id: number }
   /** A request of an operator that came through the manage port. */
-  | { readonly type: 'task'; readonly id: number; readonly task: NodeTask | InvitationTask }
+  | { readonly type: 'task'; readonly id: number; readonly task: NodeTask | InvitationTask | DebugTask }
   /** Lets another node sign an identity token. */
   | {
       readonly type: 'forwardToken';
