@@ -68,14 +68,14 @@ export interface FilePermissions {
 /** Creates a file and syncs its content, but not its name. Fails if the file exists. Leaves no incomplete file after an error. */
 export function createSynced(
   file: string,
-  text: string,
+  content: string | Uint8Array,
   { mode = PRIVATE_FILE, ignoresUmask, owner }: FilePermissions,
 ): void {
   const handle = openSync(file, 'wx', mode);
   try {
     if (owner !== undefined) fchownSync(handle, owner.uid, owner.gid);
     if (ignoresUmask) fchmodSync(handle, mode);
-    writeFileSync(handle, text);
+    writeFileSync(handle, content);
     fsyncSync(handle);
   } catch (error) {
     rmSync(file);
@@ -95,11 +95,11 @@ interface WriteOptions extends FilePermissions {
 /** Writes a small file atomically. Once this returns, the file survives a power failure. */
 export function writeDurably(
   file: string,
-  text: string,
+  content: string | Uint8Array,
   { replaces = true, part = `${file}.part`, ...permissions }: WriteOptions = {},
 ): void {
   rmSync(part, { force: true });
-  createSynced(part, text, permissions);
+  createSynced(part, content, permissions);
   try {
     if (replaces) renameSync(part, file);
     else linkSync(part, file);

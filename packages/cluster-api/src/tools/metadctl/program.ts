@@ -13,6 +13,7 @@ import { transferLeaderCommand } from './cluster/transfer-leader.ts';
 import { DATA_COMMANDS } from './data/data-commands.ts';
 import { diffCommand } from './data/diff.ts';
 import { historyCommand, undoCommand } from './data/history.ts';
+import { debugCommand } from './debug/debug.ts';
 import { readersCommand } from './delivery/readers.ts';
 import { requestsCommand } from './delivery/requests.ts';
 import { rolloutCommand } from './delivery/rollout.ts';
@@ -48,6 +49,7 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, (options: ProgramO
     member: (options) => updatingKeys(memberCommand(options), options),
     cluster: clusterCommand,
     check: (options) => warningOfRestore(checkCommand(options)),
+    debug: debugCommand,
     found: foundCommand,
   },
   'Backups:': BACKUP_COMMANDS,
