@@ -136,7 +136,7 @@ export const CHAPTERS: readonly Chapter[] = [
       'metadctl member revoke $(metadctl member invitations -o value)',
       'metadctl member snapshot',
       'metadctl member shrink --endpoints 10.0.0.1:9611',
-      'metadctl debug bundle.tar.gz --duration 100ms',
+      'metadctl debug bundle.tar.gz --duration 100ms --endpoints 10.0.0.1:9611,10.0.0.2:9611',
       'metadctl found',
       // There are no machines here, so these show only refusals. The tests in test/e2e/setup run them.
       'metadctl cluster upgrade',

@@ -116,7 +116,7 @@ function findProblems(nodes: readonly Collected[], quotesErrors: boolean): strin
   const missing = [...members.values()].filter(({ id }) => !nodes.some((node) => node.id === id));
   if (missing.length > 0)
     problems.push(
-      `did not reach ${listNodes(missing)}. Check that --endpoints lists the manage port of each member`,
+      `did not reach ${listNodes(missing.sort((a, b) => a.id - b.id))}. Check that --endpoints lists the manage port of each member`,
     );
   return problems;
 }
