@@ -6,8 +6,8 @@ import { addToIndex, type LogIndex } from './ids.ts';
  * The newest entries of the log, without gaps. Finds an entry, and the size of any range, in constant time.
  */
 export class LogTail {
-  /** Slots before `#head` are dropped entries. They are removed once they fill half of the array. */
-  #slots: Entry[] = [];
+  /** Slots before `#head` are empty. They are removed once they fill half of the array. */
+  #slots: (Entry | undefined)[] = [];
   /**
    * For each slot, the total size of all entries before it, including removed ones. Has one element more than
    * `#slots`.
@@ -63,6 +63,8 @@ export class LogTail {
   dropBefore(first: LogIndex): void {
     if (first <= this.#first) return;
     assert(first <= this.end, 'only existing entries can be dropped');
+    // Release the entries at once, because each may hold megabytes.
+    this.#slots.fill(undefined, this.#head, this.#slot(first));
     this.#head = this.#slot(first);
     this.#first = first;
     if (this.#head < MIN_CUT || this.#head * 2 < this.#slots.length) return;
@@ -90,7 +92,7 @@ export class LogTail {
     assert(range.from >= this.#first && range.to <= this.end, 'the range must be within the tail');
     const start = this.#slot(range.from);
     const stop = this.#slot(range.to);
-    return this.#slots.slice(start, this.#fitting({ start, stop, maxBytes: range.maxBytes }));
+    return this.#slots.slice(start, this.#fitting({ start, stop, maxBytes: range.maxBytes })) as Entry[];
   }
 
   /** The total size of the entries in [from, to). */

@@ -15,6 +15,9 @@ import type { InitialState, LogReader } from './log-reader.ts';
 import { LogTail } from './log-tail.ts';
 import type { SnapshotMeta } from './message.ts';
 
+/** A small entry takes several times its size in memory, so the tail also limits the number of entries. */
+export const MAX_TAIL_ENTRIES = 8192;
+
 /**
  * The log of this node, and all indexes into it:
  *
@@ -260,8 +263,12 @@ export class RaftLog {
   /** Limits the size of the tail. Entries that are not persisted or not applied always stay in memory. */
   #trim(): void {
     const droppable = minIndex(this.#persisted, this.#applied);
-    while (this.#tail.bytes > this.#maxTailBytes && this.#tail.first <= droppable) {
-      this.#tail.dropBefore(nextIndex(this.#tail.first));
+    const tail = this.#tail;
+    while (
+      tail.first <= droppable &&
+      (tail.bytes > this.#maxTailBytes || tail.end - tail.first > MAX_TAIL_ENTRIES)
+    ) {
+      tail.dropBefore(nextIndex(tail.first));
     }
   }
 

@@ -1,9 +1,10 @@
+import { queryObjects } from 'node:v8';
 import fc from 'fast-check';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
 import { MemoryDisk } from '../simulation/memory-disk.ts';
 import { type Entry, entryBytes } from '../src/entry.ts';
 import { type LogIndex, logIndex, term, ZERO_LOG_ID } from '../src/ids.ts';
-import { RaftLog } from '../src/log.ts';
+import { MAX_TAIL_ENTRIES, RaftLog } from '../src/log.ts';
 import { LogTail } from '../src/log-tail.ts';
 import { INITIAL_HARD_STATE } from '../src/ready.ts';
 import { membershipOf } from './support/cluster.ts';
@@ -84,6 +85,26 @@ describe('memory', () => {
     const older = log.slice({ ...all, from: logIndex(3) });
     expect(older.map((entry) => entry.index)).toEqual([3, 4, 5, 6, 7]);
     expect(reads).toBe(1);
+  });
+
+  test('the number of small entries in the tail is limited', () => {
+    const { log, disk } = filled(Array(MAX_TAIL_ENTRIES + 1).fill(1));
+    log.commitTo(log.last.index);
+    turn(log, disk);
+    const reads = vi.spyOn(disk, 'entries');
+    log.slice({ from: logIndex(2), to: logIndex(3), maxBytes: 1e9 });
+    expect(reads).not.toHaveBeenCalled();
+    log.slice({ from: logIndex(1), to: logIndex(2), maxBytes: 1e9 });
+    expect(reads).toHaveBeenCalledOnce();
+  });
+
+  test('entries that leave the tail can be garbage collected at once', () => {
+    class Data extends Uint8Array {}
+    const tail = new LogTail(logIndex(1));
+    for (let index = 1; index <= 10; index += 1)
+      tail.push({ ...commandAt(1, index), payload: { type: 'command', data: new Data(1) } });
+    tail.dropBefore(logIndex(8));
+    expect(queryObjects(Data, { format: 'count' })).toBe(tail.end - tail.first);
   });
 
   test('entries that are not applied stay in memory beyond the limit', () => {
