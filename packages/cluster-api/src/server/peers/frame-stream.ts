@@ -73,12 +73,20 @@ export class FrameStream {
 
   /** Yields the frames that `chunk` completes. Throws a {@link WireError} at the first violation of the protocol. */
   *read(chunk: Buffer): Generator<PeerFrame, void> {
-    for (const body of this.#parser.push(chunk)) {
-      const frame = decodeFrame(body);
-      if (frame.type === 'fragment') yield* this.#readFragment(frame);
-      else if (frame.type === 'fragmentReceived') this.#takeConfirmation();
-      else yield frame;
+    const { socket } = this.#options;
+    // One system call sends all confirmations and fragments that this chunk causes.
+    socket.cork();
+    try {
+      for (const body of this.#parser.push(chunk)) {
+        const frame = decodeFrame(body);
+        if (frame.type === 'fragment') yield* this.#readFragment(frame);
+        else if (frame.type === 'fragmentReceived') this.#takeConfirmation();
+        else yield frame;
+      }
+    } finally {
+      socket.uncork();
     }
+    this.#resolveIfQuiet();
   }
 
   /** Resolves once little data is queued, or the socket is closed. */
@@ -110,16 +118,13 @@ export class FrameStream {
   }
 
   #takeConfirmation(): void {
-    const { socket } = this.#options;
-    if (!socket.writable) return;
-    socket.cork();
+    if (!this.#options.socket.writable) return;
     const wasSent = this.#bulk?.confirm();
-    socket.uncork();
     if (wasSent !== true) throw new WireError('received a confirmation of a fragment that was never sent');
-    this.#resolveIfQuiet();
   }
 
   #resolveIfQuiet(): void {
+    if (this.#awaitingQuiet.length === 0) return;
     if (this.queuedBytes > QUIET_BYTES && !this.#options.socket.destroyed) return;
     for (const resolve of this.#awaitingQuiet.splice(0)) resolve();
   }

@@ -90,8 +90,7 @@ export function encodeFrame(frame: PeerFrame): Buffer {
  * a part of their own, and are not copied. Copying a whole snapshot would keep the garbage collector busy.
  */
 export function encodeFrameParts(frame: PeerFrame): readonly Uint8Array[] {
-  // Short values have another msgpack header, and cost little to copy.
-  if (frame.type === 'fragment' && frame.bytes.byteLength > MAX_UINT16)
+  if (frame.type === 'fragment' && frame.bytes.byteLength > MAX_COPIED_BYTES)
     return withLastValue({ ...frame, bytes: NO_BYTES }, frame.bytes);
   if (frame.type === 'snapshot' && frame.frame.type === 'chunk' && frame.frame.bytes.byteLength > MAX_UINT16)
     return withLastValue({ ...frame, frame: { ...frame.frame, bytes: NO_BYTES } }, frame.frame.bytes);
@@ -101,8 +100,10 @@ export function encodeFrameParts(frame: PeerFrame): readonly Uint8Array[] {
 /** Encodes a frame whose last value is empty, puts the header of `bytes` in its place, and corrects both lengths. */
 function withLastValue(frame: PeerFrame, bytes: Uint8Array): readonly Uint8Array[] {
   const empty = encodeFrame(frame);
-  const head = Buffer.concat([empty.subarray(0, -EMPTY_BIN_BYTES), BIN32_HEADER]);
-  head.writeUInt32BE(bytes.byteLength, head.length - 4);
+  const header = bytes.byteLength > MAX_UINT16 ? BIN32_HEADER : BIN16_HEADER;
+  const lengthBytes = header.length - 1;
+  const head = Buffer.concat([empty.subarray(0, -EMPTY_BIN_BYTES), header]);
+  head.writeUIntBE(bytes.byteLength, head.length - lengthBytes, lengthBytes);
   head.writeUInt32BE(head.length - FRAME_HEADER_BYTES + bytes.byteLength, 0);
   return [head, bytes];
 }
@@ -119,9 +120,12 @@ export function decodeFrame(body: Uint8Array): PeerFrame {
 const packr = new Packr({ useRecords: false });
 
 const NO_BYTES = Buffer.alloc(0);
+/** A shorter fragment costs less to copy than to write separately. */
+const MAX_COPIED_BYTES = 4096;
 const MAX_UINT16 = 0xffff;
-// From the msgpack specification: an empty bin8, and a bin32 whose length is filled in later.
+// From the msgpack specification: an empty bin8, and a bin16 and a bin32 whose lengths are filled in later.
 const EMPTY_BIN_BYTES = 2;
+const BIN16_HEADER = Buffer.from([0xc5, 0, 0]);
 const BIN32_HEADER = Buffer.from([0xc6, 0, 0, 0, 0]);
 
 // The numbers of the frame types.

@@ -62,12 +62,15 @@ test('a frame in parts has the same bytes, and a long chunk is not copied', () =
       expect(Buffer.concat(encodeFrameParts(frame))).toEqual(encodeFrame(frame));
     }),
   );
-  for (const length of [0, 1, 255, 256, 65_535, 65_536, 262_144]) {
+  for (const length of [0, 1, 255, 256, 4096, 4097, 65_535, 65_536, 262_144]) {
     const bytes = Buffer.alloc(length, length);
     const frame: PeerFrame = { type: 'snapshot', frame: { type: 'chunk', id: 3, offset: 2 ** 33, bytes } };
     const parts = encodeFrameParts(frame);
     expect(Buffer.concat(parts).equals(encodeFrame(frame))).toBe(true);
     if (length > 65_535) expect(parts[1]).toBe(bytes);
+    const fragment: PeerFrame = { type: 'fragment', isBacklogged: true, bytes };
+    expect(Buffer.concat(encodeFrameParts(fragment)).equals(encodeFrame(fragment))).toBe(true);
+    expect(encodeFrameParts(fragment).includes(bytes)).toBe(length > 4096);
   }
 });
 
