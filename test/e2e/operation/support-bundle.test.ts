@@ -173,6 +173,7 @@ describe('three voters', () => {
     expect(bundle.output).toMatch(/^Wrote .* 3 of 3 endpoints/);
     expect(await terms()).toEqual(before);
     for (const id of cluster.ids) expect(bundle.filesOf(id)).toEqual(ALL_FILES);
+    for (const id of cluster.ids) expect(JSON.parse(bundle.read(`node-${id}/members.json`))).toHaveLength(2);
     // A new metric label must be added to the allowlist if its values are safe.
     for (const id of cluster.ids)
       expect(bundle.read(`node-${id}/metrics.txt`).match(/\w+="\[omitted/g)).toBeNull();
@@ -203,6 +204,16 @@ describe('three voters', () => {
     expect(cluster.process(1).log).not.toContain('"level":"error"');
   });
 
+  test('a node that is listed twice is profiled once', async () => {
+    const bundle = await debug(
+      cluster,
+      '--endpoints',
+      `${hostOf(1)},localhost:${cluster.node(1).ports.manage}`,
+    );
+    expect(bundle.output).not.toContain('could not collect');
+    expect(bundle.read('endpoint-2/http.cpuprofile')).toBe(bundle.read('node-1/http.cpuprofile'));
+  });
+
   test('a node without the route provides its status, health and metrics', async () => {
     const [port] = await cluster.ports(1);
     const older = createServer(async ({ method, url = '' }, response) => {
@@ -228,6 +239,7 @@ describe('three voters', () => {
     expect([1, 2, 3, 4].map(bundle.filesOf), bundle.output).toEqual([ALL_FILES, [], [], ALL_FILES]);
     for (const text of [bundle.output, bundle.read('manifest.json')]) {
       expect(text).toContain('did not reach node 2, node 3');
+      expect(text).not.toContain('Check that --endpoints');
       for (const id of [2, 3]) expect(text).toContain(`${hostOf(id)}: could not collect`);
     }
   });

@@ -151,7 +151,7 @@ function logIgnoredSignals(logger: Logger): void {
     process.on(signal, () =>
       logger.warn(
         { signal },
-        'ignored a signal: metad logs to standard output and reopens no log file; send SIGHUP to reload the settings',
+        'ignored a signal; metad logs to standard output, so log rotation needs no signal',
       ),
     );
 }

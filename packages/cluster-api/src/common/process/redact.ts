@@ -12,7 +12,7 @@ export interface Allowlist {
 }
 
 /** Plain words and numbers. The match ends at a colon, an equals sign, a quote, a parenthesis, a path or a URL. */
-const OPENING_WORDS = /^(?:(?:[A-Za-z][a-z_']{0,23}|TLS|\d[\d.]{0,15})(?:[,;]? |$|(?=: |=)))*/;
+const OPENING_WORDS = /^(?:(?:[A-Za-z][a-z_']{0,23}|TLS|preCandidate|\d[\d.]{0,15})(?:[,;]? |$|(?=: |=)))*/;
 
 /** Copies a document with its field names, numbers and booleans, but only with the strings that `allowed` lists. */
 export function redact<T>(document: T, allowed: Allowlist): T {

@@ -15,6 +15,13 @@ const LOG_FIELDS: Allowlist = {
   ],
   messages: ['msg'],
 };
+/** Log lines with these openings consist only of metad's own words and numbers. */
+const FIXED_MESSAGE =
+  /^the feature level stays at |^this node is stale: (?:it has (?:a|no) leader|its consensus thread)/;
+/** The part of an audited path that has no names in it. */
+const ROUTE = /^\/v1\/(?:cluster\/)?[a-z-]+/;
+const NETWORK_ERROR =
+  /\bE(?:CONNREFUSED|CONNRESET|HOSTUNREACH|NETUNREACH|NOTFOUND|TIMEDOUT|PIPE)\b|^no answer within \d+ ms/;
 const STACK_FRAME = /^ {4}at (?:([\w$#.<> ]+) \()?(?:file:\S*\/|(?=node:))([\w./:-]+:\d+:\d+)\)?$/;
 
 const lines: string[] = [];
@@ -34,7 +41,12 @@ export function recentLog(): { readonly time: string }[] {
     const { err, ...fields } = JSON.parse(line);
     // These messages come from Node.js or from an arbitrary error, so even their first words could be data.
     if (fields.stream === 'stderr' || fields.level === 'fatal') fields.msg = OMITTED;
-    return { ...redact(fields, LOG_FIELDS), ...(err && { err: describeError(err) }) };
+    const shown = redact(fields, LOG_FIELDS);
+    if (FIXED_MESSAGE.test(fields.msg)) shown.msg = fields.msg;
+    if (fields.reason) shown.reason = NETWORK_ERROR.exec(fields.reason)?.[0] ?? OMITTED;
+    // Only a successful request proves that its path begins with one of our routes.
+    if (fields.audit?.status === 200) shown.audit.path = ROUTE.exec(fields.audit.path)?.[0] ?? OMITTED;
+    return { ...shown, ...(err && { err: describeError(err) }) };
   });
 }
 

@@ -33,6 +33,19 @@ test('omits unknown text fields, binary data, error messages and standard error'
   });
 });
 
+test('keeps causes and routes, but not the names in them', () => {
+  logger.info('the feature level stays at 8, and this node allows 9: node 3 knows only levels up to 8');
+  logger.info({ reason: 'getaddrinfo ENOTFOUND swordfish' }, 'preCandidate in term 1');
+  logger.info({ audit: { status: 200, path: '/v1/credentials/swordfish' } }, 'audit');
+  logger.info({ audit: { status: 401, path: '/v1/swordfish' } }, 'audit');
+  expect(recentLog().slice(-4)).toMatchObject([
+    { msg: expect.stringContaining('node 3') },
+    { reason: 'ENOTFOUND', msg: 'preCandidate in term 1' },
+    { audit: { path: '/v1/credentials' } },
+    { audit: { path: '[omitted]' } },
+  ]);
+});
+
 test('limits the number and the length of lines, and skips per-request lines', () => {
   for (let index = 0; index < 600; index += 1) logger.info({ index }, 'a line');
   logger.info('long '.repeat(1000));

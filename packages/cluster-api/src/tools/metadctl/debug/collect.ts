@@ -4,7 +4,7 @@ import { type ClusterView, viewOf } from '../../shared/cluster-view.ts';
 import { testCluster, warningsOf } from '../../shared/health.ts';
 import type { EndpointClient } from '../framework/same-cluster-check.ts';
 
-const READ_TIMEOUT_MS = 15_000;
+const READ_TIMEOUT_MS = 10_000;
 
 /** metadctl redacts the status itself, so that the status of an older release is safe too. */
 const STATUS_FIELDS: Allowlist = {
@@ -33,26 +33,58 @@ export interface Collected {
   readonly view: ClusterView | null;
   readonly diagnostics: NodeDiagnostics | null;
   readonly files: Readonly<Record<string, string>>;
-  readonly failures: readonly { readonly part: string; readonly error: MetadError }[];
+  readonly failures: { readonly part: string; readonly error: MetadError }[];
 }
 
-/** Collects whatever a node can provide. A failed request is recorded, and does not affect the other requests. */
+/**
+ * Collects whatever the nodes can provide. A failed request is recorded, and does not affect the other requests.
+ * All statuses are read first, because a node pauses when its profiler starts, and would look unreachable to its peers.
+ */
 export async function collect(
-  { endpoint, client: { cluster } }: EndpointClient,
+  endpoints: readonly EndpointClient[],
   durationMs: number,
   signal: AbortSignal,
-): Promise<Collected> {
-  const failures: Collected['failures'][number][] = [];
-  const record = (part: string) => (error: unknown) => {
+): Promise<Collected[]> {
+  const nodes = await Promise.all(
+    endpoints.map(async (one) => ({ ...one, ...(await readStatus(one, signal)) })),
+  );
+  // Two endpoints can lead to the same node, which records only one profile at a time.
+  const profiles = new Map<string, Promise<NodeDiagnostics>>();
+  return await Promise.all(
+    nodes.map(async ({ endpoint, client, view, files, failures }) => {
+      const key = view?.asked.cluster ? `${view.asked.cluster} ${view.asked.id}` : endpoint;
+      const profile = profiles.get(key) ?? client.cluster.debug(durationMs, { signal });
+      profiles.set(key, profile);
+      const diagnostics = await profile.catch(recordIn(failures, 'diagnostics'));
+      return {
+        host: new URL(endpoint).host,
+        id: view?.asked.id ?? diagnostics?.id ?? null,
+        view,
+        diagnostics,
+        files: { ...files, ...(diagnostics && filesOf(diagnostics)) },
+        failures: failures.toSorted((a, b) => a.part.localeCompare(b.part)),
+      };
+    }),
+  );
+}
+
+function recordIn(failures: Collected['failures'], part: string): (error: unknown) => null {
+  return (error) => {
     if (!(error instanceof MetadError)) throw error;
     failures.push({ part, error });
     return null;
   };
+}
+
+async function readStatus(
+  { client: { cluster } }: EndpointClient,
+  signal: AbortSignal,
+): Promise<Pick<Collected, 'view' | 'files' | 'failures'>> {
+  const failures: Collected['failures'] = [];
   const limits = { signal, timeoutMs: READ_TIMEOUT_MS };
-  const [members, metrics, diagnostics] = await Promise.all([
-    cluster.members(limits).catch(record('status')),
-    cluster.metrics(limits).catch(record('metrics')),
-    cluster.debug(durationMs, { signal }).catch(record('diagnostics')),
+  const [members, metrics] = await Promise.all([
+    cluster.members(limits).catch(recordIn(failures, 'status')),
+    cluster.metrics(limits).catch(recordIn(failures, 'metrics')),
   ]);
   const statuses = redact(members, STATUS_FIELDS);
   // The health checks get only the redacted statuses, so their messages cannot quote anything that was omitted.
@@ -61,11 +93,8 @@ export async function collect(
     ...(statuses && { 'status.json': json(statuses.asked), 'members.json': json(statuses.others) }),
     ...(view && { 'health.json': json([...testCluster(view), ...warningsOf(view)]) }),
     ...(metrics && { 'metrics.txt': redactMetrics(metrics) }),
-    ...(diagnostics && filesOf(diagnostics)),
   };
-  const id = view?.asked.id ?? diagnostics?.id ?? null;
-  failures.sort((a, b) => a.part.localeCompare(b.part));
-  return { host: new URL(endpoint).host, id, view, diagnostics, files, failures };
+  return { view, files, failures };
 }
 
 function redactMetrics(text: string): string {

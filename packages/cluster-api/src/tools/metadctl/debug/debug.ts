@@ -53,8 +53,10 @@ async function writeBundle(
   const file = path ?? `${name}.tar.gz`;
   checkTarget(file);
   const nodes = await collectAll(session, durationMs);
-  const endpoints = nodes.map(({ host, id }, index) => {
-    const isUnique = Number.isInteger(id) && nodes.findIndex((node) => node.id === id) === index;
+  const endpoints = nodes.map((node, index) => {
+    const { host, id } = node;
+    if (!hasFiles(node)) return { host, id, folder: null };
+    const isUnique = Number.isInteger(id) && nodes.findIndex((other) => other.id === id) === index;
     return { host, id, folder: isUnique ? `node-${id}` : `endpoint-${index + 1}` };
   });
   const problems = findProblems(nodes, false);
@@ -86,8 +88,7 @@ async function collectAll(
   durationMs: number,
 ): Promise<Collected[]> {
   showProgress(`recording CPU profiles for ${durationMs / 1000} s`);
-  const requests = eachNode({ retries: false }).map((node) => collect(node, durationMs, signal));
-  const nodes = await Promise.all(requests).finally(hideProgress);
+  const nodes = await collect(eachNode({ retries: false }), durationMs, signal).finally(hideProgress);
   signal.throwIfAborted();
   const errors = nodes.flatMap(({ failures }) => failures.map(({ error }) => error));
   const refusal = errors.find(({ kind }) => kind === 'forbidden');
@@ -114,10 +115,13 @@ function findProblems(nodes: readonly Collected[], quotesErrors: boolean): strin
   });
   const members = new Map(nodes.flatMap(({ view }) => view?.members ?? []).map((one) => [one.id, one]));
   const missing = [...members.values()].filter(({ id }) => !nodes.some((node) => node.id === id));
+  const unidentified = nodes.filter(({ id }) => id === null);
+  const advice =
+    missing.length > unidentified.length
+      ? '. Check that --endpoints lists the manage port of each member'
+      : '';
   if (missing.length > 0)
-    problems.push(
-      `did not reach ${listNodes(missing.sort((a, b) => a.id - b.id))}. Check that --endpoints lists the manage port of each member`,
-    );
+    problems.push(`did not reach ${listNodes(missing.sort((a, b) => a.id - b.id))}${advice}`);
   return problems;
 }
 
