@@ -113,6 +113,7 @@ export const SOURCE_RULES: readonly Rule[] = [
       // They tidy a message for display, and decide nothing by it.
       'packages/cluster-api/src/server/api/routes/openraft-json.ts',
       'packages/cluster-api/src/server/config/flags.ts',
+      'packages/cluster-api/src/server/process/recent-log.ts',
       'packages/cluster-api/src/server/tls/connect.ts',
       'packages/cluster-api/src/common/backup-streams/temporary-copy.ts',
       'packages/cluster-api/src/tools/metadctl/desired-state/read-table.ts',
