@@ -240,11 +240,14 @@ test('peers that need a snapshot at the same time share one', async () => {
 test('the log is compacted to its last entries, and the others are deleted', async () => {
   cluster = new NodeCluster(1, { settings: SHORT_LOG });
   const leader = await cluster.leader();
+  const emptyBytes = leader.store.log.size().bytes;
   await putMany(leader, 500);
   await until(() => expect(leader.store.log.size().entries).toBeLessThanOrEqual(SHORT_LOG.logEntries));
-  // Up to `logEntries` entries stay, and each table has pages of its own.
-  const maxBytes = 2.5 * SHORT_LOG.logEntries * VALUE.length;
-  await until(() => expect(leader.store.log.size().bytes).toBeLessThan(maxBytes));
+  // The number of remaining entries depends on when the last compaction ran. Each takes at most one page.
+  await until(() => {
+    const { bytes, entries } = leader.store.log.size();
+    expect(bytes).toBeLessThanOrEqual(emptyBytes + entries * 4096);
+  });
   const { compacted, lastLog } = leader.store.log;
   expect(lastLog.index - compacted.index).toBeGreaterThanOrEqual(SHORT_LOG.keepEntries);
 });
