@@ -12,7 +12,7 @@ Runs three nodes, a gateway and agents while hosts are added, booted, changed an
 streams, and each node serves a change feed. Needs root and Go.
 
 Exits with 1 if a request fails, a figure still grows in the last quarter, or a node exceeds ${RECOMMENDED_MIB} MiB.
-The figures level off only after about 100,000 hosts, when the history and the request log have reached their limits.
+The figures level off only after about 35,000 hosts, when the history and the idempotency keys have reached their limits.
 
   --minutes N   duration, up to 1440 (default: 60)
   --rate N      new hosts per second, up to 150 (default: 60)
