@@ -85,8 +85,8 @@ async function run({ args, config, logger }: Run): Promise<void> {
     return endProcess(logger, error);
   };
   let daemon: Daemon | null = null;
-  // An exception in the code of a request fails only this request. Any other exception ends the process, unless a damaged
-  // state has caused it.
+  // An exception in the code of a request fails only this request. Any other exception terminates the process, unless a
+  // damaged state has caused it.
   const handleException = (error: unknown): void => {
     if (failRequest(error)) logger.error({ err: error }, 'a request on the cluster port failed');
     else if (daemon?.survives(error) !== true) die(error);
@@ -128,7 +128,9 @@ async function run({ args, config, logger }: Run): Promise<void> {
     const { ports } = await started;
     const otherPid = pidFile.acquire();
     if (otherPid !== null)
-      logger.warn(`pid_file named the running process ${otherPid}; give each node a file of its own`);
+      logger.warn(
+        `overwrote pid_file, which contained the id of the running process ${otherPid}; give each node its own pid_file`,
+      );
     announce(config, ports, logger);
     limitHeapGrowth();
   } catch (error) {

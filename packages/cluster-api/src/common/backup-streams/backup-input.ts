@@ -87,6 +87,6 @@ function openReader(path: string): Readable {
   }
   throw new StoreError(
     'io',
-    `${inputName(path)} is a terminal; pipe a backup into the command, or name a file`,
+    `${inputName(path)} is a terminal; pipe a backup into the command, or specify a file`,
   );
 }

@@ -55,7 +55,8 @@ export async function* unpack(
     outer = await peek(decrypt(outer.all, name));
   } else if (mustBeEncrypted && !AGE_MAGIC.startsWith(outer.head.toString('latin1'))) {
     // An empty input, or one that ends within age's magic text, is reported by `declaredBytes` instead.
-    const advice = 'check who can write there. To use it anyway, or an older one, name it';
+    const advice =
+      'check who has write access to the backup location. To use this backup anyway, or an older one, specify its full path or URL';
     throw new StoreError('io', `${name} is not encrypted, although --identity is given; ${advice}`);
   }
   const isGzip = findPacking(outer.head)?.format === 'gzip';

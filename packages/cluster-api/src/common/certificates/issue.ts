@@ -14,7 +14,7 @@ const BACK_DATING_MS = 5 * 60_000;
 /** Every node certificate includes these names, so that clients on the same machine can verify it. */
 const LOCAL_ADDRESSES = ['localhost', '127.0.0.1', '::1'];
 
-/** Makes a certificate authority, which signs members and clients but no other authority. */
+/** Creates a certificate authority that can sign node and client certificates, but not intermediate authorities. */
 export function issueAuthority(options: {
   readonly name: string;
   readonly days: number;
@@ -32,9 +32,9 @@ export function issueAuthority(options: {
 export interface ServerCertificateOptions {
   /** IP addresses and DNS names without ports. */
   readonly addresses: readonly string[];
-  /** Default: as long as the authority lasts. */
+  /** Default: the certificate expires together with the authority. */
   readonly days?: number | undefined;
-  /** Default: a new one. */
+  /** Default: a newly generated key. */
   readonly key?: KeyObject | undefined;
 }
 
@@ -42,7 +42,7 @@ export interface NodeCertificateOptions extends ServerCertificateOptions {
   readonly id: NodeId;
 }
 
-/** Makes the certificate of a member. A member is both server and client of the others. */
+/** Issues a node certificate. It allows both server and client authentication, because nodes connect to each other. */
 export function issueNode(authority: Credentials, options: NodeCertificateOptions): Promise<Credentials> {
   return issue(authority, options, {
     commonName: `metad node ${options.id}`,
@@ -57,7 +57,7 @@ export function issueNode(authority: Credentials, options: NodeCertificateOption
 }
 
 /**
- * Makes a TLS server certificate for these addresses, for an invited learner. It has no node URI, so members don't
+ * Issues a TLS server certificate for these addresses, for an invited learner. It has no node URI, so members don't
  * accept it as the certificate of a node.
  */
 export function issueServer(authority: Credentials, options: ServerCertificateOptions): Promise<Credentials> {
@@ -74,7 +74,7 @@ function namesOf(addresses: readonly string[]): x509.JsonGeneralName[] {
   return [...new Set(addresses)].map((value) => ({ type: isIP(value) ? 'ip' : 'dns', value }));
 }
 
-/** Makes the certificate of a client, which can't be used by a server. */
+/** Issues a client certificate. It cannot be used as a server certificate. */
 export function issueClient(
   authority: Credentials,
   options: { readonly name: string; readonly days: number },
@@ -91,8 +91,8 @@ export function issueClient(
 const CRITICAL = true;
 
 /**
- * Makes a certificate. If `authority` is null, the certificate is self-signed. No certificate outlives
- * its authority, because verifiers refuse a certificate whose authority has expired.
+ * Issues a certificate. If `authority` is null, the certificate is self-signed. No certificate outlives its authority,
+ * because verifiers refuse a certificate whose authority has expired.
  */
 async function issue(
   authority: Credentials | null,

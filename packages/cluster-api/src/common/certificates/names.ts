@@ -8,12 +8,12 @@ export function namesHost(certificate: X509Certificate, host: string): boolean {
   return (isIP(address) ? certificate.checkIP(address) : certificate.checkHost(host)) !== undefined;
 }
 
-/** The URI in the certificate of a member. Peers check it: an address says nothing about which node listens there. */
+/** The URI in a node certificate. Peers verify the URI, because an address does not prove which node listens there. */
 export function nodeUri(id: NodeId): string {
   return `urn:metad:node:${id}`;
 }
 
-/** Whether a URI is that of a node, with any id. */
+/** Whether the URI identifies a node, regardless of the node's id. */
 function isNodeUri(uri: string): boolean {
   return uri.startsWith('urn:metad:node:');
 }
@@ -26,7 +26,7 @@ export function findNodeNameProblem(alternativeNames: string, node: NodeId | nul
   const uris = urisOf(alternativeNames);
   if (node === null ? uris.some(isNodeUri) : uris.includes(nodeUri(node))) return null;
   const expected = node === null ? 'a node' : nodeUri(node);
-  return `the certificate names ${uris.join(', ') || 'no node'}, not ${expected}`;
+  return `the certificate identifies ${uris.join(', ') || 'no node'}, not ${expected}`;
 }
 
 /** The URI in the certificate of a client. `name` must pass `isClientName`. */
@@ -54,7 +54,8 @@ export function isClientName(text: string): boolean {
 
 /** The URIs among the alternative names of a certificate, which Node.js gives as one text. */
 export function urisOf(alternativeNames: string): string[] {
-  // Node.js quotes a name that has a comma, since it could imitate others. No URI of ours has one.
+  // Node.js quotes a name that contains a comma, because it could otherwise look like several names. The URIs that
+  // metad uses never contain a comma.
   const unquoted = alternativeNames.replace(/"(?:[^"\\]|\\.)*"/g, '');
   return unquoted.split(', ').flatMap((name) => (name.startsWith('URI:') ? name.slice('URI:'.length) : []));
 }

@@ -20,7 +20,10 @@ export interface CertificateFields {
   readonly extensions: readonly x509.Extension[];
 }
 
-/** Makes the certificate of `key`, signed by `authority`, or by `key` itself if that is null. Keys must be ECDSA. */
+/**
+ * Creates a certificate for `key`, signed by `authority`, or by `key` itself if `authority` is null. Keys must be
+ * ECDSA.
+ */
 export async function signCertificate(
   key: KeyObject,
   { commonName, notBefore, notAfter, extensions }: CertificateFields,

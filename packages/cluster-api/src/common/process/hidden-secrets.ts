@@ -22,7 +22,7 @@ export function hasInvitation(text: string): boolean {
   return text.search(INVITATION) !== -1;
 }
 
-/** Redacts the secrets with a recognisable format: invitations, tokens of credentials, and private keys. */
+/** Redacts the secrets with a recognizable format: invitations, tokens of credentials, and private keys. */
 export function withoutSecrets(text: string): string {
   return text
     .replace(INVITATION, HIDDEN)

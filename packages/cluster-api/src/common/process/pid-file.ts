@@ -30,14 +30,14 @@ export class PidFile {
     this.#path = path;
   }
 
-  /** Writes the file, unless it names a running process. Call it early, while the start may still fail. */
+  /** Writes the file, unless it contains the id of a running process. Call it early, while the start may still fail. */
   reserve(): void {
     if (this.#path !== null && runningPidIn(this.#path) === null) this.#write(this.#path);
   }
 
   /**
-   * Writes the file in any case. Call it once the node is up. Returns the id of another running process that the file
-   * named, or null.
+   * Writes the file unconditionally. Call this once the node is up. If the file contained the id of another running
+   * process, returns that id; otherwise returns null.
    */
   acquire(): number | null {
     if (this.#path === null) return null;
@@ -46,7 +46,7 @@ export class PidFile {
     return pidInFile === process.pid ? null : pidInFile;
   }
 
-  /** Removes the file if it is still this process's. */
+  /** Removes the file if it still belongs to this process. */
   remove(): void {
     if (this.#path !== null && this.#isWritten && runningPidIn(this.#path) === process.pid)
       rmSync(this.#path, { force: true });
@@ -62,7 +62,7 @@ export class PidFile {
   }
 }
 
-/** Returns the id in the file. Null if the file is missing or unreadable, or names no running process. */
+/** Returns the id in the file. Null if the file is missing or unreadable, or if no process with that id is running. */
 function runningPidIn(path: string): number | null {
   try {
     const bytes = Buffer.alloc(MAX_BYTES);

@@ -25,7 +25,9 @@ export type RawValue = string | readonly string[] | Readonly<Record<string, stri
 /** Thrown by `reject` and caught by `parsed`. */
 class Rejection extends Error {}
 
-/** Ends the parsing of an invalid value. `message` begins with "expected". The caller adds the value that was given. */
+/**
+ * Aborts the parsing of an invalid value. `message` begins with "expected". The caller adds the value that was given.
+ */
 function reject(message: string): never {
   throw new Rejection(message);
 }

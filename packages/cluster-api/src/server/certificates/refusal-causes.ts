@@ -30,7 +30,9 @@ export const NOT_YET_VALID = 'not yet valid';
 /** The remedy for an expiry of the certificate in `tls_cert`, unless its authority expires with it. */
 export const RENEW_ADVICE = 'run metadctl cluster renew';
 
-/** The remedy for a node whose certificate has expired. TLS does not say whether the authority in `ca` is the cause. */
+/**
+ * The remedy for a node whose certificate has expired. TLS does not report whether the authority in `ca` is the cause.
+ */
 export function expiredNodeAdvice(ca: string | null): string {
   const { certificates } = readCertificates(ca ?? '');
   return certificates.length > 0 && certificates.every((one) => expiryOf([one]) <= Date.now())
@@ -101,7 +103,7 @@ function describeChainEnd(
   if (namesake === undefined)
     return `its issuer ${issuer} is not in tls_ca; append the missing intermediate to the certificate's file, or add the right authority to tls_ca`;
   if (last.verify(namesake.publicKey))
-    return `its issuer ${issuer} may not sign certificates; ${AUTHORITY_NEEDS}`;
+    return `its issuer ${issuer} is not allowed to sign certificates; ${AUTHORITY_NEEDS}`;
   return `it was signed by another authority with the same name, ${issuer}; add the right authority to tls_ca`;
 }
 
@@ -109,7 +111,8 @@ const AUTHORITY_NEEDS = 'an authority needs CA:TRUE and the key usage keyCertSig
 const HINTS: Readonly<Record<string, string>> = {
   INVALID_PURPOSE: `it needs the key usage digitalSignature, and ${AUTHORITY_NEEDS}`,
   INVALID_CA: AUTHORITY_NEEDS,
-  PATH_LENGTH_EXCEEDED: 'the pathlen of an authority does not allow so many intermediates',
+  PATH_LENGTH_EXCEEDED:
+    'the chain has more intermediate certificates than the pathlen constraint of a CA allows',
 };
 
 /** Describes OpenSSL's error code. This is the fallback when no other function here finds a cause. */

@@ -10,7 +10,7 @@ export type RefusalsByRole = Readonly<Record<'server' | 'client', string | null>
  */
 export async function tryHandshake(options: SecureContextOptions): Promise<RefusalsByRole> {
   const refusals = await shakeHands(options, false);
-  // For some refusals, Node.js has only the code UNSPECIFIED. It gives OpenSSL's text only if it ends the connection
+  // For some refusals, Node.js has only the code UNSPECIFIED. It gives OpenSSL's text only if it closes the connection
   // itself, so the handshake is repeated with `rejectUnauthorized`.
   return refusals.server === 'UNSPECIFIED' ? shakeHands(options, true) : refusals;
 }

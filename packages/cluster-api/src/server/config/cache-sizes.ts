@@ -27,7 +27,7 @@ export function defaultCacheBytes(): number {
 }
 
 export interface CacheSizes {
-  /** The cache of rendered answers of the metadata port. */
+  /** The cache of rendered responses of the metadata port. */
   readonly answerBytes: number;
   /** Maximum number of clients whose entitlements are cached. */
   readonly clients: number;

@@ -184,7 +184,7 @@ function deriveConnectionLimits({ settings, withOrigin, warn }: SettingsCheck): 
   const waiters = waitersWithin(connections, settings);
   if (waiters < settings.max_waiters / 2) {
     warn(
-      `${withOrigin('max_waiters')}: this node accepts only ${waiters} waits with a connection of their own, not ${settings.max_waiters}, because it can open ` +
+      `${withOrigin('max_waiters')}: this node accepts only ${waiters} long polls and streams on direct connections, not ${settings.max_waiters}, because it can open ` +
         `only ${openFiles} files; raise the limit with ulimit -n`,
     );
   }
@@ -192,8 +192,8 @@ function deriveConnectionLimits({ settings, withOrigin, warn }: SettingsCheck): 
 }
 
 /**
- * Fails if other machines can reach the port, and it lacks a token or TLS. With `insecure` this is only a warning. A
- * port that passes may still get the milder warnings of exposures.ts.
+ * Fails if other machines can reach the port, and it is missing a token or TLS. With `insecure` this is only a warning.
+ * A port that passes may still get the milder warnings of exposures.ts.
  */
 function checkExposure(check: SettingsCheck, port: GuardedPort, config: NodeConfig): void {
   const { settings, withOrigin, fail, warn } = check;
@@ -207,7 +207,10 @@ function checkExposure(check: SettingsCheck, port: GuardedPort, config: NodeConf
   }
   const reached = `${withOrigin(name)}: other machines can reach ${formatAddress(settings[name])}`;
   if (settings.insecure) warn(`${reached} without ${needs.join(' and ')}`);
-  else fail(`${reached}; set ${needs.join(' and ')}, listen on 127.0.0.1, or allow this with insecure`);
+  else
+    fail(
+      `${reached}; set ${needs.join(' and ')}, listen on 127.0.0.1, or allow unprotected access with --insecure`,
+    );
 }
 
 /**

@@ -74,7 +74,7 @@ function findMissingToken(config: PortSettings, port: GuardedPort): Exposure | n
   const address = config[LISTEN[port]];
   const hasOtherToken = config.clusterTokens.length + config.manageTokens.length > 0;
   if (isLoopback(address) && !hasOtherToken) return null;
-  const who = isLoopback(address) ? 'every user of this machine' : 'anybody who reaches it';
+  const who = isLoopback(address) ? 'every user of this machine' : 'anybody who can reach the port';
   return {
     fault:
       `the ${port} port (${formatAddress(address)}) has no token: unless a credential exists, ` +

@@ -106,7 +106,7 @@ function buildCommand(onFlag: (name: string, value: string) => void): Command {
   };
   add('-h, --help', 'help', 'Show this help', 'General');
   add('-V, --version', 'version', 'Show the version', 'General');
-  add('--check', 'check', 'Show what the node would do with these settings, and stop', 'General');
+  add('--check', 'check', 'Validate the settings, show how the node would start, and exit', 'General');
   add('--config <file>', CONFIG_FLAG, 'YAML file with settings (also METAD_CONFIG)', 'General');
   for (const { name, placeholder, default: preset, help, section } of SETTING_TABLE) {
     const shown = preset === null || placeholder === null ? help : `${help} (default: ${preset})`;

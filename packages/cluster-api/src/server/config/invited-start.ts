@@ -7,7 +7,7 @@ import { findFileModeWarning } from './secrets.ts';
 import type { SettingsCheck } from './settings-check.ts';
 
 // An invited learner is an untrusted read replica that joins by an invitation: a secret string that the operator saves
-// in a file. This file recognizes such a node, and checks its settings.
+// in a file. This file detects such a node, and checks its settings.
 
 /** The file with an invited learner's private key. Its presence marks the data directory as an invited learner's. */
 export const LEARNER_KEY_FILE = 'learner-key';
@@ -42,17 +42,21 @@ export function chooseInvitedStart(check: SettingsCheck): Start | null {
   const hasKey = existsSync(join(dataDir, LEARNER_KEY_FILE));
   if (file === null && !hasKey) {
     if (settings.leave_on_stop)
-      fail(`${withOrigin('leave_on_stop')}: only an invited learner can leave by itself`);
+      fail(
+        `${withOrigin('leave_on_stop')}: only an invited learner can leave by itself; remove this setting, because this node does not use an invitation`,
+      );
     return null;
   }
   if (!hasKey && existsSync(join(dataDir, 'log.db')))
     fail(`${withOrigin('invitation_file')}: ${dataDir} has the data of another node; use an empty data_dir`);
-  // Ends the message below, in which "one" means an invited learner.
+  // This clause completes the error message below.
   const whyInvited =
-    file === null ? `${dataDir} belongs to one` : `${withOrigin('invitation_file')} makes this node one`;
+    file === null
+      ? `${dataDir} is the data directory of an invited learner`
+      : `${withOrigin('invitation_file')} makes this node an invited learner`;
   for (const name of TRUSTED_NODE_SETTINGS) {
     if (originOf(name) !== 'default' && settings[name] !== false)
-      fail(`${withOrigin(name)}: an invited learner does not take this setting, and ${whyInvited}`);
+      fail(`${withOrigin(name)}: this setting is not allowed, because ${whyInvited}; remove the setting`);
   }
   // A restart needs no invitation, so its file may be gone, and an invalid one is only a warning.
   const invitationOrError = file === null || (hasKey && !existsSync(file)) ? null : readInvitation(file);

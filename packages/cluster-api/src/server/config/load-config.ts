@@ -102,7 +102,7 @@ function removeInvitations(given: Map<string, GivenValue>): string[] {
   for (const [name] of misplaced) given.delete(name);
   return misplaced.map(
     ([name, { origin }]) =>
-      `${name} (${origin}): this is an invitation; save it in a file, and start with --invitation_file FILE`,
+      `${name} (${origin}): the value is an invitation; save it in a file, and start with --invitation_file FILE`,
   );
 }
 

@@ -12,14 +12,14 @@ import type { TlsConfig } from './tls.ts';
 
 /** How a node starts with an empty data directory. Otherwise it continues with its data. */
 export type Start =
-  /** Founds (bootstraps) a cluster of one node. */
+  /** Bootstraps a cluster of one node. */
   | { readonly type: 'single' }
   /** Waits until a leader adds it. */
   | { readonly type: 'standby' }
   /** Asks these members (`HOST:PORT`) to add it as a learner. */
   | { readonly type: 'join'; readonly members: readonly string[] }
   | InvitedStart
-  /** Founds a cluster with these members. This node is one of them. */
+  /** Bootstraps a cluster with these members. This node is one of them. */
   | { readonly type: 'initialCluster'; readonly members: ReadonlyMap<NodeId, string> };
 
 /**
@@ -30,7 +30,7 @@ export interface InvitedStart {
   readonly type: 'invited';
   /** Null if no invitation was given. The learner can then only continue as a member, or return after an absence. */
   readonly invitation: Invitation | null;
-  /** Further `HOST:PORT` addresses at which the learner looks for voters, besides those in its voter list. */
+  /** Additional `HOST:PORT` addresses at which the learner looks for voters, besides those in its voter list. */
   readonly addresses: readonly string[];
   readonly leavesOnStop: boolean;
 }
@@ -58,7 +58,7 @@ export interface NodeConfig {
   readonly advertiseManage?: string | null;
 
   readonly start: Start;
-  /** Whether a node with an empty data directory may found a cluster before an operator runs `metadctl found`. */
+  /** Whether a node with an empty data directory may bootstrap a cluster before an operator runs `metadctl found`. */
   readonly mayFound: boolean;
   /** The backup to restore, and the `HOST:PORT` of the only member of the new cluster. */
   readonly restore: { readonly file: string; readonly addr: string } | null;
@@ -69,7 +69,10 @@ export interface NodeConfig {
    * The addresses and ranges of the proxies whose `X-Forwarded-For` header is trusted. Empty: proxies on this machine.
    */
   readonly trustedProxies: readonly string[];
-  /** The cluster tokens. The node proves itself with the first one, and accepts all. Empty: no token is needed. */
+  /**
+   * The cluster tokens. The node authenticates with the first token, and accepts any of them. Empty: no token is
+   * needed.
+   */
   readonly clusterTokens: readonly string[];
   /** The tokens that the manage port accepts. Empty: no token is needed. */
   readonly manageTokens: readonly string[];
@@ -99,9 +102,9 @@ export interface NodeConfig {
   readonly sharesBootBarriers?: boolean;
   /** Whether the manage port serves the web console. Default: it does. */
   readonly console?: boolean;
-  /** Maximum time between two comparisons of the nodes' rows; 0 = only on request. Default: six hours. */
+  /** Maximum time between consistency checks; 0 = only on request. Default: six hours. */
   readonly compareIntervalMs?: number;
-  /** Whether this node replaces its state when that is damaged. Default: it does. */
+  /** Whether this node automatically replaces a damaged state. Default: true. */
   readonly autoRepair?: boolean;
   /** Whether this node avoids leading while it is slow. Default: yes. */
   readonly avoidSlowLeader?: boolean;
@@ -227,7 +230,7 @@ const STALE_AFTER_ELECTION_TIMEOUTS = 5;
  */
 const MIN_STALE_AFTER_MS = 2000;
 
-/** Returns how long after its last successful read barrier a node counts as stale. */
+/** Returns how long after its last successful read barrier a node is considered stale. */
 export function staleAfterMs({ electionTimeoutMs }: NodeConfig): number {
   return Math.max(STALE_AFTER_ELECTION_TIMEOUTS * electionTimeoutMs, MIN_STALE_AFTER_MS);
 }

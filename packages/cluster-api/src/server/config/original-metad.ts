@@ -70,15 +70,15 @@ export function checkOriginal(given: ReadonlyMap<string, GivenValue>): {
   };
 }
 
-/** Returns the command that copies the data from the etcd that these settings name. */
+/** Returns the command that copies the data from the etcd that these settings specify. */
 function importCommand(textOf: (name: string) => string): string {
   const node = textOf('nodes').split(',')[0] || DEFAULT_ETCD;
   const hasTls = textOf('client_ca_keys') !== '' || textOf('client_cert') !== '';
   const words = ['metadctl', 'import', 'etcd', hasTls ? node.replace(/^(?:https?:\/\/)?/, 'https://') : node];
   for (const [name, flag] of Object.entries(IMPORT_FLAGS))
     if (textOf(name) !== '') words.push(flag, textOf(name));
-  // The import makes each group of the original a network (a named address space). The clients of this node name no
-  // network, so their group must become the default one.
+  // The import turns each group of the original Metad into a network (a named address space). This node's clients do
+  // not specify a network, so their group must become the default network.
   if (!['', 'default'].includes(textOf('group'))) words.push('--group', `${textOf('group')}=default`);
   if (textOf('username') !== '')
     words.push('--source-user', textOf('username'), '--source-password-file', 'FILE');

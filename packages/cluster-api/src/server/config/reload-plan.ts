@@ -101,14 +101,19 @@ function findDowngrades(running: NodeConfig, wanted: NodeConfig): string[] {
     [`leave the manage port without a certificate for ${lostHost}`]: lostHost !== undefined,
   };
   const found = Object.keys(downgrades).filter((text) => downgrades[text]);
-  return found.length === 0 ? [] : [`They would ${found.join(', and ')}; if you want that, restart the node`];
+  return found.length === 0
+    ? []
+    : [`The new settings would ${found.join(', and ')}; if you want that, restart the node`];
 }
 
 function hasNeutronSecret({ neutronSecrets = [] }: Pick<TrustSettings, 'neutronSecrets'>): boolean {
   return neutronSecrets.length > 0;
 }
 
-/** Whether there is a cluster token, and all tokens are strong wherever they alone protect links between machines. */
+/**
+ * Whether there is a cluster token, and all tokens are strong if they are the only protection of links between
+ * machines.
+ */
 function hasSafeClusterToken(
   clusterTokens: readonly string[],
   { listenCluster, insecure, tls }: NodeConfig,
@@ -155,7 +160,9 @@ async function applyTrust(
   };
   const applied = Object.entries(isUsable).flatMap(([name, isApplied]) => (isApplied ? name : []));
   const exception =
-    applied.length === 0 ? '' : `, except for these, which it has applied: ${applied.join(', ')}`;
+    applied.length === 0
+      ? ''
+      : `, except for these settings, whose new values were applied: ${applied.join(', ')}`;
   return {
     config,
     error: `${reason} The node keeps its previous certificates, authorities and tokens${exception}.`,

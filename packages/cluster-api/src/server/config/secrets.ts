@@ -8,7 +8,7 @@ import type { SettingsCheck } from './settings-check.ts';
 export function findFileModeWarning(file: string): string | null {
   const stats = statsOf(file);
   const mode = stats && !isSharedByGroup(stats) ? modeIfNotPrivate(stats) : null;
-  return mode && `${file} has mode ${mode}, so other users can read the token in it; run chmod 600 ${file}`;
+  return mode && `${file} has mode ${mode}, so other users can read the secret in it; run chmod 600 ${file}`;
 }
 
 /** Returns a warning when other users can read a data directory, else null. metad creates it for its owner only. */
@@ -26,8 +26,8 @@ const GROUP_AND_OTHERS = 0o077;
 const GROUP_READ = 0o040;
 
 /**
- * Whether the file belongs to another user, and only a group of this process may read it besides. Kubernetes mounts
- * secrets that way.
+ * Whether the file belongs to another user, and its only other permission is read access for a group that this process
+ * is in. Kubernetes mounts secrets that way.
  */
 function isSharedByGroup({ mode, uid, gid }: Stats): boolean {
   const isInGroup = process.getgroups?.().includes(gid) ?? false;
@@ -49,8 +49,8 @@ function statsOf(path: string): Stats | null {
 }
 
 /**
- * The settings that hold a secret: that of the cluster port, that of the manage port, and the one with which
- * OpenStack's metadata proxy signs instance ids. This file calls all three tokens.
+ * The settings that hold a secret: the cluster token, the manage token, and the secret with which OpenStack's metadata
+ * proxy signs instance ids. This file calls all three tokens.
  */
 type TokenName = 'cluster_token' | 'manage_token' | 'neutron_secret';
 
@@ -72,7 +72,7 @@ export function readTokens(check: SettingsCheck, name: TokenName): readonly stri
   const tokens = isInFile ? readGivenFile(check, name) : token === null ? [] : [token];
   if (!isInFile && token !== null && originOf(name).startsWith('--')) {
     warn(
-      `${withOrigin(name)}: other users of this machine can see it in the list of processes; use --${file}`,
+      `${withOrigin(name)}: other users of this machine can see this secret in the list of processes; use --${file}`,
     );
   }
   if (tokens.some(({ length }) => length < MIN_TOKEN_LENGTH)) {

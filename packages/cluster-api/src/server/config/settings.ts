@@ -45,7 +45,7 @@ const clients = section('Clients and access');
 const tls = section('TLS');
 const timing = section('Timing');
 const snapshots = section('Log and snapshots');
-const checks = section('Checks of the data');
+const checks = section('Consistency checks');
 const limits = section('Limits');
 
 const KIB = 1024;
@@ -58,8 +58,8 @@ const MINUTE = 60_000;
  * are generated from this list.
  */
 export const SETTINGS = z.object({
-  id: node(identifier(), '<id>', '1', 'Number of this node. Never use it again for another node'),
-  data_dir: node(path(), '<path>', './metad-data', 'Directory for the log and the state'),
+  id: node(identifier(), '<id>', '1', 'Numeric id of this node. Never reuse an id for another node'),
+  data_dir: node(path(), '<path>', './metad-data', 'Directory for the Raft log and the state database'),
   log_level: node(
     choice(['fatal', 'error', 'warn', 'info', 'debug', 'trace'], new Map([['warning', 'warn']])),
     '<level>',
@@ -84,7 +84,7 @@ export const SETTINGS = z.object({
     networkListeners().nullable(),
     '<listeners>',
     null,
-    'Further metadata ports, each for the clients of one network: NAME=HOST:PORT,...',
+    'Additional metadata ports, each for the clients of one network: NAME=HOST:PORT,...',
   ),
   listen_manage: addresses(
     listenAddress(),
@@ -115,15 +115,15 @@ export const SETTINGS = z.object({
     path().nullable(),
     '<path>',
     null,
-    'Join a cluster as a learner, by the invitation in this file. See metadctl member invite',
+    'Join a cluster as a learner, using the invitation in this file. See metadctl member invite',
   ),
-  leave_on_stop: cluster(flag(), null, 'false', 'Let an invited learner leave its cluster when it stops'),
+  leave_on_stop: cluster(flag(), null, 'false', 'Leave the cluster on shutdown (invited learners only)'),
   standby: cluster(flag(), null, 'false', 'If the data directory is empty, wait to be added to a cluster'),
   join: cluster(
     nodeAddresses().nullable(),
     '<addresses>',
     null,
-    'If the data directory is empty, ask these members of a cluster to add this node: HOST:PORT,... An invited learner also looks for voters there',
+    'If the data directory is empty, ask these members of a cluster to add this node: HOST:PORT,... An invited learner also looks for voters at these addresses',
   ),
   initial_cluster: cluster(
     members().nullable(),
@@ -147,7 +147,7 @@ export const SETTINGS = z.object({
     token().nullable(),
     '<token>',
     null,
-    'Secret of the cluster port, the same on every node',
+    'Token that authenticates requests to the cluster port. Must be the same on every node',
   ),
   cluster_token_file: cluster(path().nullable(), '<path>', null, 'File with the cluster token'),
 
@@ -169,15 +169,15 @@ export const SETTINGS = z.object({
     flag(),
     null,
     'false',
-    "List EC2's versions at / for requests with EC2's token header, as Ohai needs",
+    'List the EC2 metadata API versions at / if a request has the EC2 token header. Chef Ohai requires this',
   ),
   share_boot_barriers: clients(
     flag(),
     null,
     'false',
-    'Let the boot files of a guest behind a gateway share a recent read barrier, which speeds up boots at a node far from the leader',
+    'Reuse a recent read barrier (a check with the leader) for the boot file requests of a guest behind a gateway. Speeds up boots if this node is far from the leader',
   ),
-  manage_token: secret(clients)(token().nullable(), '<token>', null, 'Secret of the manage port'),
+  manage_token: secret(clients)(token().nullable(), '<token>', null, 'Admin token for the manage port'),
   manage_token_file: clients(path().nullable(), '<path>', null, 'File with the manage token'),
   access_log: clients(flag(), null, 'false', 'Log each request to the metadata port, whatever the log level'),
   console: clients(
@@ -207,29 +207,24 @@ export const SETTINGS = z.object({
 
   tls_cert: tls(path().nullable(), '<path>', null, 'Certificate of this node, followed by its chain (PEM)'),
   tls_key: tls(path().nullable(), '<path>', null, 'Private key of tls_cert (PEM)'),
-  tls_ca: tls(
-    path().nullable(),
-    '<path>',
-    null,
-    'Certificates of the authorities that sign those of nodes and clients (PEM)',
-  ),
+  tls_ca: tls(path().nullable(), '<path>', null, 'CA certificates for verifying nodes and clients (PEM)'),
   tls_cluster: tls(
     choice(['off', 'both', 'links', 'only']).nullable(),
     '<mode>',
     null,
-    'TLS on the cluster port: off, both (with and without), links (between nodes) or only. Default: only with tls_ca, else links with a cluster token',
+    'TLS on the cluster port: off, both (optional), links (required between nodes) or only (always required). Default: "only" with tls_cert and tls_ca, else "links" with a cluster token, else "off"',
   ),
   tls_manage: tls(
     choice(['off', 'both', 'only']).nullable(),
     '<mode>',
     null,
-    'TLS on the manage port: off, both (with and without) or only. Default: only with a certificate, else off',
+    'TLS on the manage port: off, both (optional) or only (required). Default: "only" if a certificate is set, else "off"',
   ),
   tls_metadata: tls(
     choice(['off', 'both', 'only']),
     '<mode>',
     'off',
-    'TLS on the metadata port: off, both (with and without) or only',
+    'TLS on the metadata port: off, both (optional) or only (required)',
   ),
   tls_manage_cert: tls(
     path().nullable(),
@@ -304,19 +299,19 @@ export const SETTINGS = z.object({
     duration({ min: 1000, max: 60 * MINUTE }),
     '<time>',
     '25s',
-    'Default duration of a wait. Many clients and proxies give up after 30s',
+    'Default timeout of a long poll. Many clients and proxies give up after 30s',
   ),
   max_wait_timeout: timing(
     duration({ min: 1000, max: 60 * MINUTE }),
     '<time>',
     '10m',
-    'Maximum duration of a wait',
+    'Maximum timeout of a long poll',
   ),
   wait_jitter: timing(
     duration({ min: 0, max: MINUTE }),
     '<time>',
     '0s',
-    'Period over which answers to waiting clients are spread after a change. A request can set its own with jitter=',
+    'Period over which the responses to long polls are spread after a change. A request can override it with the jitter parameter',
   ),
   header_timeout: timing(
     duration({ min: 100, max: 10 * MINUTE }),
@@ -335,7 +330,7 @@ export const SETTINGS = z.object({
     size({ min: MIB, max: 1024 * GIB }),
     '<size>',
     '64MiB',
-    'Log size at which old entries are removed',
+    'Raft log size at which old entries are removed',
   ),
   snapshot_log_entries: snapshots(
     integer({ min: 10, max: 1_000_000_000 }),
@@ -360,13 +355,13 @@ export const SETTINGS = z.object({
     duration({ min: 0, max: 6 * 60 * MINUTE }),
     '<time>',
     '6h',
-    'Maximum time between two comparisons of the rows of all nodes (0 = only on request, and before backups and snapshots)',
+    'Maximum time between consistency checks, which compare the data of all nodes (0 = only on request, and before backups and snapshots)',
   ),
   auto_repair: checks(
     flag(),
     null,
     'true',
-    "Replace this node's state when it is damaged. With --auto_repair=false, the node goes into quarantine instead",
+    "Replace this node's data with a copy from another node if it is damaged. With --auto_repair=false, the node is quarantined (taken out of service) instead",
   ),
 
   max_body_size: limits(
@@ -405,7 +400,7 @@ export const SETTINGS = z.object({
     size({ min: 0, max: 64 * 1024 * GIB }),
     '<size>',
     '2GiB',
-    'Maximum size of the state. A full cluster accepts only deletions (0 = no limit)',
+    'Maximum size of the replicated state. A full cluster accepts only deletions (0 = no limit)',
   ),
   max_undo_size: limits(
     size({ min: MIB, max: 64 * 1024 * GIB }),
@@ -417,7 +412,7 @@ export const SETTINGS = z.object({
     size({ min: 0, max: 1024 * GIB }),
     '<size>',
     '64MiB',
-    'Disk space to keep free, at most a quarter of the disk. With less, writes are refused (0 = none)',
+    'Disk space to keep free, at most a quarter of the disk. Writes are refused when less space is free (0 = no reserve)',
   ),
   cache_size: limits(
     size({ min: MIN_CACHE_BYTES, max: 2 * GIB }).nullable(),
@@ -429,13 +424,13 @@ export const SETTINGS = z.object({
     integer({ min: 1, max: 1_000_000 }),
     '<count>',
     '20000',
-    'Maximum number of waits and streams. ulimit -n also limits those with a connection of their own',
+    "Maximum number of long polls and streams. ulimit -n also limits those that do not share a gateway's connection",
   ),
   max_waiters_per_address: limits(
     integer({ min: 0, max: 1_000_000 }),
     '<count>',
     '10000',
-    'Maximum number of waits and streams per client address (0 = no limit)',
+    'Maximum number of long polls and streams per client address (0 = no limit)',
   ),
 });
 

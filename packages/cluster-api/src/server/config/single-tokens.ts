@@ -25,8 +25,8 @@ function firstOf<Name extends string>(name: Name): PropertyDescriptor & ThisType
 }
 
 /**
- * Returns a copy without the deprecated fields. If the caller has set one of them as a plain property, it replaces its
- * list.
+ * Returns a copy without the deprecated fields. If the caller has set one of them as a plain property, its value
+ * replaces the corresponding token list.
  */
 export function withTokenLists(given: NodeConfig): NodeConfig {
   // The inner spread drops the accessors of `addSingleTokens`, which are not enumerable.

@@ -46,7 +46,7 @@ export function suggestionFor(word: string, known: readonly string[]): string | 
   return best;
 }
 
-/** Counts the letters to insert, delete, replace or swap with their neighbour (optimal string alignment distance). */
+/** Counts the letters to insert, delete, replace or swap with their neighbor (optimal string alignment distance). */
 export function editDistance(a: string, b: string): number {
   let beforeLast: number[] = [];
   let last = Array.from({ length: b.length + 1 }, (_, column) => column);

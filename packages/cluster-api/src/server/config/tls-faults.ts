@@ -71,7 +71,7 @@ function verifyAuthorities(ca: string): TlsFault[] {
   if (ca === '' || certificates.some(isRoot) || ca.includes('BEGIN TRUSTED')) return [];
   return fault(
     'no root',
-    'the file has no root certificate, and an intermediate alone verifies nothing; add the root',
+    'the file has no root certificate, and certificates cannot be verified with an intermediate alone; add the root',
   );
 }
 
@@ -125,7 +125,7 @@ async function verifyForClients(
   }
   if (!/(^|, )(DNS|IP Address):/.test(leaf.subjectAltName ?? '')) {
     const text =
-      'the certificate has no DNS name or IP address in subjectAltName; add those by which clients reach this node';
+      'the certificate has no DNS name or IP address in subjectAltName; add the names and addresses at which clients reach this node';
     causes.push({ kind: 'names', text });
   }
   return { causes, broken: 'none' };

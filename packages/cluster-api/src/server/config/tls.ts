@@ -90,7 +90,7 @@ export function readTls(check: SettingsCheck, hasClusterToken: boolean): TlsConf
   const host = parseAddress(settings.advertise_manage ?? '')?.host;
   if (host && modes.manage !== 'off' && !hasCertificateFor(host, ports.manage))
     warn(
-      `${withOrigin('advertise_manage')}: the certificate of the manage port does not name ${host}, so gateways ` +
+      `${withOrigin('advertise_manage')}: the certificate of the manage port is not valid for ${host}, so gateways ` +
         'refuse this node; correct the address, or add it to the certificate',
     );
   return { ports, ca };
@@ -174,7 +174,7 @@ function readExpiry(
   const trusted = readCertificates(ca ?? '').certificates;
   const chain = findChain(leaf, { trusted, intermediates: readCertificates(pem).certificates }) ?? [leaf];
   const expiresAt = expiryOf(chain);
-  // If a certificate ends together with its authority, a new certificate alone would not help.
+  // If a certificate expires together with its authority, a new certificate alone would not help.
   const firstToExpire = chain.findLast(({ validToDate }) => validToDate.getTime() === expiresAt);
   return firstToExpire === leaf
     ? { expiresAt }
@@ -201,7 +201,7 @@ function readAuthorities(check: SettingsCheck): string | null {
     : (readPem(check, 'tls_ca', file, (pem) => new X509Certificate(pem))?.pem ?? null);
 }
 
-/** Checks that the certificate names this node. Other nodes would refuse it otherwise. */
+/** Checks that the certificate identifies this node. Other nodes would refuse it otherwise. */
 function checkNodeName({ settings, withOrigin, fail }: SettingsCheck, { cert }: Certificate): void {
   const expected = nodeUri(settings.id);
   const uris = urisOf(new X509Certificate(cert).subjectAltName ?? '');

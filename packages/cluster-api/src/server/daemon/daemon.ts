@@ -19,11 +19,11 @@ import { NodeParts } from './node-parts.ts';
 import { type BoundPorts, NodePorts } from './node-ports.ts';
 
 /**
- * How long a stopping node lets open calls (writes and membership changes) end. After that, their outcome is reported
- * as unknown.
+ * How long a stopping node waits for open calls (writes and membership changes) to finish. After that, their outcome is
+ * reported as unknown.
  */
 const CALLS_GRACE_MS = 2_000;
-/** How long a stopping node lets clients of the cluster port read their answers. */
+/** How long a stopping node lets clients of the cluster port read their responses. */
 const STOP_GRACE_MS = 5_000;
 /**
  * Maximum time that a reload waits for the links to be renewed. A peer may refuse the new credentials, so some links
@@ -67,7 +67,10 @@ export class Daemon {
       return await Daemon.#open(options, null);
     } catch (error) {
       if (!(error instanceof UnusableStateError)) throw error;
-      options.logger.error({ err: error.cause }, 'could not use the state');
+      options.logger.error(
+        { err: error.cause },
+        'could not start with the state database; setting it aside and starting again so that it can be repaired',
+      );
       return await Daemon.#open(options, error.message);
     }
   }
@@ -198,7 +201,7 @@ export class Daemon {
     });
   }
 
-  /** Takes an exception that nothing has caught. Returns false if the process must end now; see `Suspicion`. */
+  /** Handles an uncaught exception. Returns false if the process must exit now; see `Suspicion`. */
   survives(error: unknown): boolean {
     return this.#parts.dataChecks.survives(error, 'other');
   }
@@ -223,7 +226,7 @@ export class Daemon {
 
   /**
    * Hands over leadership, then serves for the drain time, while `/ready` fails and clients are told to leave. Then
-   * answers all open requests, long polls included, and closes the ports. The databases close last.
+   * completes all open requests, long polls included, and closes the ports. The databases close last.
    */
   async stop(): Promise<void> {
     const parts = this.#parts;
@@ -250,11 +253,11 @@ export class Daemon {
     backups.stop();
     const checksStopped = parts.dataChecks.stop();
     const clusterClosed = this.#ports.closeCluster(STOP_GRACE_MS);
-    // Calls of clients of the cluster port, and calls that other nodes have forwarded.
+    // Wait for the calls from clients of the cluster port, and for calls that other nodes have forwarded.
     await node.until(() => router.openCalls + node.inFlight === 0, graceTicks);
-    // Calls that still have no quorum are answered as unknown.
+    // Calls that still have no quorum return an unknown outcome.
     node.stop();
-    // Tell the other nodes what this disk holds, so that they notice if it comes back with less.
+    // Tell the other nodes what this disk holds, so that they notice if the node restarts with less data.
     digests.report();
     digests.stop();
     // The cluster port can't close before the connections to peers are closed.
@@ -294,12 +297,12 @@ function createParts(
 }
 
 /**
- * Turns an error of the start into an UnusableStateError, if a damaged state may have caused it and the node can repair
+ * Turns a startup error into an UnusableStateError, if a damaged state may have caused it and the node can repair
  * itself. `Daemon.start` then tries again without that state. Returns any other error unchanged.
  */
 function blamingState(error: unknown, store: Store, { autoRepair }: NodeConfig): unknown {
   const canSetAside = autoRepair !== false && store.canRepair && store.damage === null;
   return canSetAside && !(error instanceof IdentityError) && mayComeFrom(store.stateFile, error)
-    ? new UnusableStateError('it could not start with its rows', { cause: error })
+    ? new UnusableStateError('the node could not start with the data in its state database', { cause: error })
     : error;
 }

@@ -56,7 +56,7 @@ export interface NodePartsOptions {
   /** `HOST:PORT` at which the other nodes reach this one. */
   readonly advertise: string;
   readonly credentials: ClusterCredentials;
-  /** The requests of peers that the HTTP thread answers. */
+  /** The handlers for the peer requests that the HTTP thread serves. */
   readonly http: Required<Pick<PeerHandlers, 'signToken' | 'answerPeerQuery'>>;
   /** Called when the node cannot continue. The process must then end with this reason. */
   readonly onFault: (error: unknown) => void;
@@ -113,7 +113,9 @@ export class NodeParts {
     this.#options = options;
     this.store = store;
     for (const table of store.log.resetTables)
-      logger.error(`the table ${table} of log.db was damaged, and is reset; check the disk and the memory`);
+      logger.error(
+        `the table ${table} of log.db was damaged, and has been reset; check the disk and the memory`,
+      );
     this.#supportedLevels = supportedLevels(config.maxFeatureLevel);
     this.self = new OwnIdentity({
       ...options,

@@ -13,7 +13,7 @@ import { offersPeerProtocol } from '../peers/wire/protocol.ts';
 /** Handles the requests of the cluster port. */
 export interface ClusterHandlers {
   readonly handle: RequestListener;
-  /** Takes a connection of another node. */
+  /** Handles a connection from another node. */
   readonly handlePeer: TcpTransport['handleUpgrade'];
 }
 
@@ -27,7 +27,7 @@ export interface BoundPorts extends HttpPorts {
  * The three ports of a node: the metadata port for guests, the manage port for operators, and the cluster port for
  * other nodes. They open before anything is written to disk: a start that fails because a port is in use must leave no
  * new cluster behind. Until `serveCluster` and `http.serve` are called, the metadata port refuses connections, and the
- * other two answer 503 "starting".
+ * other two respond with 503 "starting".
  */
 export class NodePorts {
   readonly http: HttpThread;
@@ -99,7 +99,7 @@ export class NodePorts {
     this.#handlers = handlers;
   }
 
-  /** Keeps serving, but closes each connection after its next answer. */
+  /** Keeps serving, but closes each connection after its next response. */
   drain(): void {
     this.http.drain();
     this.#cluster?.drain();

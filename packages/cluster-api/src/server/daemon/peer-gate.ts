@@ -44,7 +44,7 @@ interface PeerGateOptions {
    * full disk kept it from being saved.
    */
   readonly key: KeyPair | null;
-  /** The requests of peers that the HTTP thread answers. */
+  /** The handlers for the peer requests that the HTTP thread serves. */
   readonly http: Required<Pick<PeerHandlers, 'signToken' | 'answerPeerQuery'>>;
 }
 
@@ -132,8 +132,8 @@ export class PeerGate {
   }
 
   /**
-   * Checks the peer, and then this node's own disk. The peer says how much data it last knew to be there. If the disk
-   * has less, it was rolled back, and this node must not take part.
+   * Checks the peer, and then this node's own disk. The peer reports how much data it last knew this node to have. If
+   * the disk has less, it was rolled back, and this node must not take part in the cluster.
    */
   #admit(peer: PeerIdentity, direction: LinkDirection): Admission {
     const { self, node, peerDisks, quarantine } = this.#parts;
@@ -144,6 +144,10 @@ export class PeerGate {
     // Quarantine is final, and anyone can connect to this port. So only a peer that this node has dialled at a member's
     // address can cause it.
     if (direction === 'dialled') quarantine.enterSoon(diskRollbackMessage(node.id, loss));
-    return { type: 'refused', reason: `node ${node.id} can't take part, because ${loss}`, without: null };
+    return {
+      type: 'refused',
+      reason: `node ${node.id} can't take part in the cluster, because ${loss}`,
+      without: null,
+    };
   }
 }

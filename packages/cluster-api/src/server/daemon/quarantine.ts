@@ -40,7 +40,7 @@ export class Quarantine {
 
   /**
    * Enters the quarantine after the current turn of the event loop, because the caller may be inside the consensus
-   * loop. Only the first reason counts.
+   * loop. Only the first reason is recorded.
    */
   enterSoon(message: string): void {
     setImmediate(() => {

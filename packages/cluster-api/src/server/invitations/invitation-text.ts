@@ -8,13 +8,13 @@ import { VOTER_LIST } from './voter-list.ts';
 // to its secret.
 
 // `secret` is the private key of the invitation. `roster` is the voter list (the addresses and public keys of the
-// voters) at the time when the invitation was made. Both field names are part of the text, so they must not change.
+// voters) at the time when the invitation was created. Both field names are part of the text, so they must not change.
 const INVITATION = z.object({ secret: KEY, roster: VOTER_LIST });
 
 /** Everything that a learner needs to find the cluster, to verify it, and to be admitted. */
 export type Invitation = z.output<typeof INVITATION>;
 
-/** Lets people and secret scanners recognise an invitation. */
+/** Lets people and secret scanners recognize an invitation. */
 const PREFIX = 'metad_invitation_';
 const WORD = new RegExp(`${PREFIX}[\\w-]+`, 'g');
 const CHECKSUM_CHARS = 8;
@@ -32,7 +32,7 @@ export function formatInvitation(invitation: Invitation): string {
 export function parseInvitation(given: string): Invitation | string {
   const joined = given.replace(/\s/g, '');
   if (!joined.includes(PREFIX))
-    return 'it contains no invitation; save the output of metadctl member invite -o value';
+    return 'the file contains no invitation; save the output of metadctl member invite -o value';
   // Either the whole text is one invitation that may be wrapped over lines, or exactly one word in it is an invitation.
   const [word, ...others] = given.match(WORD) ?? [];
   const body = bodyOf(joined) ?? (word !== undefined && others.length === 0 ? bodyOf(word) : null);

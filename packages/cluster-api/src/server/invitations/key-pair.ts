@@ -82,8 +82,8 @@ const FIRST_LEARNER_ID = 100_000_000;
 
 /**
  * Derives the nine-digit node id of an invited learner from its key. The learner saves its key before it dials, so it
- * knows its id from the start, and a repeated join finds the membership record of the first. Nobody has to assign an
- * id, and a learner can't pass as another one.
+ * knows its id from the start, and a repeated join finds the membership record of the first attempt. Nobody has to
+ * assign an id, and a learner can't impersonate another learner.
  */
 export function learnerIdOf(publicKey: string): NodeId {
   return nodeId(

@@ -4,9 +4,10 @@ import { isSigned, KEY, type KeyPair, SIGNATURE, type Statement } from './key-pa
 
 // The voter list tells an invited learner (an untrusted read replica that joins by an invitation) which voters to dial
 // and to trust, with their addresses and public keys. Each list has a serial, and is signed by a voter of the list
-// before it. An invitation contains the list of its time. From that list on, the learner follows the chain of
-// signatures, and saves the last list that it has reached. So the learner still trusts the cluster after all voters
-// were replaced. And it never goes back to a lower serial, so a removed voter can't regain its trust with an old list.
+// before it. An invitation contains the list that was current when it was created. From that list on, the learner
+// follows the chain of signatures, and saves the last list that it has reached. So the learner still trusts the cluster
+// after all voters were replaced. And it never goes back to a lower serial, so a removed voter can't regain its trust
+// with an old list.
 //
 // Stored and transmitted data call a voter list a "roster".
 
@@ -37,7 +38,7 @@ export function followVoterLists(trusted: VoterList, offered: readonly SignedVot
   }, trusted);
 }
 
-/** Whether the list is as it was signed. This does not say that the signer may be trusted. */
+/** Whether the signature matches the list. This does not check whether the signer is trusted. */
 export function isIntact(list: SignedVoterList): boolean {
   return isSigned(statementOf(list), list.signer, list.signature);
 }

@@ -1,15 +1,15 @@
 import { setFlagsFromString } from 'node:v8';
 import type { ResourceLimits } from 'node:worker_threads';
 
-// V8's memory settings. Two further ones are left alone on purpose. The memory reducer stays on, although it discards
-// compiled code in a quiet moment: without it, the next writes take up to a sixth less CPU, but an idle node keeps up
-// to 50 MiB more. And V8's thresholds for optimizing code stay, because earlier optimization would slow a node that has
-// just started.
+// V8's memory settings. Two other settings keep their defaults on purpose. The memory reducer stays on, although it
+// discards compiled code in a quiet moment: without it, the next writes take up to a sixth less CPU, but an idle node
+// keeps up to 50 MiB more. And V8's thresholds for optimizing code stay, because earlier optimization would slow a node
+// that has just started.
 
 /**
  * Heap limits of the HTTP thread. By default V8 lets the young generation of a busy thread grow to 192 MiB. It derives
- * the limit of the old generation from the container's memory, and would end the thread although its caches and long
- * polls fit.
+ * the limit of the old generation from the container's memory, and would terminate the thread although its caches and
+ * long polls fit.
  */
 export const HTTP_THREAD_HEAP: ResourceLimits = {
   maxYoungGenerationSizeMb: 48,

@@ -46,7 +46,8 @@ export class LogLimit {
   #endMinute(kind: string, { leftOut, timer }: Minute): void {
     clearTimeout(timer);
     this.#minutes.delete(kind);
-    if (leftOut > 0) this.#logger.warn({ kind, leftOut }, `${leftOut} more lines like these were left out`);
+    if (leftOut > 0)
+      this.#logger.warn({ kind, leftOut }, `${leftOut} similar log lines were suppressed by the rate limit`);
   }
 }
 

@@ -31,7 +31,7 @@ function openOutput(): number {
   }
 }
 
-/** One write per line keeps lines whole in a pipe that other processes write to as well. */
+/** One write per line keeps lines intact in a pipe that other processes write to as well. */
 function writeLine(line: Buffer): void {
   for (let written = 0; written < line.length; ) {
     try {

@@ -25,7 +25,8 @@ const RANDOM_STEPS = 2 ** 48 - 1;
 
 export const SYSTEM_RUNTIME: Runtime = {
   now: () => performance.now(),
-  // Not `Math.random`: the tags of forwarded writes must differ between processes, even with equal flags of V8.
+  // `Math.random` is not used, because the tags of forwarded writes must differ between processes even if they run with
+  // the same V8 flags.
   random: () => randomInt(RANDOM_STEPS) / RANDOM_STEPS,
   soon(action) {
     const immediate = setImmediate(action);

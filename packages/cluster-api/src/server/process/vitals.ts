@@ -10,12 +10,12 @@ const STUCK_INTERVALS = 5;
 const watches = new Set<ThreadWatch>();
 const dropped = new BigInt64Array(processMemory('metad.dropped', BigInt64Array.BYTES_PER_ELEMENT));
 
-/** Whether `metad --check` would refuse the files as they are now. Only the main thread knows. */
+/** Whether `metad --check` would reject the current configuration files. This is set only in the main thread. */
 export const configOnDisk = { isInvalid: false };
 
 /**
- * Returns the names of the threads that don't answer the pings of the calling thread. In the main thread, that can be
- * `http`.
+ * Returns the names of the threads that don't respond to the pings of the calling thread. In the main thread, that can
+ * be `http`.
  */
 export function stuckThreads(): string[] {
   return [...watches].filter((watch) => watch.isStuck).map((watch) => watch.name);

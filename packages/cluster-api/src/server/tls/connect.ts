@@ -12,8 +12,8 @@ export type ClientCertificate = Pick<Certificate, 'cert' | 'key'>;
 /** How a client encrypts a connection, and how it verifies the server. */
 export type ClientTls =
   /**
-   * Both ends use the key that is derived from the cluster token. This does not prove which node answers: nodes also
-   * prove the token inside the connection (cluster-token.ts).
+   * Both ends use the key that is derived from the cluster token. This does not prove which node is at the other end:
+   * nodes also prove the token inside the connection (cluster-token.ts).
    */
   | { readonly type: 'sharedKey'; readonly sharedKey: SharedKey }
   | {
@@ -24,7 +24,7 @@ export type ClientTls =
       readonly certificate: ClientCertificate | null;
       /**
        * Checks the alternative names in the server's certificate, after TLS has verified its chain. Returns the
-       * problem, or null. Default: the certificate must name the host.
+       * problem, or null. Default: the certificate must be valid for the host.
        */
       readonly checkNames?: (alternativeNames: string) => string | null;
     };
@@ -71,12 +71,12 @@ export function connect(
   if (way === null) queueMicrotask(() => finish({ socket, way, binding: '' }));
   else
     socket.once('secureConnect', () => {
-      // A server that does not know the key can show a certificate instead.
+      // A server that does not know the key can present a certificate instead.
       const lacksKey = way.type === 'sharedKey' && presentedCertificate(socket) !== undefined;
       if (lacksKey) socket.destroy(new SharedKeyError());
       else finish({ socket, way, binding: bindingOf(socket) });
     });
-  // The listener stays: without one, an error would end the process.
+  // The listener is never removed, because an error without a listener would terminate the process.
   socket.on('error', (error) => {
     if (isSettled) return;
     const explained = explain(error, way);

@@ -4,16 +4,19 @@ import { fingerprintOf, GATEWAY_PROTOCOL, MULTIPLEXED_PROTOCOL } from '@metad/me
 import type { Certificate } from '../config/tls.ts';
 import { HandshakeQueue } from './handshake-queue.ts';
 
-/** The preferred one first. */
+/** The ALPN protocols of gateways, in order of preference. */
 const PROTOCOLS = [MULTIPLEXED_PROTOCOL, GATEWAY_PROTOCOL];
-/** As they stand in a ClientHello: the length, then the name. */
+/** The protocols as they are encoded in a ClientHello: the length, followed by the name. */
 const OFFERS = PROTOCOLS.map((name) => Buffer.from(String.fromCharCode(name.length) + name));
 
-/** Takes the connections of gateways away from the port at which they arrive. */
+/** Takes over gateway connections from the port on which they arrive. */
 export interface GatewayReceiver {
   /** Called before the handshake. Returns false if the connection must be closed. */
   begin(socket: Socket): boolean;
-  /** Called after the handshake. `fingerprint` is that of the client's key; empty if it has shown no certificate. */
+  /**
+   * Called after the handshake. `fingerprint` identifies the client's key, and is empty if the client presented no
+   * certificate.
+   */
   take(socket: Socket, secure: TLSSocket, fingerprint: string): void;
 }
 
@@ -26,15 +29,18 @@ export function isFromGateway(clientHello: Buffer): boolean {
 }
 
 /**
- * The TLS server for gateways. It is apart from that of the port, because it always asks for a certificate, which would
- * make browsers prompt their users. It verifies no chain: the handshake proves that the client has the private key, and
- * the state says what that key may do.
+ * The TLS server for gateways. It is separate from the port's own TLS server, because it always asks for a certificate,
+ * which would make browsers prompt their users. It verifies no chain: the handshake proves that the client has the
+ * private key, and the replicated state determines what that key may do.
  */
 export class GatewayHandshakes {
   readonly #server: TlsServer;
   readonly #receiver: GatewayReceiver;
   readonly #queue: HandshakeQueue;
-  /** By the client's address and port. The TLS server doesn't say which plain socket it has secured. */
+  /**
+   * The handshakes in progress, by the client's address and port. The TLS server doesn't say which plain socket it has
+   * secured.
+   */
   readonly #pending = new Map<string, Socket>();
 
   constructor(certificate: Certificate, receiver: GatewayReceiver, handshakeTimeout: number) {
@@ -65,7 +71,7 @@ export class GatewayHandshakes {
     this.#queue.add(socket);
   }
 
-  /** Open connections stay, as on the metadata port. */
+  /** Replaces the certificate. Existing connections stay open, as they do on the metadata port. */
   setCertificate(certificate: Certificate): void {
     this.#server.setSecureContext(contextOptions(certificate));
   }
@@ -84,7 +90,7 @@ export class GatewayHandshakes {
 }
 
 function contextOptions({ cert, key }: Certificate): SecureContextOptions {
-  // An empty list of authorities saves loading those of the system.
+  // An empty CA list avoids loading the system's CA certificates.
   return { minVersion: 'TLSv1.3', cert, key, ca: [] };
 }
 

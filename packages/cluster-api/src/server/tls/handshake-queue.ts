@@ -1,11 +1,11 @@
 import type { Socket } from 'node:net';
 
-/** A handshake takes about a millisecond of the thread. */
+/** Each handshake blocks the thread for about a millisecond. */
 const PER_TURN = 8;
 
 /**
  * Begins only a few TLS handshakes in each turn of the event loop. Thousands of them at once would block the thread for
- * seconds, and established connections would get no answer.
+ * seconds, and established connections would get no response.
  */
 export class HandshakeQueue {
   readonly #begin: (socket: Socket) => void;
@@ -19,7 +19,7 @@ export class HandshakeQueue {
     this.#maxWaitMs = maxWaitMs;
   }
 
-  /** Takes a paused connection whose first bytes have arrived. */
+  /** Queues a paused connection whose first bytes have arrived. */
   add(socket: Socket): void {
     socket.on('error', () => socket.destroy());
     this.#waiting.set(socket, performance.now());

@@ -25,7 +25,7 @@ const TLS_HANDSHAKE = 0x16;
 const RECORD_HEADER_BYTES = 5;
 const MAX_RECORD_BYTES = 16_384;
 
-/** The answer to a plain request on a port with the mode `only`. */
+/** The response to a plain request on a port with the mode `only`. */
 export const TLS_REQUIRED = badRequest('this port accepts only TLS: use https://');
 
 /** The TLS settings of a listening port: its own certificate, and the clients that it admits. */
@@ -36,7 +36,7 @@ interface ConnectionLimit {
   add(socket: Socket): void;
   /** Reports that the requests of `socket` arrive through its TLS socket from now on. */
   replace(socket: Socket, secure: Socket): void;
-  /** Answers each request of the connection with a problem. */
+  /** Rejects each request on the connection with `problem`. */
   refuse(socket: Socket, problem: Problem): void;
 }
 
@@ -78,10 +78,10 @@ export class SecureConnections {
     this.#server = createTlsServer(options.tls, handshakeTimeoutMs, (socket, name) =>
       this.#findKey(socket, name),
     );
-    // Take the HTTP server's own listener away. It is called later: with the TLS socket after a handshake, or with the
+    // Remove the HTTP server's own listener. It is called later: with the TLS socket after a handshake, or with the
     // plain socket once its first byte shows that it is not TLS.
     const [serve] = http.listeners('connection');
-    if (serve === undefined) throw new Error('an HTTP server serves its connections by a listener');
+    if (serve === undefined) throw new Error('the HTTP server has no connection listener');
     http.removeAllListeners('connection');
 
     /**
@@ -99,7 +99,7 @@ export class SecureConnections {
       connections.replace(pending.plain, secure);
       return serve.call(http, secure);
     });
-    // Node.js leaves a connection whose handshake fails or takes too long to this listener.
+    // Node.js does not close a connection whose handshake fails or times out, so this listener must.
     this.#server.on('tlsClientError', (_error, failed) => failed.destroy());
     const startTls = (socket: Socket): void => {
       const client = remoteEndpointOf(socket);
@@ -108,7 +108,7 @@ export class SecureConnections {
         // The client may already have opened a new connection from the same port.
         if (handshakes.get(client)?.plain === socket) handshakes.delete(client);
       });
-      // A client that closes its side during the handshake expects no answer. Half-open connections are allowed again
+      // A client that closes its side during the handshake expects no response. Half-open connections are allowed again
       // afterwards, for HTTP.
       socket.allowHalfOpen = false;
       this.#server.emit('connection', socket);
@@ -148,11 +148,11 @@ export class SecureConnections {
 
   #describeHandshake(secure: TLSSocket, { tls, certificates }: PendingHandshake): TlsHandshake {
     const verified = certificates.read(secure);
-    // A resumed session can outlive its certificate. Its client then counts as having no certificate, and needs a
+    // A resumed session can outlive its certificate. Its client is then treated as having no certificate, and needs a
     // bearer token.
     const presented = verified?.isTrusted(this.#tls.ca) ? verified : null;
-    // A resumed session does not tell which shared key it came from. On a port without a certificate, it depends on all
-    // of them.
+    // A resumed session does not tell which shared key it came from. On a port without a certificate, the session is
+    // assumed to depend on all keys.
     const possibleKeys = tls.certificate === null ? tls.sharedKeys : [];
     return {
       presented,
@@ -200,8 +200,8 @@ function isPlainOrWholeRecord(start: Buffer): boolean {
 }
 
 /**
- * Calls `proceed` with the first bytes of a connection once they are enough, without consuming them. The socket is
- * paused then. A client that does not send them in time gets 408.
+ * Calls `proceed` with the first bytes of a connection as soon as `isEnough` accepts them, without consuming them. The
+ * socket is paused then. A client that does not send them in time gets 408.
  */
 function whenStartArrives(
   socket: Socket,
@@ -209,7 +209,7 @@ function whenStartArrives(
   proceed: (start: Buffer) => void,
 ) {
   const giveUp = (): void => void socket.destroy();
-  // One limit for all bytes: an idle time-out would let a client send them one by one.
+  // One deadline covers all bytes. An idle timeout would let a client hold the connection by sending them one by one.
   const timer = setTimeout(() => socket.end(REQUEST_TIMEOUT, giveUp), timeoutMs);
   const stopTimer = (): void => clearTimeout(timer);
   let start: Buffer | null = null;

@@ -8,7 +8,7 @@ function printable(value: string): string {
   return encodeURIComponent(value.slice(0, MAX_SHOWN_CHARACTERS).toWellFormed());
 }
 
-/** Logs requests that are answered, but probably not as their sender has meant. */
+/** Logs requests that probably do not have the effect that their sender intended. */
 export class ClientMistakes {
   readonly #logger: Logger;
   readonly #limit: LogLimit;
@@ -18,21 +18,21 @@ export class ClientMistakes {
     this.#limit = new LogLimit(logger);
   }
 
-  /** Logs a request that is refused because the network or the instance id that it names is not accepted. */
+  /** Logs a request that is refused because the network or the instance id that it specifies is not accepted. */
   noteUnidentified(address: string, reason: string): void {
     if (this.#limit.allows('unidentified client'))
       this.#logger.warn({ address }, `cannot identify the client of a request from ${address}: ${reason}`);
   }
 
   /**
-   * Logs a `wait` parameter that is neither true nor false. Such a request is answered at once instead of as a long
-   * poll, so the client probably repeats it in a tight loop.
+   * Logs a `wait` parameter that is neither true nor false. Such a request returns immediately instead of becoming a
+   * long poll, so the client probably repeats it in a tight loop.
    */
   noteIgnoredWait(address: string | null, value: string): void {
     if (!this.#limit.allows('ignored wait')) return;
     this.#logger.warn(
       { address },
-      `ignored wait=${printable(value)} from ${address ?? 'an unknown client'}, and answered at once; a long poll needs wait=true&prev_version=VERSION&timeout=SECONDS`,
+      `ignored wait=${printable(value)} from ${address ?? 'an unknown client'}, and responded immediately; a long poll needs wait=true&prev_version=VERSION&timeout=SECONDS`,
     );
   }
 

@@ -4,7 +4,7 @@ import { Budget, type Checked, type Problem, type Share } from '@metad/metad-api
 import { type BudgetAccount, type BudgetAccounts, budgetAccountAt } from '@metad/metad-api/internal';
 import { SocketTable } from './socket-table.ts';
 
-/** Part of a port's connections for refused clients. They get the reason as an answer, so they need a connection. */
+/** The fraction of a port's connections that is reserved for refused clients, so that they can be sent the reason. */
 const REFUSED_PART = 1 / 4;
 /** Maximum number of connections for refused clients. */
 const MAX_REFUSED = 512;
@@ -14,7 +14,10 @@ const MAX_REFUSED = 512;
  */
 const MAX_UNUSED_MS = 1000;
 
-/** More than clients usually pipeline. The limit can't be 0: only reading shows that a client has closed the connection. */
+/**
+ * This is more requests than clients usually pipeline. The limit cannot be 0, because the node must keep reading to
+ * notice that a client has closed the connection.
+ */
 const MAX_PIPELINED = 16;
 
 /**
@@ -32,7 +35,7 @@ class PipelinedRequests {
   add(socket: Socket): void {
     const count = this.#counts.get(socket) ?? 0;
     this.#counts.set(socket, count + 1);
-    // In a microtask, because Node.js resumes the socket after this call.
+    // The pause is deferred to a microtask, because Node.js resumes the socket after this call.
     if (count === MAX_PIPELINED) queueMicrotask(() => this.#counts.has(socket) && socket.pause());
   }
 
@@ -77,7 +80,7 @@ export class Connections {
   readonly #maxRefused: number;
   readonly #accountOf: BudgetAccounts['ofConnection'];
   readonly #counted = new SocketTable<Counted>();
-  /** Connections over a limit, oldest first. Their first request is answered with the problem. */
+  /** Connections that exceeded a limit, oldest first. Their first request receives the problem as an error response. */
   readonly #refused = new Map<Socket, Problem>();
   #lastSweep = Number.NEGATIVE_INFINITY;
 
@@ -107,9 +110,9 @@ export class Connections {
   }
 
   /**
-   * Counts a gateway's connection during its TLS handshake. Its key is not known yet, so it counts as an unknown
+   * Counts a gateway's connection during its TLS handshake. Its key is not known yet, so it is treated as an unknown
    * client. Over the limit, the connection is marked as refused, but its handshake continues. Unlike `add`, this closes
-   * no idle connections to make room: on a busy node, those would be the earlier handshakes of the same burst.
+   * no idle connections to free capacity: on a busy node, those would be the earlier handshakes of the same burst.
    */
   addHandshake(socket: Socket): void {
     const { name } = budgetAccountAt(socket.remoteAddress ?? '');
@@ -127,7 +130,7 @@ export class Connections {
     else this.refuse(socket, share.problem);
   }
 
-  /** Moves a connection to the socket that decrypts it. */
+  /** Transfers the accounting of a connection from its plain socket to its TLS socket. */
   replace(socket: Socket, secure: Socket): void {
     const counted = this.#counted.get(socket);
     const problem = this.#refused.get(socket);
@@ -139,7 +142,7 @@ export class Connections {
     secure.on('close', () => this.release(secure));
   }
 
-  /** Returns the problem that answers the requests of a refused connection, else null. */
+  /** Returns the problem with which the connection was refused, or null if it was accepted. */
   refusalOf(socket: Socket): Problem | null {
     return this.#refused.size === 0 ? null : (this.#refused.get(socket) ?? null);
   }
@@ -209,7 +212,8 @@ export class Connections {
   }
 
   /**
-   * Answers all requests of a connection with a problem. When there are too many refused connections, closes the oldest one.
+   * Rejects all requests on a connection with a problem. When there are too many refused connections, closes the oldest
+   * one.
    */
   refuse(socket: Socket, problem: Problem): void {
     this.#releaseShare(socket);

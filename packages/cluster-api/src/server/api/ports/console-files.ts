@@ -36,7 +36,7 @@ const POLICY = [
   "base-uri 'none'",
   "form-action 'none'",
   "frame-ancestors 'none'",
-  // The browser then refuses to make markup or code of any string.
+  // With these directives, the browser refuses to turn any string into markup or code.
   "require-trusted-types-for 'script'",
   "trusted-types 'none'",
 ].join('; ');
@@ -48,7 +48,7 @@ const HEADERS = {
   'Cross-Origin-Opener-Policy': 'same-origin',
   'Cross-Origin-Resource-Policy': 'same-origin',
   'Referrer-Policy': 'same-origin',
-  // The names stay the same after an upgrade, so the browser must ask each time.
+  // The file names do not change in an upgrade, so the browser must revalidate its cache each time.
   'Cache-Control': 'no-cache',
 };
 
@@ -65,8 +65,8 @@ interface Reply {
 }
 
 /**
- * Serves the files of the web console, and passes every other request on. The files are the same for everybody and contain no
- * data, so they need no token. They are no part of the API or its OpenAPI document.
+ * Serves the files of the web console, and passes every other request on. The files are the same for everybody and
+ * contain no data, so they need no token. They are not part of the API or its OpenAPI document.
  */
 export function withConsole(next: RequestListener, folder: URL = BUILT): RequestListener {
   const loaded = new Map<Source, Promise<Loaded>>();

@@ -18,8 +18,9 @@ export interface HandOver {
 
 /**
  * Moves the connections of gateways from the manage port to the metadata port. Gateways dial the manage port because it
- * has a certificate. From their first TLS record on, they count towards the limits of the metadata port, so they leave
- * the manage port to operators. They are refused, drained and closed together with the metadata port.
+ * has a certificate. From their first TLS record on, they count towards the limits of the metadata port, so that the
+ * manage port's connections remain available to operators. They are refused, drained and closed together with the
+ * metadata port.
  */
 export function handOverGateways({
   connections,

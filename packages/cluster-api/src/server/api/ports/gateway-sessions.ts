@@ -5,18 +5,21 @@ import type { GatewayStream } from '@metad/metad-api/internal';
 
 // The HTTP/2 connections of gateways.
 
-/** A gateway that is silent from one check to the next gets a ping. If it stays silent, it is gone, and so are its requests. */
+/**
+ * A gateway that sends nothing between two checks is pinged. If it still sends nothing, its connection is closed, which
+ * cancels its requests.
+ */
 const CHECK_EVERY_MS = 10_000;
-/** After its last bytes, a connection waits this long for the gateway to close it. */
+/** After sending its last bytes, the node waits this long for the gateway to close the connection. */
 const LINGER_MS = 1000;
-/** A refused connection lasts this long, so that the requests that have waited for it all get the reason. */
+/** A refused connection stays open this long, so that all requests that were queued for it receive the reason. */
 const REFUSED_MS = 1000;
 
 const NO_LIMIT = 2 ** 31 - 1;
 
 /**
  * The options for an admitted gateway. Node.js applies its HTTP/2 limits to a whole connection, and closes it when one
- * is exceeded. All guests of a gateway share that connection, so one guest could end the requests of the others.
+ * is exceeded. All guests of a gateway share that connection, so one guest could abort the requests of the others.
  * Therefore these limits are lifted. Instead, the gateway limits each guest's requests, and the node limits each
  * guest's long polls and large bodies.
  */
@@ -52,7 +55,7 @@ function closeWhenSilent(socket: Socket, session: ServerHttp2Session): void {
   const check = (): void => {
     const isSilent = socket.bytesRead === bytesRead;
     if (isSilent && awaitsPong) socket.destroy();
-    // A session that is closing takes no ping.
+    // A session that is closing cannot send a ping.
     else if (isSilent && !session.destroyed && !session.closed) session.ping(ignore);
     [bytesRead, awaitsPong] = [socket.bytesRead, isSilent];
   };
@@ -67,7 +70,7 @@ function closeWhenSilent(socket: Socket, session: ServerHttp2Session): void {
   });
 }
 
-/** Passes on each request of a connection. */
+/** Opens an HTTP/2 session on the socket, and passes each request to `handler`. */
 export function serveSession(
   socket: Socket,
   port: GatewayStream['port'],
@@ -82,7 +85,7 @@ export function serveSession(
   });
 }
 
-/** Answers the requests of a connection with a problem, and closes it. */
+/** Rejects every request on the connection with `problem`, and then closes the connection. */
 export function refuseSession(socket: Socket, problem: Problem): ServerHttp2Session {
   const session = openSession(socket, REFUSED);
   const timers = [

@@ -12,7 +12,7 @@ import { type ListenSetting, ServerPort } from './server-port.ts';
 
 /** Longer than the idle timeouts of common load balancers. Otherwise they would reuse a connection that is being closed. */
 const KEEP_ALIVE_TIMEOUT_MS = 75_000;
-/** How often to check for slow clients, as a part of the time that they have for their headers. */
+/** How often to check for slow clients, as a fraction of the header timeout. */
 const CLIENT_CHECK_SHARE = 0.1;
 
 /**
@@ -44,7 +44,7 @@ export interface PortOptions {
   readonly upgrades?: Upgrades;
   /** Absent: no TLS. */
   readonly tls?: ServerTls;
-  /** Takes the connections of gateways, if the port has a certificate. Absent: their handshakes fail. */
+  /** Receives gateway connections if the port has a certificate. If this option is absent, gateway handshakes fail. */
   readonly gateways?: GatewayReceiver;
   /** `headerTimeoutMs` is at most `requestTimeoutMs`. */
   readonly limits: Pick<NodeLimits, 'headerTimeoutMs' | 'requestTimeoutMs'>;
@@ -59,7 +59,7 @@ export async function listen(options: PortOptions): Promise<ServerPort> {
     if (!isAccepted) declined.add(request);
     return isAccepted;
   });
-  // The HTTP server's own listener, which `SecureConnections` takes away.
+  // Save the HTTP server's own listener before `SecureConnections` removes it.
   const [serve] = server.listeners('connection');
   const secure = secureConnections(server, options);
   if (secure === null) server.on('connection', (socket: Socket) => connections.add(socket, options.network));
@@ -93,11 +93,12 @@ function createPortServer(
     noDelay: true,
     // See `maybeRefuseHostless`.
     requireHostHeader: false,
-    // Saves Node.js the events of an empty body. Most requests have none.
+    // This skips the stream events for an empty body. Most requests have no body.
     optimizeEmptyRequests: true,
     shouldUpgradeCallback,
   });
-  // A client that closes its half of the connection after a request still gets the answer. By default Node.js drops it.
+  // A client that closes its half of the connection after a request still gets the response. By default Node.js drops
+  // it.
   Object.assign(server, { httpAllowHalfOpen: true });
   return server;
 }
@@ -120,7 +121,7 @@ function secureConnections(
   });
 }
 
-/** Refuses requests of refused connections, and begins the others in order. */
+/** Rejects the requests on refused connections, and starts all other requests in order. */
 function requestListener(
   port: ServerPort,
   { setting, connections, handler }: PortOptions,
@@ -140,8 +141,8 @@ function requestListener(
       tellProblem(request, response, problem);
       return;
     }
-    // A pipelined request begins when the earlier ones are answered: then its response gets the socket. Node.js would begin it
-    // at once, and a request without a body could overtake the write before it.
+    // A pipelined request starts only after the earlier responses are sent, which is when its response is assigned the
+    // socket. By default Node.js starts it immediately, so a request without a body could overtake a preceding write.
     if (response.socket !== null) {
       runInScope(begin, request, response);
       return;

@@ -28,7 +28,7 @@ const BUCKETS_SECONDS = [0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0
 const BATCH_REQUESTS = 256;
 
 /**
- * Counts and times answered requests. prom-client gets them in batches, and before each scrape. Calling prom-client
+ * Counts and times completed requests. prom-client gets them in batches, and before each scrape. Calling prom-client
  * after each request took 5 µs, a tenth of a metadata read; in a loop it takes 0.7 µs.
  */
 export class RequestMetrics extends MetricRegistry {
@@ -41,13 +41,13 @@ export class RequestMetrics extends MetricRegistry {
     const common = { registers: [this], collect: () => this.#flush() };
     this.#count = new Counter({
       name: `${prefix}_requests_total`,
-      help: 'Answered requests.',
+      help: 'Completed HTTP requests.',
       labelNames: ['app', 'route', 'method', 'status'],
       ...common,
     });
     this.#seconds = new Histogram({
       name: `${prefix}_request_seconds`,
-      help: 'Time from a request to its answer, without waits and streams.',
+      help: 'Request latency, excluding long polls and streams.',
       labelNames: ['app', 'route'],
       buckets: BUCKETS_SECONDS,
       ...common,
@@ -83,11 +83,11 @@ export class HttpMetrics extends RequestMetrics {
   );
   readonly ignoredWaits = this.counter(
     'metad_wait_ignored_total',
-    'Metadata reads that were answered at once, because their parameter wait is neither true nor false.',
+    'Metadata reads that returned immediately because their wait parameter was neither true nor false.',
   );
   readonly #unregistered = this.counter(
     'metad_unregistered_requests_total',
-    'Boot requests that got 503, because the guest has no host and its network has holdUnregistered.',
+    'Boot file requests that received 503 because the guest is not registered as a host and holdUnregistered is set for its network.',
   );
   readonly #lag = this.gauge(
     'metad_http_thread_eventloop_lag_seconds',
@@ -114,11 +114,11 @@ export class HttpMetrics extends RequestMetrics {
     this.#lag.set(this.#delay.percentile(99) / 1e9);
     this.#delay.reset();
     const sample = new MetricRegistry();
-    budgetGauges(sample, 'metad_waiters', 'Waits and streams that are open.').set(waits);
+    budgetGauges(sample, 'metad_waiters', 'Open long polls and streams.').set(waits);
     budgetGauges(
       sample,
       'metad_large_answers_queued',
-      'Requests that wait until a large answer can begin.',
+      'Requests that are queued until the node has capacity to send another large response.',
     ).set(queue);
     sampleHttpBudgets(sample, 'metad_http', transfers, [
       [{ port: 'metadata' }, connections.metadata],
@@ -139,7 +139,7 @@ export function sampleExpiries(sample: MetricRegistry, { ports }: Pick<TlsConfig
     if (mode !== 'off' && certificate !== null) expiry.set({ port }, certificate.expiresAt / 1000);
 }
 
-/** Adds the limits of request bodies, answers and connections, and their use. */
+/** Adds gauges for the limits and the current usage of request bodies, responses and connections. */
 export function sampleHttpBudgets(
   sample: MetricRegistry,
   prefix: Prefix,
@@ -152,10 +152,10 @@ export function sampleHttpBudgets(
   budgetGauges(
     sample,
     `${prefix}_answer_body_bytes`,
-    'Bytes of large answers that clients have not read yet.',
+    'Bytes of large responses that clients have not read yet.',
   ).set(sent);
   const open = budgetGauges(sample, `${prefix}_connections`, 'Open connections.');
-  const help = 'Connections with pipelined requests, which wait for an earlier answer.';
+  const help = 'Connections with pipelined requests, which are waiting for an earlier response.';
   const ahead = sample.gauge(`${prefix}_connections_ahead`, help, ['port']);
   for (const [labels, port] of ports) {
     open.set(port.budget, labels);

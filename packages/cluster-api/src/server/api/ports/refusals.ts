@@ -29,7 +29,7 @@ const REASON_OF_ERROR: ReadonlyMap<string | undefined, string> = new Map([
   ['HPE_INVALID_EOF_STATE', 'the connection ended in the middle of the request'],
   ['HPE_INVALID_METHOD', 'the request does not begin with an HTTP method'],
   ['HPE_INVALID_URL', 'the path has a character that must be percent-encoded'],
-  ['HPE_INVALID_CONSTANT', 'the request line is malformed, as with a space in the path'],
+  ['HPE_INVALID_CONSTANT', 'the request line is malformed, for example because of a space in the path'],
   ['HPE_INVALID_VERSION', 'the request line has no valid HTTP version'],
   ['HPE_INVALID_HEADER_TOKEN', 'a header is malformed'],
 ]);
@@ -41,7 +41,7 @@ const FOREIGN_STARTS = [
   ['PROXY ', SENDS_PROXY],
   ['\r\n\r\n\0\r\nQUIT\n', SENDS_PROXY],
   ['\x16\x03', 'the client speaks TLS, which this port does not expect'],
-  ['PRI * HTTP/2', 'the client speaks HTTP/2, and this port only HTTP/1.1'],
+  ['PRI * HTTP/2', 'the client speaks HTTP/2, but this port supports only HTTP/1.1'],
 ] as const;
 
 /** Called for each request that the HTTP server refuses before any app sees it. */
@@ -84,8 +84,9 @@ export function maybeRefuseHostless(
 }
 
 /**
- * Answers malformed requests with 400, after the earlier requests of the connection are answered. Then closes the connection.
- * By default Node.js answers at once, and a client would take the 400 for the answer to its earlier write.
+ * Responds to a malformed request with 400 after the earlier responses on the connection are sent, and then closes the
+ * connection. By default Node.js responds immediately, so a client would mistake the 400 for the response to its
+ * earlier write.
  */
 export function refuseMalformed(server: Server, onMalformed?: OnMalformed): void {
   const refused = new WeakSet<Socket>();
@@ -108,7 +109,7 @@ export function refuseMalformed(server: Server, onMalformed?: OnMalformed): void
     if (reason !== null) onMalformed?.(socket, { status, reason });
     whenInTurn(socket[NEWEST], (isAnswered) => {
       const head = `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\nConnection: close\r\n\r\n`;
-      // `destroy` would reset the connection if the client still sends, and the client might lose its answers.
+      // `destroy` would reset the connection if the client still sends, and the client might lose its responses.
       if (socket.writable) socket.end(isAnswered ? '' : head);
     });
   });
@@ -141,7 +142,7 @@ function closeWhenIdle(socket: Socket): void {
 
 /**
  * Calls `refuse` when all requests before the malformed one are answered. `isAnswered` says whether the malformed
- * request itself already has an answer, which is possible when its body is malformed. `newest` is the response to the
+ * request itself already has a response, which is possible when its body is malformed. `newest` is the response to the
  * last request with complete headers.
  *
  * If that request is complete, the malformed request is a later one, which waits until `newest` is finished. Otherwise
@@ -157,21 +158,21 @@ function whenInTurn(newest: ServerResponse | undefined, refuse: (isAnswered: boo
 }
 
 /**
- * Resets connections to the metadata port until the node serves. An answer would be wrong: clients may take any answer for
- * data, and try another node only after a connection error.
+ * Resets connections to the metadata port until the node is ready. An error response would be harmful, because clients
+ * may treat any response as data, and try another node only after a connection error.
  */
 export const resetWhileStarting: RequestListener = ({ socket }) => {
   resetConnection(socket);
 };
 
-/** Answers 503 on the other ports until the node serves. */
+/** Responds with 503 on the manage and cluster ports until the node is ready. */
 export const answerStarting: RequestListener = (request, response) => {
   tellProblem(request, response, unavailable('this node is starting: try again in a moment'));
 };
 
 /**
- * Answers with a problem as plain text, and closes the connection. First reads the rest of the request: otherwise a client
- * that is still sending gets a reset instead of the answer.
+ * Responds with a problem as plain text, and closes the connection. First reads the rest of the request: otherwise a
+ * client that is still sending gets a reset instead of the response.
  */
 export function tellProblem(request: IncomingMessage, response: ServerResponse, problem: Problem): void {
   const text = `${problem.message}\n`;

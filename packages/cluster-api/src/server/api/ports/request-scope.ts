@@ -5,12 +5,15 @@ import type { GatewayStream } from '@metad/metad-api/internal';
 import { AssertionError } from '@metad/raft-core';
 
 // Finds the request that caused an uncaught exception, so that a bug in one request closes one connection and does not
-// end the process.
+// terminate the process.
 
-/** The connection or the HTTP/2 stream of the current request. Code in timers, promises and events of the request has it too. */
+/**
+ * The connection or the HTTP/2 stream of the current request. It is also available in the request's timers, promises
+ * and event handlers.
+ */
 const connections = new AsyncLocalStorage<{ destroy(): void }>();
 
-/** The requests of a connection share one scope, because entering an existing one is cheaper than making one. */
+/** All requests on a connection share one scope, because entering an existing scope is cheaper than creating one. */
 const scopes = new WeakMap<object, AsyncResource>();
 
 /** Runs the listener so that `failRequest` can find the request of an exception. */
@@ -33,8 +36,8 @@ export function runStreamInScope(listener: (request: GatewayStream) => void, req
 }
 
 /**
- * Runs work that a request triggers but does not own. An exception in its timers or promises does not count as the
- * request's.
+ * Runs work that a request triggers but does not own. An exception in its timers or promises is not attributed to the
+ * request.
  */
 export function outsideRequest(work: () => void): void {
   connections.exit(work);
@@ -54,7 +57,7 @@ function run<In, Out>(listener: (request: In, response: Out) => void, request: I
 /**
  * Handles an uncaught exception. If it belongs to a request, closes the request's connection (with HTTP/2, only its
  * stream) and returns true. Returns false for exceptions outside of requests, and for broken invariants and storage
- * errors anywhere. The caller then decides whether the process must end.
+ * errors anywhere. The caller then decides whether the process must exit.
  */
 export function failRequest(error: unknown): boolean {
   if (error instanceof StoreError || error instanceof AssertionError) return false;

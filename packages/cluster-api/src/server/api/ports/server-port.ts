@@ -13,7 +13,7 @@ const FIRST_REQUEST_MS = 250;
 const ACCEPTING_MS = 500;
 /** How often a closing port checks for new connections. */
 const ACCEPT_CHECK_MS = 5;
-/** After this number of checks without a new connection, none is waiting to be accepted. */
+/** After this many checks without a new connection, the accept queue is considered empty. */
 const QUIET_CHECKS = 4;
 
 /** A port can't be opened. The message has the address and its setting. */
@@ -72,7 +72,10 @@ export class ServerPort {
     return this.#isAccepting;
   }
 
-  /** Makes `close` wait for a connection that another port has accepted. Its HTTP server knows only its own. */
+  /**
+   * Makes `close` wait for a connection that another port has accepted. This port's HTTP server tracks only the
+   * connections that it accepted itself.
+   */
   adopt(socket: Socket): void {
     this.#adopted.add(socket);
     socket.once('close', () => this.#adopted.delete(socket));
@@ -85,7 +88,7 @@ export class ServerPort {
     session.once('close', () => this.#sessions.delete(session));
   }
 
-  /** Whether to close each connection after its next answer. */
+  /** Whether to close each connection after its next response. */
   get isDraining(): boolean {
     return this.#isDraining;
   }
@@ -109,19 +112,19 @@ export class ServerPort {
     else this.server.close();
   }
 
-  /** Applies new certificates and keys, also to open connections. A port without TLS stays without. */
+  /** Applies new certificates and keys, and rechecks open connections. This does not enable TLS on a plain port. */
   reload(tls: ServerTls): void {
     this.#secure?.set(tls);
   }
 
-  /** Goes on serving, but closes each connection after its next answer. */
+  /** Keeps serving, but closes each connection after its next response. */
   drain(): void {
     this.#isDraining = true;
   }
 
   /**
-   * Closes the port. Open requests have `graceMs` to end. Each connection is closed after its next answer, or when it is
-   * idle.
+   * Closes the port. Open requests have `graceMs` to finish. Each connection is closed after its next response, or when
+   * it is idle.
    */
   async close(graceMs: number): Promise<void> {
     this.#isClosing = true;
@@ -168,7 +171,7 @@ export class ServerPort {
 
   /**
    * Waits until no connection is waiting to be accepted: the system would reset it when the port closes. Clients that
-   * reconnect after each answer would never let the queue become empty, so new requests are delayed until then.
+   * reconnect after each response would never let the queue become empty, so new requests are delayed until then.
    */
   async #acceptAll(maxMs: number): Promise<void> {
     const deadline = performance.now() + maxMs;

@@ -1,13 +1,13 @@
 import { type GatewayStream, QUERY_HEADER } from '@metad/metad-api/internal';
 import { runStreamInScope } from './request-scope.ts';
 
-/** With empty caches, so many requests take about a tenth of a second. */
+/** With empty caches, this many requests take about a tenth of a second. */
 const MAX_PER_TURN = 128;
 
 /**
- * Passes on the requests of guests in their order, but only some in each turn of the event loop. When a node fails, its
- * gateways move thousands of long polls at once. In one turn, these would stop this node's heartbeats and read barriers for
- * seconds, and the gateways would leave it too.
+ * Passes guest requests to `handler` in order, but limits their number in each turn of the event loop. When another
+ * node fails, its gateways move thousands of long polls at once. Handling them in one turn would block this node's
+ * heartbeats and read barriers for seconds, and the gateways would then fail over from this node too.
  */
 export function inTurns(handler: (request: GatewayStream) => void): (request: GatewayStream) => void {
   const queue: GatewayStream[] = [];

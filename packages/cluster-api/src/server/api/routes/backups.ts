@@ -17,7 +17,7 @@ export type BackupOutcome =
   | { readonly type: 'busy' }
   /** This node has no state yet. */
   | { readonly type: 'empty' }
-  /** The disk has not enough free space for a copy of the state. */
+  /** The disk does not have enough free space for a copy of the state. */
   | { readonly type: 'noRoom'; readonly message: string }
   /** The client has closed its connection, or the node stops. */
   | { readonly type: 'aborted'; readonly message: string }
@@ -79,7 +79,7 @@ export class Backups {
       if (abortOrStop.aborted)
         return {
           type: 'aborted',
-          message: `the backup was aborted because ${this.#whyStopped}: ask another node`,
+          message: `the backup was aborted because ${this.#whyStopped}: take the backup from another node`,
         };
       if (!(error instanceof StoreError)) throw error;
       return { type: 'failed', message: error.message };
@@ -91,7 +91,7 @@ export class Backups {
     }
   }
 
-  /** Aborts a copy in progress. A backup that a client already reads ends with its connection. */
+  /** Aborts a copy in progress. A download that has already started continues until its connection closes. */
   stop(why = this.#whyStopped): void {
     this.#whyStopped = why;
     this.#closing.abort(new Error(why));
@@ -116,13 +116,13 @@ export class Backups {
     if (spare >= bytes) return null;
     return (
       `a backup needs ${bytes} bytes, but the disk of this node has only ${spare} bytes free beyond its reserve: ` +
-      'free some space, or ask another node'
+      'free some space, or take the backup from another node'
     );
   }
 }
 
 const CHUNK_BYTES = 256 * 1024;
-/** Ends the stream when the reader takes no data for this long. */
+/** The stream is aborted if the client reads nothing for this long. */
 const STALL_MS = 60_000;
 
 /** Streams a file as fast as it is read. At the end, or when the reader stops, closes the file and calls `release` once. */

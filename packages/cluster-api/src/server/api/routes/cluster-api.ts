@@ -22,7 +22,7 @@ export interface ClusterApiParts
     Omit<InvitationTaskDeps, 'node'> {
   readonly config: NodeConfig;
   readonly logger: Logger;
-  /** The state can't be read. The process must end with this reason. */
+  /** The state can't be read. The process must exit with this reason. */
   readonly onFault: (error: unknown) => void;
 }
 
@@ -50,8 +50,8 @@ export class ClusterApi {
   }
 
   /**
-   * Takes reloaded tokens and certificates, so that the status reports unprotected ports correctly. A port that has
-   * started without TLS stays without.
+   * Applies reloaded tokens and certificates, so that the status reports unprotected ports correctly. A port that has
+   * started without TLS remains without TLS.
    */
   reload({
     manageTokens,
@@ -66,12 +66,12 @@ export class ClusterApi {
     this.#config = { ...startConfig, manageTokens, clusterTokens, neutronSecrets, tls: { ...tls, ports } };
   }
 
-  /** Loads the code now. Otherwise the first request does. */
+  /** Loads the routes now. Otherwise they are loaded by the first request. */
   load(): void {
     void this.#listener.load();
   }
 
-  /** Adds the limits of the cluster port, and their use. */
+  /** Adds gauges for the limits of the cluster port and their current usage. */
   sampleBudgets(sample: MetricRegistry, connections: Connections): void {
     sampleHttpBudgets(sample, 'metad_cluster_http', this.#transfers, [[{}, connections]]);
   }
@@ -109,9 +109,9 @@ export class ClusterApi {
   }
 
   /**
-   * Returns the status as JSON, for a voter that asks this node while it is an invited learner (an untrusted read
+   * Returns the status as JSON, for a voter that queries this node while it is an invited learner (an untrusted read
    * replica without a cluster port). Returns an empty text if the node has stopped. This method loads little code,
-   * because voters ask all their learners at once.
+   * because voters query all their learners at once.
    */
   async statusText(): Promise<string> {
     const [{ statusOf }, { statusAnswer, stringifyBigJson }] = await Promise.all([

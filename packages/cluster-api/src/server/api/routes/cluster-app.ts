@@ -34,11 +34,11 @@ export interface ClusterAppDeps extends KvDeps, Omit<JoinDeps, 'hasCredentials'>
   readonly node: KvDeps['node'];
   readonly transfers: Transfers;
   readonly addressOf: (node: number) => string | null;
-  /** The cluster's time, by which credentials expire. Null or absent: this node's clock counts. */
+  /** The cluster's time, by which credentials expire. If it is null or absent, this node's clock is used. */
   readonly now?: () => number | null;
   /** Whether the name in the `Host` header of a request is accepted as a name of this node. */
   readonly isOwnName: (name: string) => boolean;
-  /** Called for each answered request. */
+  /** Called for each completed request. */
   readonly onRequest: (report: RequestReport) => void;
   /** Called for each refused request, and for each one that changes the cluster or takes a backup. */
   readonly onAudit?: (entry: AuditEntry) => void;
@@ -79,7 +79,7 @@ export function createClusterApp(deps: ClusterAppDeps): ClusterApp {
     }),
   };
   const app = createPortApp(port);
-  // This route also reports on the HTTP thread, whose own ports don't answer while it is stuck.
+  // This route also reports on the HTTP thread, whose own ports don't respond while it is stuck.
   addRoute(app, HEALTH, (c) => {
     const [stuck] = stuckThreads();
     const health = stuck === undefined ? UP : unavailable(`the ${stuck} thread is stuck: restart this node`);

@@ -5,21 +5,28 @@ import { DAMAGED } from '../../node/consensus/node-state.ts';
 import type { StatusParts } from './node-status.ts';
 import { jsonAnswer } from './openraft-json.ts';
 
-/** Lets all nodes compare their rows. With `trusted`, the rows of that voter count as right. */
+/** Runs a consistency check on all nodes. If `trusted` is set, that voter's rows are treated as the correct copy. */
 export async function compare(
   { node, dataChecks: { comparisons } }: Pick<StatusParts, 'node' | 'dataChecks'>,
   trusted: NodeId | null,
 ): Promise<Result> {
-  // The barrier also brings the newest feature level and membership.
+  // The read barrier also ensures that the feature level and the membership are up to date.
   const barrier = await node.readBarrier();
   if (barrier.type !== 'ready') return unavailable(barrier.message);
   if (!comparisons.isAvailable) {
-    const message = `nodes compare their rows from feature level ${COMPARISON_LEVEL} on: upgrade all of them, and see metadctl status`;
+    const message = `consistency checks need feature level ${COMPARISON_LEVEL}: upgrade all nodes, and see metadctl status`;
     return { reason: 'conflict', message };
   }
   if (trusted !== null && !isVoter(node.status().membership.membership, trusted))
-    return { reason: 'conflict', message: `node ${trusted} is no voter, so its rows can't be trusted` };
+    return {
+      reason: 'conflict',
+      message: `node ${trusted} is not a voter, so its data cannot be declared the correct copy; specify a voter`,
+    };
   const round = await comparisons.compare(trusted);
   if (round !== null) return jsonAnswer({ Ok: round.describe() });
-  return unavailable(node.state.damage === null ? 'no leader has begun the comparison in time' : DAMAGED);
+  return unavailable(
+    node.state.damage === null
+      ? 'timed out waiting for a leader to start the consistency check; check metadctl status, and try again'
+      : DAMAGED,
+  );
 }

@@ -7,25 +7,29 @@ const NODE = z.int().min(1);
 const COMPARED_NODE = z.object({
   verdict: z
     .enum(['agrees', 'outvoted', 'disputed', 'unconfirmed', 'absent'])
-    .describe('unconfirmed: it has reported in an incomplete comparison. absent: it has not reported'),
+    .describe(
+      'unconfirmed: the node reported its hash, but the consistency check was incomplete. absent: the node did not report',
+    ),
   hash: z
     .string()
     .nullable()
-    .describe('The hash of its rows. Null: it is absent, or SQLite reports its state as corrupt'),
+    .describe(
+      "The hash of the node's rows. Null if the node did not report, or if SQLite reports that its database is corrupt",
+    ),
   unconfirmed_copy_of: NODE.nullable().describe(
-    'The node that sent it a snapshot which no quorum had confirmed. It is a witness only against that node',
+    "The sender of a snapshot that this node installed although no quorum had verified it. This node's hash can contradict the sender's hash, but cannot confirm it",
   ),
 } satisfies ShapeOf<ComparedNode>);
 
 export const COMPARISON = z.object({
-  index: z.int().min(0).describe('The index of the log at which the rows were compared'),
-  time: z.iso.datetime().describe("When it began, by the cluster's time"),
-  trusted: NODE.nullable().describe('The voter whose rows an operator has declared to be right'),
+  index: z.int().min(0).describe('The Raft log index at which the rows were compared'),
+  time: z.iso.datetime().describe("When the consistency check started, by the cluster's clock"),
+  trusted: NODE.nullable().describe('The voter whose rows an operator has declared to be the correct copy'),
   result: z
     .enum(['equal', 'alone', 'outvoted', 'disputed', 'incomplete'])
     .describe(
-      'alone: there is nobody to compare with. outvoted: some nodes differ from a quorum. ' +
-        'disputed: nodes differ, and no quorum decides. incomplete: too few voters have confirmed the rows',
+      'alone: there is no other node to compare with. outvoted: some nodes differ from a quorum. ' +
+        'disputed: nodes differ, and no quorum agrees on one copy. incomplete: too few voters have confirmed the rows',
     ),
   nodes: z.record(z.string(), COMPARED_NODE),
 } satisfies ShapeOf<Comparison>);
@@ -37,9 +41,11 @@ export const LAST_REPAIR = z.object({
     .string()
     .max(64)
     .optional()
-    .describe('`deletedFile`: the state was whole, and only its file was gone'),
+    .describe('`deletedFile`: the data was intact, but the database file had been deleted'),
   kept_file: z
     .string()
     .nullable()
-    .describe('Where the node keeps the replaced state. Null: an erase has removed it'),
+    .describe(
+      'The file in which the node keeps its database from before the repair. Null if a permanent erase of data has removed the file',
+    ),
 } satisfies ShapeOf<LastRepair>);

@@ -23,8 +23,8 @@ const NOTICE_MS = 30 * DAY_MS;
 /** A certificate authority is due earlier, because its rotation involves every client. */
 const AUTHORITY_NOTICE_MS = 365 * DAY_MS;
 /**
- * An item is due only in this last part of its lifetime. Tools renew a certificate after two thirds of it, so a
- * certificate that is renewed regularly is never due.
+ * An item is due only in this last fraction of its lifetime. Tools renew a certificate after two thirds of its
+ * lifetime, so a certificate that is renewed regularly is never due.
  */
 const NOTICE_SHARE = 1 / 4;
 /** Maximum number of items of each kind in a status. */
@@ -37,17 +37,20 @@ const KINDS = EXPIRY.shape.kind.options;
 interface Lifetime extends Pick<Expiry, 'kind' | 'name'> {
   readonly from: number;
   readonly until: number;
-  /** Whether something is known to depend on it. Otherwise it leaves the list some time after its expiry. */
+  /**
+   * Whether something is known to depend on the item. If not, the item is dropped from the list some time after it
+   * expires.
+   */
   readonly isNeeded: boolean;
   /**
-   * Whether it is a certificate whose authority expires no later. Renewing it would gain no time, so it is never due.
-   * Its authority is due instead.
+   * Whether the item is a certificate whose authority expires at the same time or earlier. Renewing such a certificate
+   * would not extend its validity, so only the authority is reported as due.
    */
   readonly endsWithAuthority?: boolean;
 }
 
 export interface TrackedExpiry extends Lifetime {
-  /** Whether it is time to replace it. */
+  /** Whether the item should be replaced now. */
   readonly isDue: boolean;
 }
 
@@ -92,10 +95,10 @@ export function dueExpiries(expiries: readonly TrackedExpiry[], now: number): Ex
 export function sampleDueExpiries(sample: MetricRegistry, expiries: readonly TrackedExpiry[]): void {
   const due = sample.gauge(
     'metad_expiries_due',
-    'Things that expire soon or have expired, and must be replaced, by kind: certificate, authority, invitation, credential.',
+    'Number of items that expire soon or have expired, and must be replaced, by kind: certificate, authority, invitation, credential.',
     ['kind'],
   );
-  const help = 'The first expiry that would stop service, by kind, in seconds since 1970.';
+  const help = 'Time of the earliest expiry that would interrupt service, by kind, in seconds since 1970.';
   const first = sample.gauge('metad_expiry_timestamp_seconds', help, ['kind']);
   for (const kind of KINDS) {
     const entries = expiries.filter((one) => one.kind === kind);
@@ -146,8 +149,8 @@ function readCertificateLifetimes({ ports, ca }: TlsConfig): Lifetime[] {
 
 /**
  * Returns the reusable invitations: secrets with which whole groups of learners join by themselves. Nothing records
- * which group uses an invitation, so a later invitation may belong to another group. It replaces the earlier invitation
- * in this list only once no member is left that joined by the earlier one.
+ * which group uses an invitation, so a later invitation may belong to another group. An invitation with a successor is
+ * therefore omitted only when no remaining member joined with it.
  */
 function invitations(stored: SettingsReader, { nodes }: Membership, now: number): Lifetime[] {
   const withMembers = new Set([...nodes.values()].map(({ invitation }) => invitation));
@@ -163,15 +166,15 @@ function invitations(stored: SettingsReader, { nodes }: Membership, now: number)
       ({ createdAt, expiresAt }) => createdAt > from && (expiresAt ?? Infinity) > Math.max(until, now),
     );
     if (hasSuccessor && !withMembers.has(name)) return [];
-    // An invitation for a day or less was made for one batch of learners.
+    // An invitation that is valid for a day or less is assumed to be for a single batch of learners.
     const isNeeded = withMembers.has(name) && !hasSuccessor && until - from > DAY_MS;
     return { kind: 'invitation', name, from, until, isNeeded };
   });
 }
 
 /**
- * Returns the credentials that expire. If a credential has several tokens under its name, the last token to expire
- * counts, and so it is with the keys of a gateway. A credential for a day or less is meant to run out, and is not listed.
+ * Returns the credentials that expire. If a credential has several tokens, or a gateway has several keys, the latest
+ * expiry is used. A credential that is valid for a day or less is meant to expire, and is not listed.
  */
 function credentials(stored: SettingsReader): Lifetime[] {
   const last = new Map<string, Lifetime>();

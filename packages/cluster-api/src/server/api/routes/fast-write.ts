@@ -22,8 +22,8 @@ import { type KvDeps, WRITE, writeKey } from './kv-routes.ts';
 import { JSON_FORM, WRITE_PATH } from './openraft-json.ts';
 
 /**
- * Answers a small `POST /write` of a permitted sender without Hono, which would cost a cluster of three nodes a quarter
- * of its write rate. This path uses the same guard (authentication), schema and handler as the route. All other
+ * Handles a small `POST /write` from an authorized client without Hono, which would cost a cluster of three nodes a
+ * quarter of its write rate. This path uses the same guard (authentication), schema and handler as the route. All other
  * requests go to `app`.
  */
 export function withFastWrite(app: RequestListener, port: PortOptions, deps: KvDeps): RequestListener {
@@ -31,7 +31,7 @@ export function withFastWrite(app: RequestListener, port: PortOptions, deps: KvD
   const bodies = { maxBytes: port.limits.maxBodyBytes, budget: port.transfers.received };
   const serve = async (http: NodeExchange, identity: Identity, key: string | undefined): Promise<void> => {
     const exchange = observer.begin(port.name, http.method);
-    // Returns a problem if the sender has lost a right since the request began.
+    // Returns a problem if the sender has lost a permission since the request began.
     const findWithdrawal = () => withdrawalBetween(identity, guard(http));
     let result: Answer | Problem = INTERNAL_ERROR;
     try {

@@ -23,7 +23,7 @@ import { type ReplicatedState, write } from '../../node/learners/replicated-stat
 import type { VoterLists } from '../../node/learners/voter-lists.ts';
 import { jsonAnswer } from './openraft-json.ts';
 
-// Lists, makes and revokes invitations in the consensus thread. An invitation is a secret string with which learners
+// Lists, creates and revokes invitations in the consensus thread. An invitation is a secret string with which learners
 // join by themselves. The routes are in api/worker/invitation-routes.ts.
 
 /** What an invitation allows. `expires` is a duration or a date as the operator gave it; null means never. */
@@ -47,7 +47,10 @@ export interface InvitationTaskDeps {
 
 /** Maximum number of stored invitations. Each request for the list reads all of them. */
 const MAX_INVITATIONS = 1000;
-/** Of the invitations that have ended and have no member, this many are kept to tell a learner why it is refused. */
+/**
+ * The number of expired, revoked or used-up invitations without members that are kept, so that a learner can be told
+ * why it is refused.
+ */
 const KEPT_ENDED = 100;
 /**
  * How long a new invitation waits for the voter list: the voters' addresses and public keys, which the invitation
@@ -82,7 +85,7 @@ async function make({ expires, ...terms }: Terms, author: string, deps: Invitati
     .slice(0, -KEPT_ENDED);
   if (existing.length - dropped.length >= MAX_INVITATIONS)
     return conflict(
-      `there are ${MAX_INVITATIONS} invitations already; revoke some with metadctl member revoke`,
+      `the cluster has reached its limit of ${MAX_INVITATIONS} invitations; revoke some with metadctl member revoke`,
     );
   const secret = newSecret();
   const made = {
@@ -103,7 +106,9 @@ async function make({ expires, ...terms }: Terms, author: string, deps: Invitati
   await node.until(() => deps.voterLists.last !== undefined, Math.ceil(VOTER_LIST_WAIT_MS / tickMs));
   const voterList = deps.voterLists.last;
   if (voterList === undefined)
-    return unavailable("the leader has not published the voters' keys yet: try again");
+    return unavailable(
+      "the leader has not published the voters' keys yet, and an invitation must contain them: try again",
+    );
   const described = replicated.read((stored) => describe(made, stored, replicated));
   const addresses = voterList.voters.map(({ addr }) => addr);
   return jsonAnswer({

@@ -34,7 +34,8 @@ const REQUEST_ID = 'x-metad-requestid';
 
 /**
  * `POST /join`: adds the node that sends the request, like `POST /add-learner`. The node signs the request with the
- * cluster token instead of sending the token, because the address that it uses may be wrong. Only signed headers count.
+ * cluster token instead of sending the token, because the address that it uses may be wrong. Only signed headers are
+ * used.
  *
  * Not tied: no type of the typed client checks these schemas (see client-types.ts), because only `JoinLoop` calls this
  * route.
@@ -48,7 +49,7 @@ export function joinRoute(app: PortApp, { clusterToken, router, hasCredentials }
     path: '/join',
     operationId: 'join',
     tags: ['members'],
-    summary: 'Add the node that sends this request, signed with the cluster token',
+    summary: 'Add the calling node as a learner. The request must be signed with the cluster token',
     security: [],
     request: {
       headers: z.object({
@@ -73,7 +74,7 @@ export function joinRoute(app: PortApp, { clusterToken, router, hasCredentials }
         headers: { [CHALLENGE]: gate.challenge() },
       });
     }
-    // A node that joins gets all data.
+    // A joining node receives all data, so a cluster with credentials must not accept an unauthenticated join.
     if (gate === null && hasCredentials())
       return respond(
         c,
@@ -86,7 +87,7 @@ export function joinRoute(app: PortApp, { clusterToken, router, hasCredentials }
     if (joining === '')
       return respond(c, unauthorized(`expected ${JOIN}: [ID, "HOST:PORT"] of the node that joins`));
     const result = await addLearner(joining, router);
-    // The signature covers all x-metad headers of the answer. The request id is one of them, and is added later.
+    // The signature covers all x-metad headers of the response. The request id is one of them, and is added later.
     const answered = { [JOINED]: 'reason' in result ? 'no' : 'yes', [REQUEST_ID]: exchange.requestId };
     const { [REQUEST_ID]: _, ...signed } = sign(answered);
     return respond(c, { ...result, headers: { ...result.headers, ...signed } });

@@ -135,7 +135,7 @@ function readAllRoute(app: PortApp, { node, state }: KvDeps): void {
     path: '/read-all',
     operationId: 'readAll',
     tags: ['kv'],
-    summary: 'Read all keys and values of one version',
+    summary: 'Read a consistent snapshot of all keys and values',
     ...needs(['read']),
     request: { query: queryOf(READ_QUERY) },
     responses: { 200: response('Keys and values', { 'application/json': ALL_KEYS }) },
@@ -227,7 +227,8 @@ export function parseKvKey(key: string, limits: PathLimits): Checked<string> {
   if (path === '/') return refuse(badRequest('the key is empty'));
   if (!key.isWellFormed()) return refuse(badRequest('the key is not well-formed Unicode'));
   if (path.includes('//') || path.endsWith('/')) return refuse(badRequest('the key has an empty segment'));
-  if (/\/\.{1,2}(?:\/|$)/.test(path)) return refuse(badRequest('the key has a dot segment'));
+  if (/\/\.{1,2}(?:\/|$)/.test(path))
+    return refuse(badRequest('the key has a dot segment (. or ..), which is not allowed'));
   const excess = findPathExcess(path, limits);
   return excess === null
     ? ok(path)
@@ -250,7 +251,7 @@ function writeAnswer(result: WriteResult, headers: Readonly<Record<string, strin
         reason: result.type,
         message:
           result.type === 'keyReused'
-            ? 'this Idempotency-Key belongs to another request: nothing was written'
+            ? 'this Idempotency-Key was already used for a different request: nothing was written'
             : 'the precondition does not hold',
         headers: { 'X-Metad-Version': String(result.version) },
       };
@@ -263,13 +264,19 @@ function confirmation(version: Version, headers: Readonly<Record<string, string>
   return jsonAnswer('OK', { version, headers });
 }
 
-/** Waits until this node can answer a read with the requested consistency. Returns a problem when it can't, else null. */
+/**
+ * Waits until this node can serve a read with the requested consistency. Returns a problem when it can't, else null.
+ */
 export async function findStaleness(
   { consistency }: z.output<typeof READ_QUERY>,
   node: KvDeps['node'],
 ): Promise<Problem | null> {
   if (consistency === 'local') {
-    return node.state.caughtUp ? null : unavailable('this node has not caught up since its start');
+    return node.state.caughtUp
+      ? null
+      : unavailable(
+          'this node has not caught up with the leader since it started: try again, or use another node',
+        );
   }
   const barrier = await node.readBarrier();
   return barrier.type === 'ready' ? null : unavailable(barrier.message);

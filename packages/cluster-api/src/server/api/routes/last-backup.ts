@@ -36,10 +36,13 @@ export async function recordBackup(
   const { cluster, feature_level } = deps.status();
   if (feature_level < BACKUPS_LEVEL) return needsLevel('recording a backup', BACKUPS_LEVEL);
   if (record.cluster !== cluster)
-    return { reason: 'conflict', message: `the backup is of another cluster; this one is ${cluster}` };
+    return {
+      reason: 'conflict',
+      message: `cannot record the backup because it was taken from another cluster; the id of this cluster is ${cluster}`,
+    };
   if (place === undefined)
     return (await propose({ type: 'recordBackup', value: JSON.stringify(record) }, deps)) ?? done();
-  if (feature_level < BACKUP_PLACES_LEVEL) return needsLevel('recording a place', BACKUP_PLACES_LEVEL);
+  if (feature_level < BACKUP_PLACES_LEVEL) return needsLevel('recording a backup place', BACKUP_PLACES_LEVEL);
   const { name, scheduled: isScheduled, checked } = place;
   const value = JSON.stringify({ ...record, checked });
   const problem = await propose({ type: 'recordBackupPlace', place: name, value, isScheduled }, deps);
@@ -48,18 +51,18 @@ export async function recordBackup(
   const advice = 'retire one with metadctl backup-place retire';
   return {
     reason: 'conflict',
-    message: `the cluster has its limit of ${MAX_BACKUP_PLACES} places; ${advice}`,
+    message: `the cluster has reached its limit of ${MAX_BACKUP_PLACES} backup places (folders or bucket prefixes); ${advice}`,
   };
 }
 
 export async function retireBackupPlace(name: string, deps: RecordDeps): Promise<Result> {
   if (deps.status().feature_level < BACKUP_PLACES_LEVEL)
-    return needsLevel('retiring a place', BACKUP_PLACES_LEVEL);
+    return needsLevel('retiring a backup place', BACKUP_PLACES_LEVEL);
   if (hasPlace(name, deps))
     return (await propose({ type: 'retireBackupPlace', place: name }, deps)) ?? done();
   return {
     reason: 'notFound',
-    message: `no place is named ${JSON.stringify(name)}; metadctl backup-place list shows the names`,
+    message: `no backup place is named ${JSON.stringify(name)}; metadctl backup-place list shows the names`,
   };
 }
 
@@ -95,8 +98,8 @@ export function readBackupRecords(
       ...record,
       time: new Date(time).toISOString(),
       age_ms: Math.max(0, Math.round(now - time)),
-      // A record of another cluster came with a restore. The restore has dropped the credential that the scheduled
-      // backups use, so they fail.
+      // A record with another cluster's id was carried over by a restore. The restore dropped the credential that the
+      // scheduled backups use, so those backups now fail.
       overdue: isOld || record.cluster !== cluster,
     };
     return { backup, checked };
@@ -125,17 +128,17 @@ export function sampleBackupRecords(
   sample
     .gauge(
       'metad_backup_overdue',
-      '1 if the last recorded backup is older than twice its period, or from before a restore.',
+      '1 if the last recorded backup is older than twice the backup interval, or was taken before the cluster was restored.',
     )
     .set(Number(last?.overdue === true));
   const timestamp = sample.gauge(
     'metad_backup_place_timestamp_seconds',
-    'When the last backup in this place was recorded, in seconds since 1970.',
+    'When the last backup in this place (a folder or bucket prefix) was recorded, in seconds since 1970.',
     ['place'],
   );
   const overdue = sample.gauge(
     'metad_backup_place_overdue',
-    '1 if this place is watched, and its last backup is older than twice its period, or from before a restore.',
+    '1 if regular backups are expected in this place (a folder or bucket prefix), and the last one is older than twice the backup interval or was taken before the cluster was restored.',
     ['place'],
   );
   for (const place of places ?? []) {

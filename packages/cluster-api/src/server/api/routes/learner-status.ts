@@ -9,8 +9,8 @@ const TEXT = z.string().transform((text) => printable(text).slice(0, 200));
 
 /**
  * The fields that an invited learner (a read replica that joined by an invitation) may report about itself, with bounds
- * on its texts. The learner is not trusted, so other fields are dropped, and none of these fields says anything binding
- * about another node.
+ * on its texts. The learner is not trusted, so other fields are dropped, and none of these fields is authoritative for
+ * another node.
  */
 const REPORTED = z.object({
   current_term: shape.current_term,
@@ -50,12 +50,12 @@ const REPORTED = z.object({
 interface LearnerContext {
   /** The learner. */
   readonly id: NodeId;
-  /** The status of the voter that has asked. */
+  /** The status of the voter that queried the learner. */
   readonly voterStatus: NodeStatus;
   readonly membership: Membership;
 }
 
-/** Converts the answer of an invited learner to a member's status. Returns null if the answer is malformed. */
+/** Converts the response of an invited learner to a member's status. Returns null if the response is malformed. */
 export function readLearnerStatus(
   text: string,
   { id, voterStatus, membership }: LearnerContext,

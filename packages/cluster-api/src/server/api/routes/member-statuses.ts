@@ -18,7 +18,7 @@ const STATUS_TIMEOUT_MS = 1_500;
 /** More than the size of a member's status in a very large cluster. */
 const MAX_STATUS_BYTES = 256 * 1024;
 
-/** Errors of a connection to an address at which nothing runs. */
+/** The connection errors that mean that nothing is listening at the address. */
 const DOWN: ReadonlySet<unknown> = new Set([
   'ECONNREFUSED',
   'ECONNRESET',
@@ -59,9 +59,9 @@ export interface MemberStatusesParts {
 }
 
 /**
- * Returns `ownStatus`, the status of this node, and then the status of each member that answers. The field `silent` of
- * the first status lists the unreachable members, each with the cause. Members without a link are asked too: a node in
- * quarantine has none, but can say so.
+ * Returns `ownStatus`, the status of this node, and then the status of each member that responds. The field `silent` of
+ * the first status lists the unreachable members, each with the cause. Members without a peer link are queried too,
+ * because a quarantined node has no links but can still report its status.
  */
 export async function readMemberStatuses(
   parts: MemberStatusesParts,
@@ -97,13 +97,13 @@ async function askLearner(
   return status === null ? { cause: 'failed', detail: 'its status is malformed' } : { status };
 }
 
-/** Returns why the node that has answered at the address of a member is not that member, or null. */
+/** Checks that the node that responded at a member's address is that member. Returns the mismatch, or null. */
 function findImpostor(found: MemberStatus, id: NodeId, ownStatus: NodeStatus): Silence | null {
   if (found.cluster && ownStatus.cluster && found.cluster !== ownStatus.cluster)
     return { cause: 'otherCluster' };
   if (found.id !== id) return { cause: 'otherNode', detail: printable(String(found.id)) };
   const recorded = ownStatus.instances[id];
-  // An instance is the id of a data directory. If the answering node knows a later membership than this node, that
+  // An instance is the id of a data directory. If the responding node knows a later membership than this node, that
   // membership may record its new data directory.
   const isExpectedDisk =
     !recorded || recorded === found.instance || membershipIndexOf(found) > membershipIndexOf(ownStatus);
@@ -115,7 +115,7 @@ function membershipIndexOf({ membership_config: config }: MemberStatus): number 
 }
 
 /**
- * Makes up the status of a member that runs release 0.1.0. That release has no TLS, so asking it would reveal the
+ * Infers the status of a member that runs release 0.1.0. That release has no TLS, so querying it would reveal the
  * cluster token. This node knows the member's role, but not its progress. This node reports its own last log index,
  * which matches the leader's only after this node has caught up.
  */
@@ -151,9 +151,9 @@ async function readStatus(
   { clusterToken, security }: MemberStatusesParts,
 ): Promise<StatusOutcome> {
   const token = clusterToken.value;
-  // Another program may listen at the member's address. Whoever answers gets the cluster token only after it has proved
-  // itself, by a certificate with the member's id or by the TLS key derived from the token. A `way` of null is a
-  // connection without TLS.
+  // Another program may listen at the member's address. The cluster token is sent only after the server has
+  // authenticated itself, by a certificate with the member's id or by the TLS key derived from the token. A `way` of
+  // null is a connection without TLS.
   const ways = security.waysToConnect(id).filter((way) => way !== null || token === null);
   if (ways.length === 0) return { cause: 'noTls' };
   const signal = AbortSignal.timeout(2 * STATUS_TIMEOUT_MS);
@@ -174,7 +174,10 @@ async function readStatus(
     const status: unknown = answer.statusCode === 200 ? JSON.parse(text)?.Ok : null;
     return isStatus(status)
       ? { status: { ...FIRST_RELEASE, ...status } }
-      : { cause: 'failed', detail: `its address answers HTTP ${answer.statusCode}, and no status` };
+      : {
+          cause: 'failed',
+          detail: `its address returned HTTP ${answer.statusCode} without a valid node status`,
+        };
   } catch (error) {
     if (error instanceof HeadersTimeoutError || signal.aborted) return { cause: 'timeout' };
     const isDown = error instanceof Error && 'code' in error && DOWN.has(error.code);

@@ -42,7 +42,7 @@ export interface StatusParts {
   readonly syncProbe: Pick<SyncProbe, 'fault'>;
   readonly delayMeter: Pick<DelayMeter, 'delays'>;
   readonly slownessWatch: Pick<SlownessWatch, 'slowness' | 'roundTripsMs'>;
-  /** Nodes of other clusters that have lately taken this node for one of their members. */
+  /** Nodes of other clusters that recently tried to connect because they list this node as a member. */
   readonly strays: Pick<OtherClusterNodes, 'list'>;
   /** The cluster's time; null if it is not known yet. */
   readonly now: () => number | null;
@@ -150,7 +150,7 @@ function healthOf(membership: Membership, parts: StatusParts) {
   const time = clusterTime ?? Date.now();
   const exposures = findExposures(config, {
     // A damaged node runs on an empty state, which has no credentials. But it refuses anonymous clients until its
-    // repair, so a missing token is no exposure.
+    // repair, so a missing token is not an exposure.
     hasCredentials: node.state.damage !== null || storedCredentials({ state: parts.state }).hasCredentials(),
     hasPeers: trustedNodes(membership).size > 1,
   });

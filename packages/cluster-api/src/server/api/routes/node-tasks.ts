@@ -19,7 +19,7 @@ export type CallExecutor = Pick<CallRouter, 'execute'>;
 export interface NodeTaskDeps extends Pick<KvDeps, 'node'> {
   readonly router: CallExecutor;
   readonly status: () => NodeStatus;
-  /** Returns `ownStatus`, and then the status of each other member that answers. */
+  /** Returns `ownStatus`, and then the status of each other member that responds. */
   readonly memberStatuses: (ownStatus: NodeStatus) => Promise<readonly MemberStatus[]>;
   /** The cluster's time. Null: it is not known yet. */
   readonly now?: () => number | null;
@@ -32,11 +32,9 @@ export interface NodeTaskDeps extends Pick<KvDeps, 'node'> {
    */
   readonly shrink: () => Promise<{ readonly before: number; readonly after: number } | StoreError>;
   readonly compare: (trusted: NodeId | null) => Promise<Result>;
-  /** Takes the new addresses of members that have moved. */
+  /** Accepts the new addresses of members that have moved. */
   readonly moved: Pick<MovedMembers, 'accept'>;
-  /**
-   * Allows this node to found (bootstrap) a cluster without some members. Returns null, or why that is not possible.
-   */
+  /** Allows this node to bootstrap a cluster without some members. Returns null, or why that is not possible. */
   readonly allowFounding: (without: readonly NodeId[]) => string | null;
 }
 
@@ -74,7 +72,7 @@ export async function runNodeTask(
     case 'lastBackup': {
       const { cluster, last_backup, backup_places, comparison, invited } = deps.status();
       const now = deps.now?.() ?? null;
-      // Invited learners are not trusted and could report any hash, so their verdicts don't count.
+      // Invited learners are not trusted and could report any hash, so their verdicts are ignored.
       const disputed = Object.entries(comparison?.nodes ?? {}).some(
         ([id, { verdict }]) => verdict === 'disputed' && invited?.[id] === undefined,
       );
@@ -106,7 +104,7 @@ export async function runNodeTask(
   }
 }
 
-/** Carries out a call and answers in the form of openraft. */
+/** Executes a call, and returns the response in openraft's format. */
 export async function execute(router: CallExecutor, call: Call): Promise<Result> {
   const outcome = await router.execute(call);
   return outcome.type === 'done' ? callAnswer(outcome) : problemOf(outcome);
@@ -152,7 +150,7 @@ async function backup({ backups }: NodeTaskDeps, signal: AbortSignal): Promise<R
     }
     case 'empty':
       return unavailable(
-        'this node has nothing to back up: it waits to be added to a cluster, or for its first data',
+        'this node has nothing to back up: it is still waiting to be added to a cluster, or to receive its first data',
       );
     case 'aborted':
     case 'damaged':

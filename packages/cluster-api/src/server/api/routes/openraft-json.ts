@@ -17,7 +17,7 @@ import { LOG_ID, MEMBERSHIP, type NodeStatus, type STATUS_ANSWER } from './statu
 // The JSON of the cluster port. Its responses and errors have the form of openraft, a Raft library for Rust: `{"Ok":…}`
 // and `{"Err":…}`, as Rust serializes a `Result`.
 
-/** Node.js has it, but TypeScript's library does not. */
+/** Node.js implements `JSON.rawJSON`, but TypeScript's library does not declare it. */
 const { rawJSON } = JSON as JSON & { rawJSON(text: string): unknown };
 
 /** Like JSON.stringify, but a bigint becomes an integer with every digit: times in nanoseconds are too large for a double. */
@@ -34,7 +34,7 @@ export function jsonAnswer(
   return answerOf({ form: JSON_FORM, body: stringifyBigJson(document), version: null, ...more });
 }
 
-/** The answer to a successful cluster call, in the form of openraft. */
+/** The response to a successful cluster call, in the form of openraft. */
 export function callAnswer({ logId, membership }: Extract<CallOutcome, { type: 'done' }>): Answer {
   const shown = { log_id: logIdJson(logId), data: { value: null }, membership: membershipJson(membership) };
   return jsonAnswer({ Ok: shown });
@@ -56,7 +56,7 @@ export const SNAPSHOT = z.object({
 
 export const WRITE_PATH = '/write';
 
-/** Routes that answer errors in the form of openraft. */
+/** The routes that return errors in openraft's format. */
 const CALLS: ReadonlySet<string> = new Set([
   '/add-learner',
   '/remove-learner',
@@ -136,12 +136,12 @@ function apiError(
   }
 }
 
-/** The answer to `GET /metrics`. */
+/** The response to `GET /metrics`. */
 export function statusAnswer(status: NodeStatus): z.input<typeof STATUS_ANSWER> {
   return { Ok: status, heartbeat: status.heartbeat, replication: status.replication };
 }
 
-/** The answer to `POST /snapshot`. */
+/** The response to `POST /snapshot`. */
 export function snapshotAnswer({ meta, version, bytes }: SnapshotManifest): Answer {
   return jsonAnswer({ Ok: { log_id: logIdJson(meta.last), version, bytes } });
 }

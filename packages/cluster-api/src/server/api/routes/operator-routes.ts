@@ -22,18 +22,18 @@ import { STATUS_ANSWER } from './status-schema.ts';
 /** A request of an operator. Only the consensus thread can carry it out. */
 export type NodeTask =
   | { readonly type: 'status' }
-  /** Asks for the status of this node and of all members that answer it. */
+  /** Requests the status of this node and of all reachable members. */
   | { readonly type: 'members' }
   /** Sends a call to the leader: a membership change or a transfer of the leadership. */
   | { readonly type: 'call'; readonly call: Call }
   /** Tells this node the new addresses of members. */
   | { readonly type: 'moved'; readonly addresses: readonly (readonly [NodeId, string])[] }
-  /** Allows the empty nodes to found (bootstrap) a cluster, leaving out the nodes in `without`. */
+  /** Allows the empty nodes to bootstrap a cluster, leaving out the nodes in `without`. */
   | { readonly type: 'found'; readonly without: readonly NodeId[] }
   | { readonly type: 'snapshot' }
   /** Rewrites the database files without their free pages. */
   | { readonly type: 'shrink' }
-  /** Lets all nodes compare their rows. */
+  /** Runs a consistency check on all nodes. */
   | { readonly type: 'compare'; readonly trusted: NodeId | null }
   | { readonly type: 'lastBackup' }
   | {
@@ -59,7 +59,10 @@ const NODE_ID = z
   .transform(nodeId);
 const ADDRESS = z
   .string()
-  .refine((text) => readNodeAddress(text) !== null, 'an address is HOST:PORT, one that other nodes can reach')
+  .refine(
+    (text) => readNodeAddress(text) !== null,
+    'an address must be a HOST:PORT that other nodes can reach',
+  )
   .describe('HOST:PORT');
 
 /** The client's body of `/add-learner`: `[ID, "HOST:PORT"]`. */
@@ -96,7 +99,7 @@ const FILE_SIZES = z.object({ bytes_before: z.int(), bytes: z.int() } satisfies 
 
 export const BACKUP_TYPE = 'application/vnd.sqlite3';
 
-/** Routes with which operators manage the cluster and its nodes. The cluster and the manage port have them. */
+/** The routes with which operators manage the cluster and its nodes. Both the cluster and manage ports serve them. */
 export function operatorRoutes(run: RunTask): PortApp {
   const app: PortApp = new OpenAPIHono();
   callRoutes(app, run);
@@ -145,7 +148,8 @@ function callRoutes(app: PortApp, run: RunTask): void {
   }));
   const successor = z.union([NODE_ID, z.null()], 'expected a node id or null').meta({
     type: 'integer',
-    description: 'Without a body, or with null, the leader chooses',
+    description:
+      'The id of the new leader. If the body is missing or null, the current leader chooses its successor',
   }) satisfies SchemaOf<ClientArguments<'transferLeader'>[0]>;
   add('/transfer-leader', 'Make another node the leader', successor, (to) => ({
     type: 'transferLeader',
@@ -154,13 +158,14 @@ function callRoutes(app: PortApp, run: RunTask): void {
 }
 
 function foundingRoutes(app: PortApp, run: RunTask): void {
-  // This works without a leader: when all nodes have new addresses, there can't be one.
+  // This route works without a leader, because no leader can be elected when all nodes have new addresses.
   const moved = createRoute({
     method: 'post',
     path: '/moved',
     operationId: 'moveMembers',
     tags: ['members'],
-    summary: 'Tell this node new addresses of members. The leader records them, as soon as there is one',
+    summary:
+      'Give this node the new addresses of members. They are saved in the membership as soon as the cluster has a leader',
     ...needs(['membership']),
     request: { body: jsonBody(MOVED) },
     'x-max-body-values': FEW_VALUES,
@@ -172,14 +177,20 @@ function foundingRoutes(app: PortApp, run: RunTask): void {
     path: '/found',
     operationId: 'found',
     tags: ['members'],
-    summary: 'Let the members in initial_cluster found their cluster. ?without=3,4 leaves these members out',
+    summary:
+      'Allow the members in initial_cluster to bootstrap their cluster. ?without=3,4 excludes nodes 3 and 4',
     ...needs(['membership']),
     request: {
       query: queryOf(z.object({ without: WITHOUT })),
       body: jsonBody(FOUNDING, { required: false }),
     },
     'x-max-body-values': FEW_VALUES,
-    responses: { 200: response('Allowed. They found it as soon as all of them answer', ACCEPTED) },
+    responses: {
+      200: response(
+        'Bootstrap is allowed, and starts as soon as all included members are reachable',
+        ACCEPTED,
+      ),
+    },
   });
   addRoute(app, found, async (c) => {
     const without = [c.req.valid('query'), c.req.valid('json')].flatMap((given) => given?.without ?? []);
@@ -196,16 +207,18 @@ function copyRoutes(app: PortApp, run: RunTask): void {
     tags: ['node'],
     summary: 'Take a snapshot of the state of this node',
     ...needs(['membership']),
-    responses: { 200: response('The position and size of the snapshot', { 'application/json': SNAPSHOT }) },
+    responses: {
+      200: response('The log position and size of the snapshot', { 'application/json': SNAPSHOT }),
+    },
   });
   addRoute(app, snapshot, async (c) => respond(c, await run({ type: 'snapshot' })));
   const shrink = createRoute({
     ...snapshot,
     path: '/shrink',
     operationId: 'shrink',
-    summary: 'Rewrite the files of this node, to give their free pages back to the disk',
+    summary: 'Rewrite the database files of this node to return unused space to the file system',
     responses: {
-      200: response('The size of the state and the log, before and after', {
+      200: response('The total size of the state database and the Raft log, before and after the rewrite', {
         'application/json': z.object({ Ok: FILE_SIZES }),
       }),
     },
@@ -217,7 +230,7 @@ function copyRoutes(app: PortApp, run: RunTask): void {
     operationId: 'getBackup',
     tags: ['node'],
     summary:
-      'Download a backup. With consistency=local, the state of this node as it is, which needs no quorum',
+      'Download a backup. With consistency=local, no quorum is needed, but the backup may be missing recent writes',
     ...needs(['backup']),
     request: { query: queryOf(z.object({ consistency: CONSISTENCY.default('linearizable') })) },
     responses: {
@@ -253,7 +266,7 @@ function compareRoute(app: PortApp, run: RunTask): void {
     .strictObject(
       {
         trust: NODE_ID.optional().describe(
-          'The rows of this voter count as right, and every node that differs replaces its own',
+          'The voter whose data is declared correct. Every node with different data replaces its own copy',
         ),
       } satisfies ShapeOf<Pick<NonNullable<ClientArguments<'compare'>[0]>, 'trust'>>,
       'expected {} or {"trust": ID}',
@@ -264,14 +277,18 @@ function compareRoute(app: PortApp, run: RunTask): void {
     path: '/compare',
     operationId: 'compareRows',
     tags: ['members'],
-    summary: 'Let all nodes compare their rows. It makes no version, and needs feature level 6',
+    summary:
+      'Check that all nodes have the same data. Does not create a data version. Requires feature level 6',
     ...needs(['membership']),
     request: { body: jsonBody(body, { required: false }) },
     'x-max-body-values': FEW_VALUES,
     responses: {
-      200: response('The result. A voter sees all members, a learner only the voters', {
-        'application/json': z.object({ Ok: COMPARISON }),
-      }),
+      200: response(
+        'The result of the consistency check. A voter reports on all members, and a learner only on the voters',
+        {
+          'application/json': z.object({ Ok: COMPARISON }),
+        },
+      ),
     },
   });
   addRoute(app, route, async (c) =>
@@ -286,7 +303,8 @@ export function statusRoute(app: PortApp, path: string, run: RunTask): void {
     path,
     operationId: 'getStatus',
     tags: ['node'],
-    summary: 'Show the status of this node and its view of the cluster, in the form of openraft',
+    summary:
+      'Show the status of this node and its view of the cluster, in the JSON format of the openraft library',
     ...needs(['metrics']),
     responses: {
       200: response('Metrics', { 'application/json': STATUS_ANSWER }),

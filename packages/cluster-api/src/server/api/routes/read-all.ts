@@ -2,7 +2,7 @@ import type { StateCursor, StateDatabase, Version } from '@metad/kv-store';
 
 /** Maximum number of rows to read at once. This blocks the consensus thread for some hundred microseconds. */
 const MAX_PAGE_ROWS = 128;
-/** Pages have fewer rows when values are large, to get about this length. */
+/** The target length of a page. Pages have fewer rows when values are large. */
 const PAGE_CHARACTERS = 128 * 1024;
 const FIRST_PAGE_ROWS = 4;
 /** Maximum time of a stream. SQLite's write-ahead log can't be reset while a read transaction is open. */

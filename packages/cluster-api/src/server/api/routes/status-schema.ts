@@ -29,17 +29,21 @@ function byId<Value extends z.ZodType>(value: Value): z.ZodRecord<z.ZodString, V
 
 export const LOG_ID = z.object({ leader_id: z.object({ term: COUNT, node_id: COUNT }), index: COUNT });
 export const MEMBERSHIP = z.object({
-  configs: z.array(z.array(COUNT)).describe('The voters. There are two lists while they change'),
+  configs: z
+    .array(z.array(COUNT))
+    .describe('The ids of the voters. There are two lists during a membership change (joint consensus)'),
   nodes: byId(z.object({ addr: z.string() })),
 });
 const MEMBERSHIP_CONFIG = z.object({ log_id: LOG_ID.nullable(), membership: MEMBERSHIP });
 
 /** An invited learner: an untrusted read replica that joined by an invitation. */
 const INVITED = z.object({
-  invitation: z.string().describe('The id of its invitation'),
-  admits: z.boolean().describe('Whether that invitation would admit a new learner now'),
-  absent_ms: COUNT.nullable().describe('How long this node has had no link with it'),
-  remove_after_ms: COUNT.nullable().describe('The leader removes it after such an absence. Null: never'),
+  invitation: z.string().describe('The id of the invitation with which the learner joined'),
+  admits: z.boolean().describe("Whether new learners can still join with this learner's invitation"),
+  absent_ms: COUNT.nullable().describe('How long the learner has been disconnected from this node'),
+  remove_after_ms: COUNT.nullable().describe(
+    'How long the learner may be disconnected before the leader removes it. Null: it is never removed',
+  ),
 } satisfies ShapeOf<InvitedLearner>);
 
 const REFUSED = z.object({
@@ -51,34 +55,34 @@ const REFUSED = z.object({
 export const EXPIRY = z.object({
   kind: z.enum(['certificate', 'authority', 'invitation', 'credential']),
   name: z.string(),
-  left_ms: z.number().describe('Negative: it has expired'),
+  left_ms: z.number().describe('The time until expiry. Negative if the item has already expired'),
 } satisfies ShapeOf<Expiry>);
 
 export const BACKUP_RECORD = z.object({
-  cluster: z.string().max(100).describe('The id of the cluster that it is from'),
+  cluster: z.string().max(100).describe('The id of the cluster from which the backup was taken'),
   location: z.string().min(1).max(4096).describe('The path of the file, or s3://BUCKET/KEY'),
   version: COUNT,
   checksum: z
     .string()
     .regex(/^[\da-f]{64}$/, 'expected 64 hex digits')
     .describe('The checksum that metadctl verify prints'),
-  bytes: COUNT.describe('The size as stored'),
+  bytes: COUNT.describe('The size of the stored backup file'),
   encrypted: z.boolean(),
   every_seconds: z
     .int()
     .min(1)
     .max(366 * 86_400)
-    .describe('How often a backup is planned'),
+    .describe('The expected interval between backups'),
 } satisfies ShapeOf<BackupRecord>);
 
 const LAST_BACKUP = z.object({
   ...BACKUP_RECORD.shape,
-  time: z.iso.datetime().describe("When it was recorded, by the cluster's time"),
+  time: z.iso.datetime().describe("When the backup was recorded, by the cluster's clock"),
   age_ms: COUNT,
   overdue: z
     .boolean()
     .describe(
-      'Whether it is older than twice every_seconds, or of the cluster from which this one was restored',
+      'Whether the backup is older than twice every_seconds, or was taken before this cluster was restored',
     ),
 } satisfies ShapeOf<LastBackup>);
 
@@ -86,15 +90,23 @@ export const PLACE_NAME = z
   .string()
   .refine(
     isPlaceName,
-    `expected 1 to ${MAX_PLACE_NAME_LENGTH} printable characters, with no blank at either end`,
+    `expected 1 to ${MAX_PLACE_NAME_LENGTH} printable characters, without leading or trailing spaces`,
   )
-  .describe('The name of a place: a folder, or a prefix in a bucket');
+  .describe('The name of a backup place: a folder, or a prefix in a bucket');
 
 export const BACKUP_PLACE = z.object({
   name: z.string(),
   ...LAST_BACKUP.shape,
-  checked: z.boolean().describe('Whether the sender has found the backup in a listing of the place'),
-  watched: z.boolean().describe('Whether more backups are expected here. Only then can it be overdue'),
+  checked: z
+    .boolean()
+    .describe(
+      'Whether the client that stored the backup confirmed that it exists by listing the folder or bucket prefix',
+    ),
+  watched: z
+    .boolean()
+    .describe(
+      'Whether regular backups are expected in this place. If not, the place is never reported as overdue',
+    ),
 } satisfies ShapeOf<BackupPlace>);
 
 /** Why a member gave no status. */
@@ -110,8 +122,14 @@ const SILENCE = z.object({
     'noTls',
     'noLink',
   ]),
-  detail: z.string().describe('The error, or the id of the other node').optional(),
-  damage: z.enum(['repairing', 'quarantined']).describe('The member has said that it is damaged').optional(),
+  detail: z
+    .string()
+    .describe("The error message, or the id of the unexpected node that responded at the member's address")
+    .optional(),
+  damage: z
+    .enum(['repairing', 'quarantined'])
+    .describe('Present if the member reported that its data is damaged')
+    .optional(),
 } satisfies ShapeOf<Silence>);
 
 /** The fields that the typed client knows. */
@@ -127,78 +145,113 @@ const TYPED = {
   membership_config: MEMBERSHIP_CONFIG,
   heartbeat: byId(NANOS)
     .nullable()
-    .describe('When each member last answered, in nanoseconds since 1970. Only the leader knows'),
+    .describe(
+      'When each member last responded, in nanoseconds since 1970. Only the leader reports this field',
+    ),
   replication: byId(LOG_ID.nullable())
     .nullable()
-    .describe('The last log entry on each member. Only the leader knows'),
+    .describe('The last log entry replicated to each member. Only the leader reports this field'),
   cluster: z.string().nullable().describe('The id of the cluster. Null: the node has none yet'),
   waits_for: z.string().nullable().describe('Why the node has no cluster yet'),
   removed: z.boolean().describe('Whether the node was removed from the cluster'),
-  left_behind: z.boolean().describe('Whether most of its voters belong to another cluster now'),
+  left_behind: z
+    .boolean()
+    .describe(
+      "Whether most of the voters in this node's membership now belong to another cluster, for example after a restore",
+    ),
   links: byId(z.boolean()).describe('Whether the node is connected to each other member'),
-  fault_tolerance: COUNT.describe('How many more voters may fail'),
+  fault_tolerance: COUNT.describe('How many more voters can fail without a loss of quorum'),
   release: z.string().describe('The version of the program'),
   feature_level: COUNT.describe('The feature level of the cluster'),
   max_feature_level: COUNT.describe('The highest feature level that the node allows'),
   version: COUNT.describe("The version of the node's data"),
-  erased_version: COUNT.describe("The version of the last erase in the node's state"),
-  cleared_version: COUNT.describe("The version of the last erase that has left the node's files"),
-  rewrite: z.string().nullable().describe('What a rewrite of its files is doing, or why the last one failed'),
+  erased_version: COUNT.describe('The data version of the last permanent erase that the node has applied'),
+  cleared_version: COUNT.describe(
+    "The data version of the last permanent erase whose data has also been purged from the node's files",
+  ),
+  rewrite: z
+    .string()
+    .nullable()
+    .describe(
+      "The progress of the current rewrite of the node's database files, or why the last rewrite failed",
+    ),
   disk_free_bytes: z.number(),
-  disk_short: z.boolean().describe('Whether the disk has no room for more writes'),
+  disk_short: z.boolean().describe('Whether the disk has too little free space for more writes'),
   writable_bytes: byId(z.number()).describe("How many bytes of writes fit on each member's disk"),
-  state_bytes: COUNT.describe('The size of the state'),
-  max_state_bytes: COUNT.describe('The limit of the state while this node leads (0 = no limit)'),
-  stale: z.boolean().describe('Whether the node lacks a recent proof that it has all committed writes'),
-  sync_fault: z.string().nullable().describe("Why the node can't sync its log"),
+  state_bytes: COUNT.describe('The size of the replicated state'),
+  max_state_bytes: COUNT.describe(
+    'The size limit of the replicated state that applies while this node is the leader (0 = no limit)',
+  ),
+  stale: z
+    .boolean()
+    .describe(
+      'Whether the node may be out of date, because it has not recently confirmed that it has all committed writes',
+    ),
+  sync_fault: z.string().nullable().describe("Why the node can't sync its Raft log to disk"),
   delays_ms: z
     .object({ disk: COUNT, network: COUNT, process: COUNT })
     .describe("The node's recent fsync time, its round trip to a quorum, and the pauses of its process"),
   slow: z
     .object({ cause: z.enum(['disk', 'network', 'process']), delay_ms: COUNT, fastest_ms: COUNT })
     .nullable()
-    .describe('If the node is slow: its main delay, and the same delay on the fastest other voter'),
+    .describe(
+      'If the node is slow: the main cause, the delay that it adds, and the same measurement on the fastest other voter',
+    ),
   round_trips_ms: byId(COUNT.nullable()).describe("The node's round trip to each other voter that responds"),
   timeouts_ms: z
     .object({ election_timeout: COUNT, propose_timeout: COUNT })
-    .describe('The settings that must allow for the round trips'),
+    .describe("The node's timeout settings, which must be long enough for the round trips between voters"),
   snapshots_to: z.array(COUNT).describe('On the leader: the members that are waiting for a snapshot'),
   leader_priority: COUNT.describe('The preference for this node as the leader'),
   clock_skew_ms: z.number().nullable().describe("How far the node's clock is ahead of the cluster's time"),
   stuck_threads: z.array(z.string()).describe("Threads of the node that don't respond"),
   dropped_log_lines: COUNT.describe('Log lines that the node has dropped since its start'),
-  config_invalid: z.boolean().describe("Whether metad --check would refuse the node's files as they are now"),
+  config_invalid: z
+    .boolean()
+    .describe("Whether metad --check would reject the node's current configuration files"),
   exposures: z
     .array(z.object({ fault: z.string(), remedy: z.string() }))
     .describe('Ports that can be used without a token or without TLS'),
   console_url: z.string().nullable().describe('Where this node serves the web console, if it does'),
   strays: z
     .array(z.object({ id: COUNT, host: z.string() }))
-    .describe('Nodes of other clusters that have taken this node for a member in the last seconds'),
+    .describe(
+      'Nodes of other clusters that tried to connect in the last few seconds because they list this node as a member',
+    ),
   invited: byId(INVITED).describe('The members that joined by an invitation'),
-  refused_learners: z.array(REFUSED).describe('Invited learners that were refused in the last seconds'),
-  expiries: z.array(EXPIRY).describe('The things that expire soon or have expired, up to 20 of each kind'),
+  refused_learners: z.array(REFUSED).describe('Invited learners that were refused in the last few seconds'),
+  expiries: z
+    .array(EXPIRY)
+    .describe(
+      'The certificates, CAs, invitations and credentials that expire soon or have expired, up to 20 of each kind',
+    ),
   last_backup: LAST_BACKUP.nullable().describe(
     'The last backup in a folder or a bucket. Null: none is recorded',
   ),
   backup_places: z
     .array(BACKUP_PLACE)
     .nullable()
-    .describe('The last backup in each place, by name. Null: the feature level is below 6'),
+    .describe(
+      'The last backup in each place (folder or bucket prefix), by name. Null: the feature level is below 6',
+    ),
   comparison: COMPARISON.nullable().describe(
-    "The last comparison of the nodes' rows since this node's start",
+    "The last consistency check of the nodes' data since this node started",
   ),
   comparison_overdue: z
     .boolean()
-    .describe("Whether no comparison has confirmed this node's rows in the planned time"),
+    .describe(
+      "Whether this node's data has not been verified by a consistency check within the expected interval",
+    ),
   damage: z
     .string()
     .nullable()
-    .describe('Why the node serves nothing until it is repaired, and what the repair waits for'),
-  repairing: z.array(COUNT).describe('The other members that ask for a repair'),
-  last_repair: LAST_REPAIR.nullable().describe('When and why the node last replaced its state'),
+    .describe('The damage that keeps the node from serving requests, and what its repair is waiting for'),
+  repairing: z.array(COUNT).describe('The other members that have requested a repair of their damaged data'),
+  last_repair: LAST_REPAIR.nullable().describe(
+    'When and why the node last repaired itself by replacing its state database',
+  ),
   unconfirmed_copy_of: COUNT.nullable().describe(
-    'The node whose snapshot it has installed, until a comparison confirms those rows',
+    'The sender of the snapshot that this node installed. Null once a consistency check has verified the data',
   ),
 } satisfies ShapeOf<Omit<ClusterStatus, 'silent'>>;
 
@@ -211,17 +264,21 @@ export const NODE_STATUS = z
       leader_id: z.object({ term: COUNT, node_id: COUNT.nullable() }),
       committed: z.boolean(),
     }),
-    snapshot: LOG_ID.nullable().describe('The last entry of the newest snapshot taken here'),
+    snapshot: LOG_ID.nullable().describe('The last entry of the newest snapshot that this node has taken'),
     purged: LOG_ID.nullable().describe('The last entry that was removed from the log'),
     millis_since_quorum_ack: z.int().nullable(),
-    last_quorum_acked: NANOS.describe('In nanoseconds since 1970. Only the leader knows'),
+    last_quorum_acked: NANOS.describe(
+      'When a quorum last acknowledged the leader, in nanoseconds since 1970. Only the leader reports this field',
+    ),
     instance: z.string().describe("The id of the node's data directory"),
-    instances: byId(z.string().nullable()).describe('The same for each member, as the membership records it'),
+    instances: byId(z.string().nullable()).describe(
+      "The id of each member's data directory, as recorded in the membership",
+    ),
   })
   .meta({ id: 'NodeStatus' });
 export type NodeStatus = z.input<typeof NODE_STATUS>;
 
-/** The form of openraft, which has two of the fields at the top as well. */
+/** The response in openraft's format, which repeats two of the fields at the top level. */
 export const STATUS_ANSWER = z.object({
   Ok: NODE_STATUS satisfies SchemaOf<ClientResult<'status'>>,
   heartbeat: TYPED.heartbeat,
@@ -256,10 +313,14 @@ export const MEMBER_STATUS = z
     disk_free_bytes: TYPED.disk_free_bytes.nullable(),
     inferred: z
       .literal(true)
-      .describe("It runs release 0.1.0 and can't be asked safely. The node that answers has made this status")
+      .describe(
+        'Present if the responding node inferred this status, because the member runs release 0.1.0 and cannot be queried securely',
+      )
       .optional(),
     silent: byId(SILENCE)
-      .describe('The members that gave no status. Only the first status has it')
+      .describe(
+        'The members that did not return a status, each with the cause. Only the first status in the list has this field',
+      )
       .optional(),
   })
   .meta({ id: 'MemberStatus' }) satisfies SchemaOf<ClusterStatus>;

@@ -23,7 +23,7 @@ export class AppliedVersion {
     Atomics.store(this.#cell, 0, BigInt(applied));
   }
 
-  /** How often a snapshot or a rewrite has replaced the file of the state. */
+  /** How many times a snapshot or a rewrite has replaced the file of the state. */
   get replacements(): bigint {
     return Atomics.load(this.#cell, 1);
   }
@@ -33,7 +33,7 @@ export class AppliedVersion {
     Atomics.add(this.#cell, 1, 1n);
   }
 
-  /** Whether the HTTP thread needs each batch at once. See `ChangeDemand`. */
+  /** Whether the HTTP thread needs each batch immediately. See `ChangeDemand`. */
   get isWatched(): boolean {
     return Atomics.load(this.#cell, 2) === 1n;
   }

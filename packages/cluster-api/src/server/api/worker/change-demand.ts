@@ -10,9 +10,9 @@ export interface ChangeDemandOptions {
 }
 
 /**
- * Decides whether the HTTP thread needs each change at once. It does from the first request until there was no request
- * and no waiting client for a while. Otherwise `Outbox` in the consensus thread holds changes back, so that writes
- * don't wake an idle thread.
+ * Decides whether the HTTP thread needs each change immediately. That is the case from the first request until
+ * `QUIET_MS` passes without a request or a waiting client. Otherwise `Outbox` in the consensus thread holds changes
+ * back, so that writes don't wake an idle thread.
  */
 export class ChangeDemand {
   readonly #options: ChangeDemandOptions;

@@ -37,16 +37,16 @@ import { PeerQueryChannel } from './peer-query-channel.ts';
 
 /**
  * The `Replica` on which metad-api's apps run in the HTTP thread. It reads the state through its own database
- * connection, and sends everything else over the channel to the consensus thread, where `HttpThread` answers.
+ * connection, and sends everything else over the channel to the consensus thread, where `HttpThread` handles it.
  */
 export class ChannelReplica implements Replica {
   readonly state: StateSource = {
     read: (reader) => this.#read(reader),
     openCursor: () => this.#openCursor(),
   };
-  /** Takes the request of another node for an identity token. */
+  /** Handles another node's request to sign an identity token. */
   onSigningRequest = (_request: SigningRequest, answer: (outcome: TokenOutcome) => void): void =>
-    answer(signingUnavailable('this node signs no tokens'));
+    answer(signingUnavailable('this node does not sign identity tokens'));
   readonly peerQueries = new PeerQueryChannel((message) => this.#post(message));
   readonly #database: StateDatabase;
   readonly #channel: MessagePort;
@@ -73,11 +73,11 @@ export class ChannelReplica implements Replica {
   #status: ReplicaStatus;
   #isStopping = false;
   #lastId = 0;
-  /** How far the cluster's time is ahead of `sharedMonotonicMs`. Null before the first read barrier brings it. */
+  /** How far the cluster's time is ahead of `sharedMonotonicMs`. Null until the first read barrier reports it. */
   #clockOffsetMs: number | null = null;
   /** The version of the last batch that the subscribers got. The state may be ahead of it. */
   #batchVersion: Version;
-  /** How often this thread has opened a replaced file. */
+  /** How many times this thread has opened a replaced file. */
   #replacements = 0n;
   #isTakingReplacement = false;
 
@@ -108,8 +108,8 @@ export class ChannelReplica implements Replica {
 
   /** Handles a message of the consensus thread. */
   receive(message: ToHttp): void {
-    // Reads share one transaction while the version stays the same. But the message may report a write that has made no
-    // new version, so the next read must begin a new transaction.
+    // Reads share one transaction while the version stays the same. But the message may report a write that did not
+    // create a new version, so the next read must begin a new transaction.
     this.#database.renewTurn();
     switch (message.type) {
       case 'ping':
@@ -229,14 +229,14 @@ export class ChannelReplica implements Replica {
 
   /**
    * The cluster's time (the median of the voters' clocks), by which tokens, signing keys and credentials expire. Each
-   * read barrier brings it as an offset from the monotonic clock, so setting this machine's clock changes nothing.
+   * read barrier reports it as an offset from the monotonic clock, so setting this machine's clock changes nothing.
    * Before the first barrier, it is this machine's time.
    */
   clusterTime(): number {
     return this.#clockOffsetMs === null ? Date.now() : sharedMonotonicMs() + this.#clockOffsetMs;
   }
 
-  /** Lets another node sign an identity token. */
+  /** Forwards an identity token to another node for signing. */
   forwardToken(to: number, request: SigningRequest): Promise<TokenOutcome> {
     return this.#ask(this.#tokens, (id) => ({ type: 'forwardToken', id, to, request }));
   }
@@ -251,7 +251,7 @@ export class ChannelReplica implements Replica {
     return this.#ask(this.#metrics, (id) => ({ type: 'metrics', id }));
   }
 
-  /** Lets the consensus thread carry out a task. Rejects when it fails because of a bug or a fault. */
+  /** Runs a task in the consensus thread. Rejects when it fails because of a bug or a fault. */
   async runTask(task: NodeTask | InvitationTask | DebugTask, signal?: AbortSignal): Promise<Result> {
     const result = await this.#ask(this.#tasks, (id) => {
       signal?.addEventListener('abort', () => this.#post({ type: 'abortTask', id }));
@@ -270,7 +270,7 @@ export class ChannelReplica implements Replica {
     return this.#watch.isStuck ? { ...this.#status, isStuck: true } : this.#status;
   }
 
-  /** Tells the consensus thread whether this thread needs each change at once. */
+  /** Tells the consensus thread whether this thread needs each change immediately. */
   setWatched(isWatched: boolean): void {
     this.#appliedVersion.setWatched(isWatched);
     if (isWatched) this.#post({ type: 'watching' });
@@ -315,7 +315,8 @@ export class ChannelReplica implements Replica {
     const batch = unpackBatch(packed);
     this.#batchVersion = batch.version;
     for (const listener of this.#listeners) {
-      // A damaged row can make a listener throw. The others, and the writes in the same message, must not suffer.
+      // A damaged row can make a listener throw. That must not affect the other listeners, or the writes in the same
+      // message.
       try {
         listener(batch);
       } catch (error) {

@@ -31,7 +31,9 @@ const BACKUP_STATUS = z.object({
   now: z.iso.datetime().nullable().describe("The cluster's time. Null: this node does not know it yet"),
   disputed: z
     .literal(true)
-    .describe('Set while members have different data, and nobody has decided which are right')
+    .describe(
+      'Present while members have different data and neither a quorum nor an operator has determined which copy is correct',
+    )
     .optional(),
 } satisfies ShapeOf<ClientResult<'lastBackup'>>);
 
@@ -39,7 +41,9 @@ const PLACE = z.strictObject({
   name: PLACE_NAME,
   scheduled: z
     .boolean()
-    .describe('Whether more backups will follow. If not, the place is watched from its second backup on'),
+    .describe(
+      'Whether backups to this place are scheduled. If false, the place is monitored for overdue backups only after its second backup',
+    ),
   checked: BACKUP_PLACE.shape.checked,
 } satisfies ShapeOf<PlaceOfBackup>);
 
@@ -49,14 +53,16 @@ const MAX_PLACED_LOCATION_BYTES = 2048;
 const NEW_BACKUP = z
   .strictObject({
     ...BACKUP_RECORD.shape,
-    place: PLACE.optional().describe('Also sets the record of this place. Needs feature level 6'),
+    place: PLACE.optional().describe(
+      'Also records the backup as the latest in this place (folder or bucket prefix). Requires feature level 6',
+    ),
   } satisfies ShapeOf<ClientArguments<'recordBackup'>[0]>)
   .refine(
     ({ place, location }) =>
       !place || Buffer.byteLength(JSON.stringify(location)) <= MAX_PLACED_LOCATION_BYTES,
     {
       path: ['location'],
-      message: `with a place, expected at most ${MAX_PLACED_LOCATION_BYTES} bytes as JSON`,
+      message: `expected at most ${MAX_PLACED_LOCATION_BYTES} bytes as JSON when the "place" field is set`,
     },
   );
 
@@ -72,10 +78,10 @@ export function clusterRoutes(app: PortApp, run: RunTask): void {
     path: `${PREFIX}/members`,
     operationId: 'getMembers',
     tags: ['members'],
-    summary: 'Show the status of this node, then of each member that answers it',
+    summary: 'Show the status of this node, followed by the status of each reachable member',
     ...needs(['metrics']),
     responses: {
-      200: response('The status of each, as in /v1/cluster/status', {
+      200: response('The status of each member, in the format of /v1/cluster/status', {
         'application/json': z.object({ Ok: MEMBERS }),
       }),
     },
@@ -94,7 +100,7 @@ function lastBackupRoutes(app: PortApp, run: RunTask): void {
     summary: 'Show the id of the cluster, its time and its last recorded backups, as this node knows them',
     ...needs(['backup', 'metrics']),
     responses: {
-      200: response('Three fields of the status, and the time', {
+      200: response('The id of the cluster, its last recorded backups and its current time', {
         'application/json': z.object({ Ok: BACKUP_STATUS }),
       }),
     },
@@ -104,7 +110,8 @@ function lastBackupRoutes(app: PortApp, run: RunTask): void {
     ...common,
     method: 'post',
     operationId: 'recordBackup',
-    summary: 'Record that a backup is safely stored. It makes no version, and needs feature level 5',
+    summary:
+      'Record that a backup is safely stored. Does not create a data version. Requires feature level 5',
     ...needs(['backup']),
     request: { body: jsonBody(NEW_BACKUP) },
     'x-max-body-values': FEW_VALUES,
@@ -119,7 +126,8 @@ function lastBackupRoutes(app: PortApp, run: RunTask): void {
     method: 'delete',
     path: `${PREFIX}/backup-places`,
     operationId: 'retireBackupPlace',
-    summary: 'Stop expecting backups in a place. It makes no version, and needs feature level 6',
+    summary:
+      'Stop monitoring a place (folder or bucket prefix) for overdue backups. Does not create a data version. Requires feature level 6',
     // The scope `backup` is not enough, because retiring a place silences its alert.
     ...needs(['admin']),
     request: { query: queryOf(z.object({ name: PLACE_NAME })) },

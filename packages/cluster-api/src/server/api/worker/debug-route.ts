@@ -25,7 +25,9 @@ const THREAD = z.object({
 const DIAGNOSTICS = z.object({
   id: z.int(),
   process: DOCUMENT.describe('Versions, uptime, and the use of memory and CPU'),
-  settings: DOCUMENT.nullable().describe('Redacted. Null if the consensus thread did not respond'),
+  settings: DOCUMENT.nullable().describe(
+    'The redacted settings of the node. Null if the consensus thread did not respond',
+  ),
   consensus: THREAD.nullable().describe('Null if the consensus thread did not respond'),
   http: THREAD,
 } satisfies ShapeOf<NodeDiagnostics>);

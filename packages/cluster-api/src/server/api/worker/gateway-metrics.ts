@@ -6,12 +6,12 @@ import {
 } from '@metad/metad-api/client';
 import { MetricRegistry, metricsText } from '../../node/metrics/metric-registry.ts';
 
-/** How often a node asks the members which gateways they hear. */
+/** How often a node queries the members for the gateways that they are in contact with. */
 export const GATEWAY_POLL_MS = 5000;
 
 /**
- * Returns the metrics of all gateways of the cluster. No label names a gateway, so the number of series is fixed.
- * `gateways` is null while the node does not serve.
+ * Returns the metrics of all gateways of the cluster. There is no label for individual gateways, so the number of
+ * series is fixed. `gateways` is null while the node does not serve.
  */
 export function gatewaysText(
   gateways: readonly GatewayStatus[] | null,
@@ -25,18 +25,19 @@ export function gatewaysText(
   );
   const problems = sample.gauge(
     'metad_gateway_problems',
-    'Gateways by problem: silent, unguarded, key, connection, clusters, duplicate, shared, warnings, restore, assignment or unserved. Absent while this node cannot tell.',
+    'Gateways by problem: silent, unguarded, key, connection, clusters, duplicate, shared, warnings, restore, assignment or unserved. Zero counts are omitted while the state of any gateway is unknown to this node.',
     ['problem'],
   );
   const enrolling = sample.gauge(
     'metad_enrollment_problems',
-    'Networks by problem: refused (a running VM cannot get a host), or limit (90% of the limit of enrolled hosts is used).',
+    'Networks by enrollment problem: refused (a running VM cannot be registered as a host), or limit (90% of the limit of enrolled hosts is used).',
     ['problem'],
   );
   if (gateways === null) return metricsText(sample);
   for (const state of GATEWAY_STATES)
     states.set({ state }, gateways.filter((one) => one.state === state).length);
-  // The alerts take the minimum of all nodes. A zero from a node that has just started, or is cut off, would end them.
+  // The alerts use the minimum across all nodes. A zero from a node that has just started or is partitioned would
+  // wrongly resolve them.
   const isSure = gateways.every(({ state }) => state !== 'unknown');
   const refusing = enrollment.filter(({ refused }) => refused > 0).length;
   if (isSure || refusing > 0) enrolling.set({ problem: 'refused' }, refusing);

@@ -2,13 +2,14 @@ import type { GuestCounts } from '@metad/metad-api/client';
 import { MetricRegistry, metricsText } from '../../node/metrics/metric-registry.ts';
 
 /**
- * Maximum number of networks with their own series. The rest share the label `OTHERS`, which is no valid network name.
+ * Maximum number of networks with their own series. The rest share the label `OTHERS`, which is not a valid network
+ * name.
  */
 const MAX_NETWORKS = 50;
 const OTHERS = '(others)';
 const STATES = ['served', 'refused', 'silent'] as const;
 
-/** After a count, the next count waits this many times as long as the last took, within these limits. */
+/** The pause between two counts is the duration of the last count times this factor, within the limits below. */
 const REST_FACTOR = 20;
 const MIN_REST_MS = 1000;
 const MAX_REST_MS = 30_000;
@@ -16,8 +17,8 @@ const MAX_REST_MS = 30_000;
 const MAX_AGE_MS = 5 * 60_000;
 
 /**
- * The metrics of the guests (the VMs that read metadata) in the whole cluster, by state. A count asks every member
- * about its request log. A scrape must not wait for the members, so it shows the last count and begins the next.
+ * The metrics of the guests (the VMs that read metadata) in the whole cluster, by state. Counting them queries the
+ * request log of every member. A scrape must not wait for the members, so it shows the last count and begins the next.
  */
 export class GuestMetrics {
   readonly #count: () => Promise<GuestCounts>;
@@ -50,12 +51,12 @@ export function guestsText(networks: GuestCounts['networks']): Promise<string> {
   const sample = new MetricRegistry();
   const served = sample.gauge(
     'metad_guests_served',
-    'Served guests by network: hosts, and addresses without a host.',
+    'Guests whose metadata requests are served, by network. Counts both registered hosts and unregistered addresses.',
     ['network'],
   );
   const refused = sample.gauge(
     'metad_guests_refused',
-    'Refused guests by network and cause: hosts, and addresses without a host.',
+    'Guests whose metadata requests are refused, by network and cause. Counts both registered hosts and unregistered addresses.',
     ['network', 'cause'],
   );
   const lockedOut = sample.gauge(
@@ -65,12 +66,12 @@ export function guestsText(networks: GuestCounts['networks']): Promise<string> {
   );
   const byState = sample.gauge(
     'metad_guests',
-    'Guests by network, state (served, refused or silent) and unit: hosts, or addresses without a host.',
+    'Guests by network, state (served, refused or silent) and unit (registered hosts, or unregistered addresses).',
     ['network', 'unit', 'state'],
   );
   const failed = sample.gauge(
     'metad_guests_failed',
-    'Guests that could not apply a change, by network and unit: hosts, or addresses without a host.',
+    'Guests that could not apply a change, by network and unit (registered hosts, or unregistered addresses).',
     ['network', 'unit'],
   );
   const lockedNetworks = new Set<string>();

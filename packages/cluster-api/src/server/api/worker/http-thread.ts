@@ -41,7 +41,7 @@ const TOKEN_TIMEOUT_MS = 2500;
 
 export interface HttpThreadOptions {
   readonly config: NodeConfig;
-  /** The thread has ended, or reports a fault. The process must end with this reason. */
+  /** The thread has ended, or reports a fault. The process must exit with this reason. */
   readonly onFault: (error: unknown) => void;
 }
 
@@ -61,7 +61,7 @@ export interface ServedNode {
   readonly metrics: () => Promise<string>;
   readonly clusterApi: Pick<ClusterApi, 'runTask'>;
   readonly trace: Pick<WriteTrace, 'begin' | 'answered'>;
-  /** Takes an error that damage in this state file may have caused. Returns false if the process must end. */
+  /** Reports an error that damage in this state file may have caused. Returns false if the process must exit. */
   readonly survives: (error: unknown, file?: string) => boolean;
   readonly onFailedRequest: () => void;
   /** A snapshot or a rewrite has replaced the state file, but the HTTP thread still reads the old one. */
@@ -90,7 +90,7 @@ export class HttpThread {
   #watch: ThreadWatch | null = null;
   /** Settles the promise of `listening`. Null once the ports are open. */
   #pendingListen: { done: (ports: HttpPorts) => void; failed: (error: Error) => void } | null = null;
-  /** Settles the promise of `serve`. Null once the ports answer requests. */
+  /** Settles the promise of `serve`. Null once the ports serve requests. */
   #pendingServe: { done: () => void; failed: (error: Error) => void } | null = null;
   #stopping = false;
   readonly #exited: Promise<void>;
@@ -116,7 +116,7 @@ export class HttpThread {
         this.#watch?.stop();
         this.#tokenCalls.abandon('this node is stopping');
         this.#peerQueries.stop();
-        if (!this.#stopping) this.#fail(new Error(`the HTTP thread ended with code ${code}`));
+        if (!this.#stopping) this.#fail(new Error(`the HTTP thread exited unexpectedly with code ${code}`));
         resolve();
       });
     });
@@ -129,7 +129,7 @@ export class HttpThread {
     });
   }
 
-  /** Starts to serve this node on both ports. Resolves when they answer requests. Rejects if the state is unusable. */
+  /** Starts to serve this node on both ports. Resolves when they handle requests. Rejects if the state is unusable. */
   serve(served: ServedNode): Promise<void> {
     const { node, stateFile } = served;
     this.#served = served;
@@ -161,7 +161,7 @@ export class HttpThread {
     });
   }
 
-  /** Lets the thread sign an identity token for another node. */
+  /** Has the HTTP thread sign an identity token for another node. */
   signToken(request: SigningRequest): Promise<TokenOutcome> {
     if (this.#served === null || this.#stopping)
       return Promise.resolve(signingUnavailable('this node is not serving'));
@@ -170,13 +170,13 @@ export class HttpThread {
     return outcome;
   }
 
-  /** Lets the thread answer another member's peer query; see `PeerQueryChannel`. */
+  /** Passes another member's peer query to the HTTP thread; see `PeerQueryChannel`. */
   answerPeerQuery(question: string): Promise<PeerQueryOutcome> {
     if (this.#served === null || this.#stopping) return Promise.resolve(unresponsive('it is not serving'));
     return this.#peerQueries.ask(this.#served.node.id, question);
   }
 
-  /** Goes on serving, but closes each connection after its next answer. */
+  /** Keeps serving, but closes each connection after its next response. */
   drain(): void {
     this.#outbox.post({ type: 'drain' });
   }
@@ -185,7 +185,7 @@ export class HttpThread {
     this.#outbox.post({ type: 'reload', logLevel, manageTokens, neutronSecrets, tls });
   }
 
-  /** Answers all open requests, long polls included, and closes the ports. Resolves when the thread has ended. */
+  /** Completes all open requests, long polls included, and closes the ports. Resolves when the thread has ended. */
   async stop(): Promise<void> {
     this.#stopping = true;
     // A thread that has failed to serve has no open request, but may have left timers that keep it alive.
@@ -196,7 +196,7 @@ export class HttpThread {
   }
 
   get #service(): ServedNode {
-    assert(this.#served !== null, 'the HTTP thread sends no requests before it serves a node');
+    assert(this.#served !== null, 'the HTTP thread must not send requests before it serves a node');
     return this.#served;
   }
 
@@ -328,7 +328,7 @@ export class HttpThread {
     });
   }
 
-  /** A port can't be opened, either at the start or after it refused clients for a while. */
+  /** Handles a port that cannot be opened, either at startup or when it is reopened after refusing clients. */
   #refuseToListen(error: ListenError): void {
     if (this.#pendingListen === null) {
       this.#fail(error);
@@ -373,8 +373,8 @@ function replicaStatus(served: ServedNode): ReplicaStatus {
 
 /**
  * Returns the members that gateways may use, with the log index of their membership. Gateways tell the newer of two
- * lists by that index. So this takes the committed membership: an uncommitted one could be replaced by one with a lower
- * index.
+ * lists by that index. This function therefore uses the committed membership: an uncommitted one could be replaced by
+ * one with a lower index.
  */
 function trustedMembers({ node, ...served }: ServedNode): Pick<ReplicaStatus, 'trusted'> {
   const cluster = served.cluster();

@@ -49,7 +49,7 @@ import { logStaleness, stalenessMetrics } from './staleness.ts';
  */
 const READ_TURN_MS = 5;
 
-/** How long open requests may take to end when the node stops. */
+/** How long open requests may take to finish when the node stops. */
 const STOP_GRACE_MS = 5_000;
 
 const CACHE_SWEEP_INTERVAL_MS = 1_000;
@@ -65,7 +65,7 @@ interface Ports {
   readonly connections: Readonly<Record<'metadata' | 'manage', Connections>>;
 }
 
-/** Serves the node on both ports. Exists from the message `serve` on. */
+/** Serves the node on both ports. It is created when the `serve` message arrives. */
 interface Service {
   readonly metadata: RequestListener;
   /** The metadata API for each network that has a listener. */
@@ -105,7 +105,8 @@ async function run(data: WorkerData): Promise<void> {
       post(faultOf(error, message.stateFile));
     }
   };
-  // An exception in the code of a request fails only this request. The consensus thread decides about any other.
+  // An exception in the code of a request fails only this request. The consensus thread decides how to handle all other
+  // exceptions.
   const handleException = (error: unknown): void => {
     if (failRequest(error)) logger.error({ err: error }, 'a request failed');
     else if (service !== null) service.report(error);
@@ -181,14 +182,15 @@ async function openAll(config: NodeConfig, ports: Ports, service: () => Service 
     }),
     handler: (request, response) => (service()?.manage ?? answerStarting)(request, response),
   });
-  // Now it is certain that the addresses are free. The ports refuse clients until this node can answer them.
+  // Binding has confirmed that the addresses are free. The metadata ports now refuse connections until the node is
+  // ready.
   for (const port of ports.open.metadata) await port.accept(false);
   return { metadata: metadata.number, manage: manage.number };
 }
 
 /**
- * Returns the TLS settings of a port. Clients of the manage port may show a certificate; clients of the metadata port
- * have none.
+ * Returns the TLS settings of a port. Clients of the manage port may present a certificate; clients of the metadata
+ * port have none.
  */
 function serverTls({ ports, ca }: TlsConfig, port: 'metadata' | 'manage'): ServerTls {
   return { ...ports[port], ca: port === 'manage' ? ca : null, sharedKeys: [] };
@@ -259,7 +261,10 @@ function serveNode(
     waiting: () => apps.waiters(),
     onChange: (isWatched) => replica.setWatched(isWatched),
   });
-  /** Clients may take any answer of the metadata port for data. So it refuses connections while the node can't serve. */
+  /**
+   * Clients may treat any response of the metadata port as data, so the port refuses connections while the node cannot
+   * serve.
+   */
   const followStatus = (): void => {
     apps.observations.followStatus();
     directory.followStatus();
@@ -268,10 +273,10 @@ function serveNode(
       port
         .accept(isServing)
         .catch((error: unknown) => post({ type: 'notListening', message: reasonOf(error) }));
-    // A quarantined node gets no more changes. So end all long polls: their clients must ask another node.
+    // A quarantined node receives no more changes. Close all long polls, so that their clients move to another node.
     if (replica.status().quarantine) apps.stop();
   };
-  /** Publishes pending changes before a read. Cached answers are used only while no change is pending. */
+  /** Publishes pending changes before a read. Cached responses are used only while no change is pending. */
   const takeChanges = (): void => {
     try {
       replica.takeChanges();
@@ -334,7 +339,7 @@ function startSigner(
   replica.onSigningRequest = (request, answer) => {
     signer.signForPeer(request).then(answer, (error: unknown) => {
       onError(error);
-      answer(signingUnavailable('this node has failed to sign'));
+      answer(signingUnavailable('this node failed to sign the identity token; see its log'));
     });
   };
   signer.start();
@@ -367,7 +372,8 @@ function createApps(
   const onCountError = (error: unknown): void => {
     if (!replica.status().isStopping) onError(error);
   };
-  // An invited learner (an untrusted read replica) serves its metrics without a token, so they must name no network.
+  // An invited learner (an untrusted read replica) serves its metrics without a token, so they must not reveal network
+  // names.
   const guests =
     config.start.type === 'invited'
       ? null
@@ -377,7 +383,7 @@ function createApps(
     signer,
     settings: metadSettings(config),
     staleAfterMs: staleAfterMs(config),
-    // An invited learner can't ask the members, so it knows only its own gateways.
+    // An invited learner can't query the members, so it knows only its own gateways.
     gatewayPollMs: config.start.type === 'invited' ? undefined : GATEWAY_POLL_MS,
     describeNode: (gateways) => directory.describe(gateways),
     metrics: async () => {
@@ -424,7 +430,7 @@ function createApps(
   return apps;
 }
 
-/** Answers all open requests and closes the ports. Then nothing keeps the thread running. */
+/** Completes all open requests and closes the ports. Then nothing keeps the thread running. */
 async function closeAll({ open }: Ports, channel: MessagePort): Promise<void> {
   await Promise.all(
     Object.values(open)

@@ -45,12 +45,20 @@ const TERMS = z.strictObject({
   removeAfter: z
     .string(SPAN)
     .refine((text) => readDuration(text) > 0, { error: SPAN, abort: true })
-    .refine((text) => readDuration(text) % 1000 === 0, 'expected a time of whole seconds')
+    .refine((text) => readDuration(text) % 1000 === 0, 'expected a duration in whole seconds')
     .nullable()
     .default('1d')
-    .describe('How long a learner may be absent before it is removed'),
-  reports: z.boolean().default(false).describe("Whether its learners pass on guests' reports"),
-  tokens: z.boolean().default(false).describe('Whether its learners pass on requests for identity tokens'),
+    .describe('How long a learner may be disconnected before it is removed'),
+  reports: z
+    .boolean()
+    .default(false)
+    .describe(
+      'Whether learners that join with this invitation may forward the SSH host keys and passwords that guests report',
+    ),
+  tokens: z
+    .boolean()
+    .default(false)
+    .describe('Whether learners that join with this invitation may forward requests for identity tokens'),
 } satisfies ShapeOf<InvitationTerms>);
 
 const INVITATION = z
@@ -90,8 +98,8 @@ export function invitationRoutes(
   replica: Pick<Replica, 'readBarrier'> & { runTask(task: InvitationTask): Promise<Result> },
 ): void {
   /**
-   * Runs a task after a read barrier. An invitation outlasts the credential that made it, so this node must first learn
-   * whether that credential was revoked. `findWithdrawal` checks that.
+   * Runs a task after a read barrier. An invitation outlasts the credential that created it, so this node must first
+   * learn whether that credential was revoked. `findWithdrawal` checks that.
    */
   const run = async ({ findWithdrawal }: RequestVariables, task: InvitationTask): Promise<Result> => {
     const barrier = await replica.readBarrier();
@@ -104,14 +112,14 @@ export function invitationRoutes(
     method: 'get',
     operationId: 'listInvitations',
     summary: 'List the invitations for learners, without their secrets',
-    responses: okWith('The oldest first', z.array(INVITATION)),
+    responses: okWith('The invitations, oldest first', z.array(INVITATION)),
   });
   addRoute(app, list, async (c) => respond(c, await run(c.var, { type: 'invitations', action: 'list' })));
   const make = createRoute({
     ...common,
     method: 'post',
     operationId: 'createInvitation',
-    summary: 'Make an invitation, with which learners join by themselves',
+    summary: 'Create an invitation: a secret with which new nodes can join the cluster as learners',
     request: { headers: AUTHOR, body: jsonBody(TERMS) },
     'x-max-body-values': FEW_VALUES,
     responses: okWith('The invitation. Its secret is never shown again', NEW_INVITATION),
@@ -127,7 +135,7 @@ export function invitationRoutes(
     method: 'delete',
     path: `${PATH}/:id`,
     operationId: 'revokeInvitation',
-    summary: 'Revoke an invitation. Its learners stay members',
+    summary: 'Revoke an invitation. Learners that have already joined with it remain members',
     request: { headers: AUTHOR, params: ID },
     responses: okWith('The revoked invitation', INVITATION),
   });

@@ -3,10 +3,10 @@ import type { Replica, ReplicaStatus } from '@metad/metad-api';
 /** The peer query for a member's manage address. Release 0.6.0 answers it with an empty text. */
 export const ADDRESS_QUERY = '{"kind":"manageAddress"}';
 
-/** How long until a member is asked for its address again: `known` if it gave one, else `unknown`. */
+/** The delay before a member's address is queried again: `known` if it returned an address, otherwise `unknown`. */
 const ASK_AGAIN_MS = { known: 5000, unknown: 500 };
 
-/** Only this many members are asked for their address, because a gateway takes no more (its `maxNodes`). */
+/** Only this many members are asked for their address, because a gateway does not use more (its `maxNodes`). */
 const MAX_ADDRESSES = 64;
 
 interface DirectoryParts {
@@ -15,7 +15,7 @@ interface DirectoryParts {
   readonly isInvited: boolean;
 }
 
-/** A node's own part of its answer to a probe: see docs/gateway-protocol.md#probes. Empty before it has a cluster. */
+/** A node's own part of its response to a probe: see docs/gateway-protocol.md#probes. Empty before it has a cluster. */
 interface NodeDescription {
   readonly node?: {
     readonly cluster: string;
@@ -30,7 +30,7 @@ interface NodeDescription {
 }
 
 interface Entry {
-  /** Empty while the member does not answer, or has no address for gateways. */
+  /** Empty while the member does not respond, or has no address for gateways. */
   address: string;
   /** Infinity while a query is open. */
   dueAt: number;
@@ -38,8 +38,8 @@ interface Entry {
 
 /**
  * Tells gateways which node this is, and where the trusted members (all but invited learners) have their manage ports.
- * A gateway learns this from each node's heartbeats, or from the answers to its probes. The addresses
- * are not replicated: each member knows its own, and this node asks for them while gateways use it. The other side is
+ * A gateway learns this from each node's heartbeats, or from the responses to its probes. The addresses are not
+ * replicated: each member knows its own, and this node asks for them while gateways use it. The other side is
  * integrations/gateway/relay/members.go.
  */
 export class MemberDirectory {
@@ -54,15 +54,16 @@ export class MemberDirectory {
   }
 
   /**
-   * Call this when the node's status changes. If a gateway has ever probed, it asks a new member for its address at
-   * once. Gateways need that address soon, because the member that the new one replaces may be about to stop.
+   * Call this when the node's status changes. If a gateway has ever probed, this method immediately queries each new
+   * member for its address. Gateways need that address soon, because the member that the new one replaces may be about
+   * to stop.
    */
   followStatus(): void {
     if (this.#followed !== undefined) this.describe();
   }
 
   /**
-   * Returns the JSON fields for the answer to a probe, and starts the address queries that are due. `gateways` is the
+   * Returns the JSON fields for the response to a probe, and starts the address queries that are due. `gateways` is the
    * number of gateways that this node knows.
    */
   describe(gateways = 0): NodeDescription {

@@ -30,10 +30,10 @@ export interface ServeMessage {
 /** Each thread answers a `ping` of the other with a `pong`. See ThreadWatch. */
 type Liveness = { readonly type: 'ping' } | { readonly type: 'pong' };
 
-/** The answer to `forwardToken` and to `signToken`. */
+/** The response to `forwardToken` and to `signToken`. */
 type TokenDone = { readonly type: 'tokenDone'; readonly id: number; readonly outcome: TokenOutcome };
 
-/** HTTP thread → consensus thread. The answer to a request has the same `id`. */
+/** HTTP thread → consensus thread. The response to a request has the same `id`. */
 export type ToConsensus =
   | Liveness
   | PeerQueryMessage
@@ -55,7 +55,7 @@ export type ToConsensus =
   | { readonly type: 'metrics'; readonly id: number }
   /** A request of an operator that came through the manage port. */
   | { readonly type: 'task'; readonly id: number; readonly task: NodeTask | InvitationTask | DebugTask }
-  /** Lets another node sign an identity token. */
+  /** Forwards an identity token to another node for signing. */
   | {
       readonly type: 'forwardToken';
       readonly id: number;
@@ -71,13 +71,16 @@ export type ToConsensus =
   | { readonly type: 'reopened' }
   /** Both ports are open. They refuse clients until the thread serves. */
   | { readonly type: 'listening'; readonly ports: HttpPorts }
-  /** Both ports answer requests. */
+  /** Both ports now serve requests. */
   | { readonly type: 'serving' }
-  /** A port can't be opened. The process must end with this message. */
+  /** A port can't be opened. The process must exit with this message. */
   | { readonly type: 'notListening'; readonly message: string }
-  /** A bug, or an error of the database. The process must end with this message. */
+  /** A bug, or an error of the database. The process must exit with this message. */
   | { readonly type: 'fault'; readonly message: string }
-  /** An error that damage in this state file may have caused. The thread goes on, and serves if it did before. */
+  /**
+   * An error that damage in this state file may have caused. The thread keeps running, and keeps serving if it had
+   * started to.
+   */
   | { readonly type: 'suspect'; readonly file: string; readonly message: string; readonly isCorrupt: boolean }
   /** A request has failed with an unexpected error, which the thread has logged. */
   | { readonly type: 'requestFailed' };
@@ -113,7 +116,7 @@ export type ToHttp =
   | { readonly type: 'metrics'; readonly id: number; readonly text: string }
   /** An error means that the task failed because of a bug or a fault. */
   | { readonly type: 'taskDone'; readonly id: number; readonly result: Result | Error }
-  /** The node will stop soon: close each connection after its next answer. */
+  /** The node will stop soon: close each connection after its next response. */
   | { readonly type: 'drain' }
   | ({ readonly type: 'reload' } & ReloadedSettings)
   | { readonly type: 'stop' };

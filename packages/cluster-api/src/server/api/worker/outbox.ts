@@ -23,7 +23,7 @@ export class Outbox {
   #changes: (string | number)[] = [];
   #changeCount = 0;
   #lastBatch: AppliedBatch | null = null;
-  /** Proposal ids and versions in turn: the short form for ordinary applied writes. See `PackedOutcomes`. */
+  /** Alternating proposal ids and versions: the short form for ordinary applied writes. See `PackedOutcomes`. */
   #appliedPairs: number[] = [];
   #otherOutcomes: { id: number; outcome: ProposeOutcome }[] = [];
   #isScheduled = false;

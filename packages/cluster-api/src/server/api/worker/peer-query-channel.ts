@@ -3,7 +3,7 @@ import { OpenCalls } from '../../peers/open-calls.ts';
 import { unresponsive } from '../../peers/wire/peer-query-call.ts';
 
 /**
- * A peer query or its answer, between the HTTP thread and the consensus thread. The HTTP thread sends a query for the
+ * A peer query or its response, between the HTTP thread and the consensus thread. The HTTP thread sends a query for the
  * member `to`. The consensus thread sends a query that another member has for this node.
  */
 export type PeerQueryMessage =
@@ -16,11 +16,11 @@ export const PEER_QUERY_TIMEOUT_MS = 2000;
 /**
  * Carries peer queries between the two threads; each thread has one instance. A peer query asks another member about
  * its request log (its record of guests' recent requests), its gateways or its manage address. That member's HTTP
- * thread has the answer. So a query crosses this node's channel, the peer link and the member's channel. Query and
+ * thread has the response. So a query crosses this node's channel, the peer link and the member's channel. Query and
  * answer are text that the consensus threads don't parse.
  */
 export class PeerQueryChannel {
-  /** Answers the questions of the other thread. Must not reject. */
+  /** Handles the queries of the other thread. It must not reject. */
   answer = async (_to: number, _question: string): Promise<PeerQueryOutcome> =>
     unresponsive('it is not serving');
   readonly #post: (message: PeerQueryMessage) => void;

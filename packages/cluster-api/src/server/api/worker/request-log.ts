@@ -10,7 +10,7 @@ export function accessLog(logger: Logger): (entry: AccessEntry) => void {
 }
 
 /**
- * Answers peer queries: the questions of other members about this node's gateways, manage address and request log. The
+ * Handles peer queries: requests from other members about this node's gateways, manage address and request log. The
  * request log is a record of guests' recent requests in memory, and is not the access log.
  */
 export function answerPeerQueries(
@@ -23,7 +23,7 @@ export function answerPeerQueries(
       (text) => ({ type: 'answered', text }),
       (error: unknown) => {
         onError(error);
-        return unresponsive('it has failed');
+        return unresponsive('it failed to process the query; see its log');
       },
     );
 }

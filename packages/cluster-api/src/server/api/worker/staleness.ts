@@ -25,7 +25,7 @@ export function logStaleness(
     const cause = staleness.ageMs > staleAfterMs(config) ? causeOf(status) : null;
     if (cause === loggedCause) return;
     loggedCause = cause;
-    if (cause === null) logger.info('this node is current again');
+    if (cause === null) logger.info('this node is current again: it has caught up with the leader');
     else logger.warn(`this node is stale: ${cause}`);
   }, CHECK_INTERVAL_MS).unref();
 }
@@ -35,8 +35,8 @@ function causeOf({ isStuck, removal, lackOfRoom, hasLeader }: ReplicaStatus): st
   if (removal) return removal;
   if (lackOfRoom) return lackOfRoom;
   return hasLeader
-    ? 'it has a leader, but does not get or apply its writes in time; check its disk and its network'
-    : 'it has no leader; check its network, and that a majority of the voters runs';
+    ? 'it has a leader, but is too slow to receive or apply committed writes; check its disk and its network'
+    : 'it has no leader; check its network, and that a majority of the voters are running';
 }
 
 /** Returns the metrics of staleness, in the text format of Prometheus. */
@@ -44,7 +44,7 @@ export function stalenessMetrics({ isStale, ageMs }: MetadApps['staleness']): Pr
   const sample = new MetricRegistry();
   sample.gauge('metad_stale', '1 on a node that marks its responses as stale, else 0.').set(Number(isStale));
   sample
-    .gauge('metad_staleness_seconds', 'Time since this node last proved that it has all committed writes.')
+    .gauge('metad_staleness_seconds', 'Time since this node last confirmed that it has all committed writes.')
     .set(ageMs / 1000);
   return sample.metrics();
 }

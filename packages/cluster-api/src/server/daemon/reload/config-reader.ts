@@ -1,7 +1,7 @@
 import { PACKAGE_VERSION } from '../../../common/process/program.ts';
 import { type ConfigOutcome, loadConfig } from '../../config/load-config.ts';
 
-// The child process of `readConfig`. It receives the arguments of the node, and answers once.
+// The child process of `readConfig`. It receives the arguments of the node, and sends one response.
 
 export interface ReaderAnswer {
   /**

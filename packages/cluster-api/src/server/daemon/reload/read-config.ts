@@ -6,7 +6,7 @@ import type { ReaderAnswer } from './config-reader.ts';
 
 const READER = new URL(`config-reader${extname(import.meta.url)}`, import.meta.url);
 const TIMEOUT_SECONDS = 10;
-const TIMED_OUT = `the files were not read within ${TIMEOUT_SECONDS} s; look for a hung mount or a FIFO, then send SIGHUP`;
+const TIMED_OUT = `the configuration files were not read within ${TIMEOUT_SECONDS} s; look for a hung mount or a FIFO, then send SIGHUP`;
 
 /**
  * Runs `loadConfig` in a child process. A read from a hung mount or a FIFO may never return, and a process can be
@@ -24,13 +24,15 @@ export async function readConfig(args: readonly string[], signal: AbortSignal): 
   child.once('message', resolve);
   child.on('error', reject);
   child.once('exit', (code, killedBy) =>
-    reject(new Error(`the process that reads them ended with ${killedBy ?? code}`)),
+    reject(new Error(`the process that reads the configuration files exited with ${killedBy ?? code}`)),
   );
   const timer = setTimeout(() => reject(new Error(TIMED_OUT)), TIMEOUT_SECONDS * 1000);
   try {
     const { version, outcome } = await promise;
     if (version === PACKAGE_VERSION) return outcome;
-    throw new Error(`metad ${version} is installed, but ${PACKAGE_VERSION} runs; restart the node`);
+    throw new Error(
+      `metad ${version} is installed, but this node is still running ${PACKAGE_VERSION}; restart the node`,
+    );
   } finally {
     clearTimeout(timer);
     child.kill('SIGKILL');

@@ -52,7 +52,7 @@ export class Reloader {
     return this.check();
   }
 
-  /** Reads the settings, and notes whether they are fit for the next start. */
+  /** Reads the settings, and records whether they are valid for the next start. */
   async check(): Promise<void> {
     this.#isReadRequested = true;
     if (this.#isReading) return;
@@ -85,7 +85,8 @@ export class Reloader {
     clearTimeout(this.#recheck);
     if (checked.type !== 'exit') return;
     this.#options.logger.warn(`the next start may fail: ${checked.output.trim()}`);
-    // The correction may be in a file that only the new settings name, which is not watched.
+    // Check again later, because the fix may be in a file that only the new settings refer to, and such files are not
+    // watched.
     this.#recheck = setTimeout(() => void this.check(), RETRY_MS).unref();
   }
 
