@@ -20,44 +20,82 @@ const (
 	// The node has answered 503.
 	declined
 	// It is older than the NIC's floor. The guest gets it only if no node has anything better.
-	belowFloor
+	belowMark
 	// Its node has marked it as stale.
-	outOfTouch
+	markedStale
 	good
 )
 
 // gradeOf grades a response. `before` is the NIC's floor when the request was sent.
-func (p *Port) gradeOf(resp *response, r *request, before floor) grade {
+func (p *Port) gradeOf(resp *response, r *request, before highWaterMark) grade {
 	if resp.isDeclined() {
 		return declined
 	}
 	if resp.showsState(r) {
-		now, version := p.floors.of(before.cluster), resp.version()
-		// The NIC may have got newer data during a long poll. The 404 of a handover is older on purpose: see handover.ts.
-		isHandover := resp.StatusCode == http.StatusNotFound &&
-			(resp.Header.Get(hostHeader) != before.host || parseVersion(resp.Header.Get(sinceHeader)) > version)
-		if r.isLongPoll && !isHandover {
-			before = now
-		}
-		isBelow := version < before.version
-		switch {
-		// A node before 0.8.0 answers a long poll although it lacks its version.
-		case r.isLongPoll && version < r.named.newest && !r.hasBarrier,
-			(isBelow || resp.isMarkedStale()) && now.hasEarlierHost(resp),
-			isBelow && (version < r.named.newest || r.header.Get(staleHeader) == "refuse"):
-			return forbidden
-		case isBelow:
-			return belowFloor
+		if result := gradeVersion(resp, r, before, p.marks.of(before.cluster)); result != good {
+			return result
 		}
 	}
 	if resp.isMarkedStale() {
-		return outOfTouch
+		return markedStale
 	}
 	return good
 }
 
+// gradeVersion compares the version of a response with the versions in the request, and with the NIC's high-water mark.
+// `before` is the mark when the request was sent, and `now` is the mark when the response arrived.
+func gradeVersion(resp *response, r *request, before, now highWaterMark) grade {
+	// During a long poll, the NIC may have received newer data through other requests, so the current mark applies.
+	mark := before
+	if r.isLongPoll && !resp.isHandoverFrom(before.host) {
+		mark = now
+	}
+	isBelowMark := resp.version() < mark.version
+	isBelowRequested := resp.version() < r.requested.newest
+
+	// A node before 0.8.0 responds to a long poll even if it has not reached the requested version. Only a read barrier can
+	// show that the cluster does not have that version either.
+	isLaggingPoll := r.isLongPoll && isBelowRequested && !r.hasBarrier
+	// Outdated data may belong to the NIC's previous host, and so to another tenant.
+	mayBeOutdated := isBelowMark || resp.isMarkedStale()
+	mayExposePreviousHost := mayBeOutdated && now.predatesHostChange(resp)
+	// A guest opts out of older data by requesting a newer version, or by refusing stale responses.
+	refusesOlderData := isBelowRequested || r.header.Get(staleHeader) == "refuse"
+
+	switch {
+	case isLaggingPoll, mayExposePreviousHost:
+		return forbidden
+	case isBelowMark && refusesOlderData:
+		return forbidden
+	case isBelowMark:
+		return belowMark
+	}
+	return good
+}
+
+// isHandoverFrom tells whether this is the 404 that completes a long poll when the NIC no longer belongs to `host`. That
+// response carries an older version on purpose; see handover.ts.
+func (r *response) isHandoverFrom(host string) bool {
+	if r.StatusCode != http.StatusNotFound {
+		return false
+	}
+	hasOtherHost := r.Header.Get(hostHeader) != host
+	predatesHost := r.version() < parseVersion(r.Header.Get(sinceHeader))
+	return hasOtherHost || predatesHost
+}
+
 func (r *response) isTooOld() bool {
-	return r.grade == forbidden || r.grade == belowFloor
+	return r.grade == forbidden || r.grade == belowMark
+}
+
+// isFallback tells whether the response has outdated data that the guest may receive if no node has current data.
+func (r *response) isFallback() bool {
+	return r.grade == belowMark || r.grade == markedStale
+}
+
+// isLagging tells whether the response is too old although its node considers itself current.
+func (r *response) isLagging() bool {
+	return r.isTooOld() && !r.isMarkedStale()
 }
 
 // choice has what the nodes have answered to one request so far.
@@ -71,7 +109,7 @@ type choice struct {
 
 // consider keeps the better one of this response and the best so far, and closes the other.
 func (c *choice) consider(resp *response) {
-	if resp.isTooOld() && !resp.isMarkedStale() {
+	if resp.isLagging() {
 		c.lagging = append(c.lagging, resp)
 	}
 	if resp.grade == forbidden {
@@ -86,7 +124,7 @@ func (c *choice) consider(resp *response) {
 
 func (r *response) isBetterThan(other *response) bool {
 	// Between two old states, the floor must not decide. It may be no more than an invited learner's claim.
-	if min(r.grade, other.grade) >= belowFloor && max(r.grade, other.grade) < good {
+	if r.isFallback() && other.isFallback() {
 		return compareAge(r, other) > 0
 	}
 	return cmp.Or(cmp.Compare(r.grade, other.grade), compareAge(r, other)) > 0
@@ -104,21 +142,22 @@ func (c *choice) mayImproveAt(state *nodeState) bool {
 		return true
 	case best.grade == good:
 		return false
-	case best.grade == outOfTouch:
+	case best.grade == markedStale:
 		isNewer := state.isTrusted && (!best.source.isTrusted || state.version > best.version())
-		return state.health > stale || state.health == stale && isNewer
+		return state.health > stale || (state.health == stale && isNewer)
 	}
 	return state.health > refusing
 }
 
-// askWithBarrier repeats a request as a linearizable one, at the nodes that lag. Such a node then either catches up, or proves that
+// retryWithBarrier repeats a request as a linearizable one, at the nodes that lag. Such a node then either catches up, or proves that
 // the cluster has no such version. Only a trusted node can prove that of the floor, which an invited learner may have made up.
-func (p *Port) askWithBarrier(ctx context.Context, r *request, c *choice) {
-	strict := r.withParameter("consistency=linearizable").within(p.relay.limits.giveWayTimeout)
+func (p *Port) retryWithBarrier(ctx context.Context, r *request, c *choice) {
+	strict := r.withParameter("consistency=linearizable").within(p.relay.limits.fallbackTimeout)
 	strict.hasBarrier = true
 	slices.SortStableFunc(c.lagging, func(a, b *response) int { return compareAge(b, a) })
 	for _, old := range c.lagging {
-		isSettled := c.best != nil && c.best.grade == good && (c.best.source.isTrusted || !old.source.isTrusted)
+		hasGoodResponse := c.best != nil && c.best.grade == good
+		isSettled := hasGoodResponse && (c.best.source.isTrusted || !old.source.isTrusted)
 		if isSettled || strict.isPastDeadline() || ctx.Err() != nil {
 			return
 		}
@@ -126,17 +165,19 @@ func (p *Port) askWithBarrier(ctx context.Context, r *request, c *choice) {
 		if state.health < stale {
 			continue
 		}
-		before := p.floors.of(state.cluster)
+		before := p.marks.of(state.cluster)
 		resp, err := p.tryNode(ctx, old.node, state, strict)
 		if err != nil {
 			c.problems = append(c.problems, failure{old.node.url, err.Error()})
 			continue
 		}
 		// A node before 0.8.0 may refuse a guest without a host before its barrier. So that refusal proves nothing.
-		mayLackBarrier := resp.StatusCode >= http.StatusBadRequest && resp.host() == ""
-		if state.isTrusted && resp.isTooOld() && !resp.isMarkedStale() && !mayLackBarrier {
-			if resp.grade = good; resp.version() < before.version {
-				p.floors.refute(before)
+		mayHaveSkippedBarrier := resp.StatusCode >= http.StatusBadRequest && resp.host() == ""
+		isNewestInCluster := state.isTrusted && resp.isLagging() && !mayHaveSkippedBarrier
+		if isNewestInCluster {
+			resp.grade = good
+			if resp.version() < before.version {
+				p.marks.discard(before)
 			}
 		}
 		c.consider(resp)
@@ -146,13 +187,13 @@ func (p *Port) askWithBarrier(ctx context.Context, r *request, c *choice) {
 // prepare makes the chosen response ready for the guest, and raises the NIC's floor.
 func (p *Port) prepare(resp *response, r *request) error {
 	if resp.showsState(r) {
-		p.floors.raise(resp)
+		p.marks.raise(resp)
 	} else if resp.StatusCode >= http.StatusBadRequest && r.header[versionHeader] == nil {
 		// A node before 0.8.0 sends its own version. The Node.js client, which sends this header, needs that to notice a new cluster.
-		r.named.keepIn(resp.Header)
+		r.requested.keepIn(resp.Header)
 	}
-	if resp.grade == belowFloor {
-		p.relay.metrics.belowFloor.Add(1)
+	if resp.grade == belowMark {
+		p.relay.metrics.belowMark.Add(1)
 		return resp.markStale()
 	}
 	return nil

@@ -63,21 +63,21 @@ func TestANICGetsNothingOlderWhileANodeHasItsVersion(t *testing.T) {
 	}
 }
 
-func TestTheFloorOutlivesThePortAndIsNotSharedByTenants(t *testing.T) {
+func TestTheHighWaterMarkOutlivesThePortAndIsNotSharedByTenants(t *testing.T) {
 	a, b, g := guestAt8(t)
 	g.Close()
 	a.onGuest(at(3))
 	b.onGuest(at(8))
 	openGuest(t, g.relay, web).send(get("/")).expect(200, "v8.")
 	openGuest(t, g.relay, NIC{MAC: web.MAC, Network: "red"}).send(get("/")).expect(200, "v3.")
-	for n := range maxIdleFloors + 5 {
-		_, release := g.relay.floors.acquire(fmt.Sprint(n))
+	for n := range maxIdleMarks + 5 {
+		_, release := g.relay.marks.acquire(fmt.Sprint(n))
 		release()
 	}
-	equal(t, len(g.relay.floors.byNIC), maxIdleFloors+2)
+	equal(t, len(g.relay.marks.byNIC), maxIdleMarks+2)
 }
 
-func TestTheFloorGivesWayToTheNewestState(t *testing.T) {
+func TestTheGatewayFallsBackToTheNewestState(t *testing.T) {
 	a, b, g := guestAt8(t)
 	a.onGuest(staleAt(3))
 	b.onGuest(withBarrier(at(5), failedBarrier))
@@ -91,9 +91,9 @@ func TestTheFloorGivesWayToTheNewestState(t *testing.T) {
 	}
 	a.onGuest(withBarrier(at(6), hang))
 	b.onGuest(hang)
-	g.relay.limits.giveWayTimeout = 20 * time.Millisecond
+	g.relay.limits.fallbackTimeout = 20 * time.Millisecond
 	g.send(get("/")).expectMark("v6.", "true")
-	equal(t, g.relay.metrics.belowFloor.Load(), 4)
+	equal(t, g.relay.metrics.belowMark.Load(), 4)
 }
 
 func TestGivingWayServesNoEarlierHost(t *testing.T) {
@@ -126,7 +126,7 @@ func TestWithoutAQuorumTheNewestTrustedNodeServes(t *testing.T) {
 	}
 }
 
-func TestOnlyTheBarrierOfATrustedNodeLowersAFloor(t *testing.T) {
+func TestOnlyTheBarrierOfATrustedNodeLowersAHighWaterMark(t *testing.T) {
 	a, b, g := guestAt8(t)
 	g.sees(nodeState{health: down, isTrusted: true}, nodeState{health: current})
 	b.onGuest(at(3))
@@ -140,7 +140,7 @@ func TestOnlyTheBarrierOfATrustedNodeLowersAFloor(t *testing.T) {
 	equal(t, len(a.requests()), before+1)
 }
 
-func TestAStaleInvitedLearnerGainsNothingByItsOwnFloor(t *testing.T) {
+func TestAStaleInvitedLearnerGainsNothingByItsOwnHighWaterMark(t *testing.T) {
 	a, b, g := guestAt8(t)
 	g.sees(nodeState{health: stale, isTrusted: true}, nodeState{health: current})
 	b.onGuest(at(999))
@@ -192,7 +192,7 @@ func TestALongPollWithoutAVersionResumesInTheSameCluster(t *testing.T) {
 	g.send(get("/?wait=true")).expect(503, unavailable)
 }
 
-func TestAnEventRaisesTheFloor(t *testing.T) {
+func TestAnEventRaisesTheHighWaterMark(t *testing.T) {
 	a, b, g := guestAt8(t)
 	events := make(chan string)
 	a.onGuest(stream(events))
@@ -211,7 +211,7 @@ func TestAnEventRaisesTheFloor(t *testing.T) {
 	g.send(get("/")).expect(503, unavailable)
 }
 
-func TestAnAnswerWithoutABarrierLowersNoFloor(t *testing.T) {
+func TestAnAnswerWithoutABarrierLowersNoHighWaterMark(t *testing.T) {
 	for target, headers := range map[string][]string{"//favicon%2Eico": {hostHeader, "web"}, "/of-another-vm": nil} {
 		a, b, g := guestAt8(t, hostHeader, "web")
 		b.crash()

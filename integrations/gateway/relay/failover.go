@@ -21,7 +21,7 @@ func (p *Port) forward(ctx context.Context, r *request) (*response, error) {
 	}
 	var c choice
 	var tried []*node
-	start := p.floors.recent()
+	start := p.marks.recent()
 	// Whether a node may have acted on a request that can't simply be repeated.
 	isSpent := false
 	for ctx.Err() == nil && (tried == nil || !r.isPastDeadline()) {
@@ -34,7 +34,7 @@ func (p *Port) forward(ctx context.Context, r *request) (*response, error) {
 		if isSpent {
 			try = r.withParameter(fmt.Sprint("prev_version=", start.latest))
 		} else if c.best != nil && c.best.grade > declined {
-			try = r.within(p.relay.limits.giveWayTimeout)
+			try = r.within(p.relay.limits.fallbackTimeout)
 		}
 		if tried != nil {
 			p.relay.metrics.failovers.Add(1)
@@ -74,7 +74,7 @@ func (p *Port) forward(ctx context.Context, r *request) (*response, error) {
 		}
 	}
 	if c.lagging != nil {
-		p.askWithBarrier(ctx, r, &c)
+		p.retryWithBarrier(ctx, r, &c)
 	}
 	if c.best == nil {
 		return nil, c.problems
@@ -84,7 +84,7 @@ func (p *Port) forward(ctx context.Context, r *request) (*response, error) {
 
 // canResumeFrom tells whether a long poll without a version can go on at a node in this state. It then waits from the version
 // that its NIC got last before the poll began. Each change since the poll began has a higher one, so it misses none.
-func (r *request) canResumeFrom(start floor, state *nodeState) bool {
+func (r *request) canResumeFrom(start highWaterMark, state *nodeState) bool {
 	return r.isLongPoll && start.latest > 0 && start.cluster == state.cluster
 }
 
@@ -113,7 +113,7 @@ func (f failures) Error() string {
 
 // tryNode sends the request to one node, and grades the response. A response that does not confirm the NIC becomes an error.
 func (p *Port) tryNode(ctx context.Context, n *node, state *nodeState, r *request) (*response, error) {
-	before := p.floors.of(state.cluster)
+	before := p.marks.of(state.cluster)
 	resp, err := n.exchange(ctx, r, &p.relay.limits, &p.requests)
 	if err == nil && !resp.confirms(p.nic) {
 		defer resp.close()

@@ -8,10 +8,10 @@ import (
 // This file remembers what each NIC has got, so that no node can take it back in time. consistency.go applies that.
 
 // The gateway remembers the floors of this many NICs without a port. A VM gets a new port at each start.
-const maxIdleFloors = 10_000
+const maxIdleMarks = 10_000
 
-// floor is what a NIC has got from one cluster. The versions of two clusters can't be compared.
-type floor struct {
+// highWaterMark is what a NIC has got from one cluster. The versions of two clusters can't be compared.
+type highWaterMark struct {
 	cluster string
 	// The highest version.
 	version uint64
@@ -23,61 +23,68 @@ type floor struct {
 	hostSeenAt, hostSince uint64
 }
 
-// hasEarlierHost tells whether the response is from before the NIC got its present host, or lost its last one.
-func (f floor) hasEarlierHost(resp *response) bool {
-	return resp.version() < f.hostSince || resp.version() <= f.hostSeenAt && f.hostSeenAt > 0 && resp.Header.Get(hostHeader) != f.host
+// predatesHostChange tells whether the response is from before the NIC got its present host, or lost its last one.
+func (m highWaterMark) predatesHostChange(resp *response) bool {
+	if resp.version() < m.hostSince {
+		return true
+	}
+	// hostSince may be too low, so compare the hosts too. A different host in a newer response is the next host, not a previous one.
+	isHostKnown := m.hostSeenAt > 0
+	isNewer := resp.version() > m.hostSeenAt
+	hasOtherHost := resp.Header.Get(hostHeader) != m.host
+	return isHostKnown && hasOtherHost && !isNewer
 }
 
-// floors has the floors of one NIC. It is safe for concurrent use.
-type floors struct {
+// nicMarks has the floors of one NIC. It is safe for concurrent use.
+type nicMarks struct {
 	mutex sync.Mutex
 	// The least recently used comes first.
-	list []floor
-	// The open ports of the NIC. floorTable.mutex guards it.
+	list []highWaterMark
+	// The open ports of the NIC. markTable.mutex guards it.
 	ports int
 }
 
-func (f *floors) of(cluster string) floor {
-	f.mutex.Lock()
-	defer f.mutex.Unlock()
-	if i := f.indexOf(cluster); i >= 0 {
-		return f.list[i]
+func (m *nicMarks) of(cluster string) highWaterMark {
+	m.mutex.Lock()
+	defer m.mutex.Unlock()
+	if i := m.indexOf(cluster); i >= 0 {
+		return m.list[i]
 	}
-	return floor{cluster: cluster}
+	return highWaterMark{cluster: cluster}
 }
 
-func (f *floors) indexOf(cluster string) int {
-	return slices.IndexFunc(f.list, func(one floor) bool { return one.cluster == cluster })
+func (m *nicMarks) indexOf(cluster string) int {
+	return slices.IndexFunc(m.list, func(one highWaterMark) bool { return one.cluster == cluster })
 }
 
 // recent returns the floor in the cluster that has answered last.
-func (f *floors) recent() floor {
-	f.mutex.Lock()
-	defer f.mutex.Unlock()
-	if len(f.list) == 0 {
-		return floor{}
+func (m *nicMarks) recent() highWaterMark {
+	m.mutex.Lock()
+	defer m.mutex.Unlock()
+	if len(m.list) == 0 {
+		return highWaterMark{}
 	}
-	return f.list[len(f.list)-1]
+	return m.list[len(m.list)-1]
 }
 
-func (f *floors) update(cluster string, change func(*floor)) {
-	f.mutex.Lock()
-	defer f.mutex.Unlock()
-	one := floor{cluster: cluster}
-	if i := f.indexOf(cluster); i >= 0 {
-		one = f.list[i]
-		f.list = slices.Delete(f.list, i, i+1)
-	} else if len(f.list) == maxClusters {
-		f.list = slices.Delete(f.list, 0, 1)
+func (m *nicMarks) update(cluster string, change func(*highWaterMark)) {
+	m.mutex.Lock()
+	defer m.mutex.Unlock()
+	one := highWaterMark{cluster: cluster}
+	if i := m.indexOf(cluster); i >= 0 {
+		one = m.list[i]
+		m.list = slices.Delete(m.list, i, i+1)
+	} else if len(m.list) == maxClusters {
+		m.list = slices.Delete(m.list, 0, 1)
 	}
-	f.list = append(f.list, one)
-	change(&f.list[len(f.list)-1])
+	m.list = append(m.list, one)
+	change(&m.list[len(m.list)-1])
 }
 
 // raise notes a response that shows a state. Call it before the guest gets any of it.
-func (f *floors) raise(resp *response) {
+func (m *nicMarks) raise(resp *response) {
 	version := resp.version()
-	f.update(resp.source.cluster, func(one *floor) {
+	m.update(resp.source.cluster, func(one *highWaterMark) {
 		one.version, one.latest = max(one.version, version), version
 		if version >= one.hostSeenAt {
 			one.host, one.hostSeenAt = resp.Header.Get(hostHeader), version
@@ -87,8 +94,8 @@ func (f *floors) raise(resp *response) {
 }
 
 // raiseTo notes an event of a stream. If the NIC had no host when the stream opened, any event may show its first one.
-func (f *floors) raiseTo(stream *response, version uint64) {
-	f.update(stream.source.cluster, func(one *floor) {
+func (m *nicMarks) raiseTo(stream *response, version uint64) {
+	m.update(stream.source.cluster, func(one *highWaterMark) {
 		one.version, one.latest = max(one.version, version), version
 		if one.host == "" && version > stream.version() {
 			one.hostSince = max(one.hostSince, version)
@@ -96,44 +103,44 @@ func (f *floors) raiseTo(stream *response, version uint64) {
 	})
 }
 
-// refute forgets a floor that is above the cluster's newest version, unless another request has already replaced it.
-func (f *floors) refute(wrong floor) {
-	f.update(wrong.cluster, func(one *floor) {
+// discard forgets a floor that is above the cluster's newest version, unless another request has already replaced it.
+func (m *nicMarks) discard(wrong highWaterMark) {
+	m.update(wrong.cluster, func(one *highWaterMark) {
 		if one.version >= wrong.version {
-			*one = floor{cluster: wrong.cluster}
+			*one = highWaterMark{cluster: wrong.cluster}
 		}
 	})
 }
 
-// floorTable has the floors of all NICs, by their names. Its zero value is empty.
-type floorTable struct {
+// markTable has the floors of all NICs, by their names. Its zero value is empty.
+type markTable struct {
 	mutex sync.Mutex
-	byNIC map[string]*floors
+	byNIC map[string]*nicMarks
 	// The NICs without a port, the oldest first.
 	idle []string
 }
 
 // acquire returns the floors for a new port, and the function that the port calls when it closes.
-func (t *floorTable) acquire(nic string) (f *floors, release func()) {
+func (t *markTable) acquire(nic string) (m *nicMarks, release func()) {
 	t.mutex.Lock()
 	defer t.mutex.Unlock()
 	if t.byNIC == nil {
-		t.byNIC = map[string]*floors{}
+		t.byNIC = map[string]*nicMarks{}
 	}
-	if f = t.byNIC[nic]; f == nil {
-		f = new(floors)
-		t.byNIC[nic] = f
+	if m = t.byNIC[nic]; m == nil {
+		m = new(nicMarks)
+		t.byNIC[nic] = m
 	} else {
 		t.idle = slices.DeleteFunc(t.idle, func(other string) bool { return other == nic })
 	}
-	f.ports++
-	return f, sync.OnceFunc(func() {
+	m.ports++
+	return m, sync.OnceFunc(func() {
 		t.mutex.Lock()
 		defer t.mutex.Unlock()
-		if f.ports--; f.ports == 0 {
+		if m.ports--; m.ports == 0 {
 			t.idle = append(t.idle, nic)
 		}
-		if len(t.idle) > maxIdleFloors {
+		if len(t.idle) > maxIdleMarks {
 			delete(t.byNIC, t.idle[0])
 			t.idle = t.idle[1:]
 		}

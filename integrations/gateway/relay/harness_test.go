@@ -197,7 +197,7 @@ func newRelay(t testing.TB, nodes ...*fakeNode) *Relay {
 	l.requestTimeout, l.writeTimeout, l.dialTimeout, l.responseTimeout, l.probeTimeout = never, never, never, never, never
 	l.bootTimeout, l.noCloudTimeout, l.slowProbeTimeout, l.pingTimeout = never, 2*never, never, never
 	l.downGrace, l.clusterGrace, l.trialInterval = never, never, 2*never
-	l.probeInterval, l.giveWayTimeout, l.ackInterval = 5*time.Millisecond, never, 3*never
+	l.probeInterval, l.fallbackTimeout, l.ackInterval = 5*time.Millisecond, never, 3*never
 	return r
 }
 

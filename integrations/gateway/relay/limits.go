@@ -45,7 +45,7 @@ type limits struct {
 	// The deadlines for requests for boot files. boot.go explains them.
 	bootTimeout, noCloudTimeout time.Duration
 	// How long the gateway waits for a better response, while it has an old one.
-	giveWayTimeout time.Duration
+	fallbackTimeout time.Duration
 	// How often the long poll of an idle guest ends at its node; see renewal.go.
 	idlePeriod time.Duration
 	// How many NICs end their idle polls at the same moment.
@@ -63,7 +63,7 @@ var defaultLimits = limits{
 	dialTimeout: 5 * time.Second, responseTimeout: 30 * time.Second, holdTimeout: 62 * time.Minute,
 	probeInterval: time.Second, probeTimeout: 3 * time.Second, slowProbeTimeout: 15 * time.Second, pingTimeout: 10 * time.Second,
 	downGrace: 20 * time.Second, clusterGrace: 30 * time.Second, trialInterval: 45 * time.Second, startTimeout: time.Second,
-	maxExtraPause: 4 * time.Second, maxLostResponses: 2048, giveWayTimeout: 4 * time.Second,
+	maxExtraPause: 4 * time.Second, maxLostResponses: 2048, fallbackTimeout: 4 * time.Second,
 	ackInterval: 4500 * time.Millisecond, idlePeriod: 5 * time.Minute, idleGroupSize: 100, latePollGrace: 2 * time.Second,
 	bootTimeout: 8 * time.Second, noCloudTimeout: 30 * time.Second, inventoryTimeout: 8 * time.Second,
 }

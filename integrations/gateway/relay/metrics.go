@@ -11,7 +11,7 @@ import (
 
 // metrics holds the relay's Prometheus counters. None has a label for a port, so the number of series does not grow with the VMs.
 type metrics struct {
-	connections, failovers, handshakes, belowFloor atomic.Int64
+	connections, failovers, handshakes, belowMark atomic.Int64
 
 	mutex     sync.Mutex
 	responses map[int]int64
@@ -60,7 +60,7 @@ func (r *Relay) WriteMetrics(w io.Writer) {
 	name = begin("failovers_total", "counter", "Times that a request went on to another node.")
 	fmt.Fprintf(w, "%s %d\n", name, m.failovers.Load())
 	name = begin("older_responses_total", "counter", "Responses that were older than what their NIC had got, because no node had newer data.")
-	fmt.Fprintf(w, "%s %d\n", name, m.belowFloor.Load())
+	fmt.Fprintf(w, "%s %d\n", name, m.belowMark.Load())
 	name = begin("handshakes_total", "counter", "TLS connections that were opened for guests and probes.")
 	fmt.Fprintf(w, "%s %d\n", name, m.handshakes.Load())
 	name = begin("guest_connections", "gauge", "Open connections of guests.")

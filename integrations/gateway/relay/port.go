@@ -27,8 +27,8 @@ type Port struct {
 	cancel context.CancelFunc
 	// The rate limits for new connections and for requests.
 	accepts, requests bucket
-	floors            *floors
-	releaseFloors     func()
+	marks             *nicMarks
+	releaseMarks      func()
 	// When the guest last got OpenStack's meta_data.json, or nil.
 	bootBeganAt atomic.Pointer[time.Time]
 	// When the guest last made a request without a lease or let a lease expire, or nil.
@@ -70,7 +70,7 @@ func (r *Relay) open(nic NIC, facts Facts, rank ranking, listeners ...net.Listen
 	p := &Port{relay: r, nic: nic, rank: rank, listeners: listeners, parked: map[string]*standingPoll{}}
 	p.idlePhase = r.idlePhases.next(&r.limits)
 	p.SetFacts(facts)
-	p.floors, p.releaseFloors = r.floors.acquire(nic.String())
+	p.marks, p.releaseMarks = r.marks.acquire(nic.String())
 	p.ctx, p.cancel = context.WithCancel(context.Background())
 	p.server = &http.Server{
 		Handler:                      http.HandlerFunc(p.serve),
@@ -89,7 +89,7 @@ func (r *Relay) open(nic NIC, facts Facts, rank ranking, listeners ...net.Listen
 // Close closes the listeners and all connections, and ends their requests at the nodes. It may be called again.
 func (p *Port) Close() {
 	p.cancel()
-	p.releaseFloors()
+	p.releaseMarks()
 	p.server.Close()
 	// The server knows only the listeners whose goroutine has started.
 	for _, listener := range p.listeners {
@@ -129,7 +129,7 @@ func (p *Port) serve(w http.ResponseWriter, incoming *http.Request) {
 	}
 	response, err := p.forwardWithDeadline(ctx, incoming, request)
 	if err == errRenew {
-		request.named.keepIn(w.Header())
+		request.requested.keepIn(w.Header())
 		w.WriteHeader(http.StatusNoContent)
 		p.relay.metrics.countResponse(http.StatusNoContent, "")
 		p.noteRenewal()
@@ -150,7 +150,7 @@ func (p *Port) serve(w http.ResponseWriter, incoming *http.Request) {
 	p.relay.metrics.countResponse(response.StatusCode, "")
 	p.noteResponse(response)
 	began := time.Now()
-	if err := response.copyTo(w, p.floors, func() bool { return p.hasBetterNode(response.node, began) }); err != nil {
+	if err := response.copyTo(w, p.marks, func() bool { return p.hasBetterNode(response.node, began) }); err != nil {
 		// Abort the connection. After a normal end, the guest would take the partial body for the whole.
 		panic(http.ErrAbortHandler)
 	}
@@ -183,7 +183,7 @@ func (r refusal) because(err error) refusal {
 }
 
 func (p *Port) refuse(w http.ResponseWriter, incoming *http.Request, r refusal) {
-	readNamedVersions(incoming).keepIn(w.Header())
+	readRequestedVersions(incoming).keepIn(w.Header())
 	p.relay.metrics.countResponse(r.status, r.reason)
 	p.noteRefusal(r)
 	switch r.status {

@@ -119,7 +119,7 @@ type Relay struct {
 	// How many connections of the shared pool are in use; see limits.sharedConnections.
 	sharedConnections atomic.Int64
 	metrics           *metrics
-	floors            floorTable
+	marks             markTable
 	idlePhases        idlePhases
 	// The SHA-256 of each certificate in Config.CA, in hex.
 	authorities []string

@@ -49,7 +49,7 @@ type request struct {
 	endlessBody io.ReadCloser
 	// Whether the request is a long poll or a stream, which a node holds open, and whether it is the former.
 	isLongLived, isLongPoll bool
-	named                   namedVersions
+	requested               requestedVersions
 	// When a long poll times out. Zero if it leaves that to the node.
 	waitsUntil time.Time
 	// The timeout of a long poll that its guest offers to renew, or 0; see renewal.go.
@@ -171,14 +171,14 @@ func readBody(incoming *http.Request) ([]byte, *refusal) {
 // classify notes whether a request is a long poll or a stream, and whether it may be repeated. Two kinds must not be repeated.
 // A POST may already have been stored. A long poll without a version would silently miss a change between the two attempts.
 func (r *request) classify(incoming *http.Request) {
-	r.named, r.isHealthCheck = readNamedVersions(incoming), path.Clean(incoming.URL.Path) == "/favicon.ico"
+	r.requested, r.isHealthCheck = readRequestedVersions(incoming), path.Clean(incoming.URL.Path) == "/favicon.ico"
 	switch {
 	case r.method != http.MethodGet && r.method != http.MethodHead:
 		r.isRetryable = r.method != http.MethodPost
 	case strings.Contains(strings.ToLower(strings.Join(incoming.Header["Accept"], ",")), "text/event-stream"):
 		r.isLongLived = true
 	case incoming.URL.RawQuery != "" && strings.EqualFold(incoming.URL.Query().Get("wait"), "true"):
-		r.isLongLived, r.isLongPoll, r.isRetryable = true, true, r.named.hasStart
+		r.isLongLived, r.isLongPoll, r.isRetryable = true, true, r.requested.hasStart
 		r.readTimeout(incoming)
 	}
 }

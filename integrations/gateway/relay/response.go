@@ -148,7 +148,7 @@ func printable(text string) string {
 
 // copyTo sends the response to the guest. It ends a stream between two events if `shouldMove` returns true. The guest then
 // reconnects, reaches a better node, and misses no event. Each event raises the floor of the NIC.
-func (r *response) copyTo(w http.ResponseWriter, nic *floors, shouldMove func() bool) error {
+func (r *response) copyTo(w http.ResponseWriter, nic *nicMarks, shouldMove func() bool) error {
 	header := w.Header()
 	// Otherwise http.Server would guess a type.
 	header["Content-Type"] = nil

@@ -32,8 +32,8 @@ func parseVersion(text string) uint64 {
 	return 0
 }
 
-// namedVersions has the versions in a guest's request. The nodes read them alike, in named-versions.ts.
-type namedVersions struct {
+// requestedVersions has the versions in a guest's request. The nodes read them alike, in named-versions.ts.
+type requestedVersions struct {
 	// The highest version that the request names in any way, or 0.
 	newest uint64
 	// The version that an error must leave the guest with, or "".
@@ -42,7 +42,7 @@ type namedVersions struct {
 	hasStart bool
 }
 
-func readNamedVersions(incoming *http.Request) (named namedVersions) {
+func readRequestedVersions(incoming *http.Request) (requested requestedVersions) {
 	query, header := incoming.URL.Query(), incoming.Header
 	previous, event := query.Get("prev_version"), header.Get("Last-Event-Id")
 	if !query.Has("prev_version") {
@@ -55,19 +55,19 @@ func readNamedVersions(incoming *http.Request) (named namedVersions) {
 	for _, tag := range entityTag.FindAllStringSubmatch(strings.Join(header["If-None-Match"], ","), -1) {
 		tagged = max(tagged, parseVersion(tag[1]))
 	}
-	named.newest = max(parseVersion(previous), parseVersion(event), tagged, parseVersion(query.Get("min_version")),
+	requested.newest = max(parseVersion(previous), parseVersion(event), tagged, parseVersion(query.Get("min_version")),
 		parseVersion(header.Get(versionHeader)))
-	named.hasStart = previous == "0" || parseVersion(previous) > 0 || tagged > 0
+	requested.hasStart = previous == "0" || parseVersion(previous) > 0 || tagged > 0
 	if previous == "0" {
-		named.kept = previous
-	} else if named.newest > 0 {
-		named.kept = strconv.FormatUint(cmp.Or(parseVersion(previous), parseVersion(event), tagged, named.newest), 10)
+		requested.kept = previous
+	} else if requested.newest > 0 {
+		requested.kept = strconv.FormatUint(cmp.Or(parseVersion(previous), parseVersion(event), tagged, requested.newest), 10)
 	}
-	return named
+	return requested
 }
 
 // keepIn gives an error the guest's own version. With another one, its next long poll would skip changes or accept old data.
-func (n namedVersions) keepIn(header http.Header) {
+func (n requestedVersions) keepIn(header http.Header) {
 	if n.kept != "" {
 		header.Set(versionHeader, n.kept)
 	}
@@ -83,7 +83,7 @@ func (r *response) showsState(req *request) bool {
 	case http.StatusOK, http.StatusNotModified, http.StatusNotFound, http.StatusRequestEntityTooLarge:
 		return r.Header[versionHeader] != nil && !req.isHealthCheck && (req.method == http.MethodGet || req.method == http.MethodHead)
 	}
-	return r.isUnregistered() && r.Header[versionHeader] != nil && req.named.kept == ""
+	return r.isUnregistered() && r.Header[versionHeader] != nil && req.requested.kept == ""
 }
 
 func (r *response) isMarkedStale() bool {
