@@ -51,14 +51,14 @@ export class Bucket implements BackupTarget {
     // Servers and URL parsers disagree about such keys.
     if (/(?:^|\/)\.{0,2}\/|\p{C}/u.test(this.#prefix) || Buffer.byteLength(this.#prefix) > MAX_PREFIX_BYTES)
       throw new CommandError(
-        `s3://${bucket}: a prefix has at most ${MAX_PREFIX_BYTES} bytes, no control characters, and no part that is empty, "." or ".."`,
+        `s3://${bucket}: a prefix must have at most ${MAX_PREFIX_BYTES} bytes, no control characters, and no part that is empty, "." or ".."`,
         EXIT.usage,
       );
     this.location = `s3://${bucket}/${this.#prefix}`;
     this.#server = s3ServerOf(readS3Settings(bucket, process.env), signal);
     this.missingAdvice = this.#server.settings.repeatsBucket
       ? NO_BUCKET_IN_ENDPOINT
-      : 'check AWS_ENDPOINT_URL, and what removes objects from the bucket';
+      : 'check AWS_ENDPOINT_URL, and whether something else removes objects from the bucket';
   }
 
   /** Two providers may each have a bucket of this name. */
@@ -76,7 +76,7 @@ export class Bucket implements BackupTarget {
       const page = await this.#readPage(query, failure);
       if (!page.includes('</ListBucketResult>'))
         throw new CommandError(
-          `${failure}: the answer is no listing; ${this.#server.settings.repeatsBucket ? NO_BUCKET_IN_ENDPOINT : NO_S3}`,
+          `${failure}: the response is not a bucket listing; ${this.#server.settings.repeatsBucket ? NO_BUCKET_IN_ENDPOINT : NO_S3}`,
         );
       files.push(...this.#filesIn(page, first.prefix));
       if (textsIn(page, 'IsTruncated')[0] !== 'true') return files;
@@ -142,9 +142,11 @@ export class Bucket implements BackupTarget {
           // PutObject succeeds with a status and no document. Its Content-Type means nothing: Swift sends text/html. But
           // the web console of a store may answer every request with 200 and a page.
           if (/<(?:!doctype html|html|error)\b/i.test(await documentOf(response)))
-            throw new CommandError(`${failure}: the server has not confirmed the object; ${NO_S3}`);
+            throw new CommandError(`${failure}: the server did not confirm the upload; ${NO_S3}`);
           if (ENCRYPTION_HEADER in this.#server.settings.encryption && !response.headers[ENCRYPTION_HEADER])
-            warn('the server has not confirmed the server-side encryption that AWS_S3_SSE asks for');
+            warn(
+              'the server has not confirmed the server-side encryption that AWS_S3_SSE requests, so it may not have applied that encryption',
+            );
         },
       );
       return bytes;
@@ -172,7 +174,7 @@ export class Bucket implements BackupTarget {
     const request = { method: 'GET', key: this.#prefix + name, failure } as const;
     const response = await requestS3(this.#server, request, (arrived) => arrived).catch((error: unknown) => {
       if (!(error instanceof S3Refusal && error.code === 'NoSuchKey')) throw error;
-      throw new CommandError(`${error.message}; if this is a prefix, end it in /`);
+      throw new CommandError(`${error.message}; if this is a prefix, add a trailing /`);
     });
     const body = new PassThrough().once('close', () => response.destroy());
     response.on('error', (error) =>

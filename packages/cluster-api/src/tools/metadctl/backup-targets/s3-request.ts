@@ -67,7 +67,7 @@ export class S3Refusal extends CommandError {
     const answerText = `${statusCode} ${code}${sentence && `: ${sentence.replace(/\.$/, '')}`}`
       .trim()
       .slice(0, 300);
-    super(printable(`${failure}: the server answers ${answerText}${advice ? `; ${advice}` : ''}`));
+    super(printable(`${failure}: the server returned ${answerText}${advice ? `; ${advice}` : ''}`));
     this.status = statusCode;
     this.code = code;
   }
@@ -79,7 +79,7 @@ const ADVICE: ReadonlyMap<string, string> = new Map([
   ['IllegalLocationConstraintException', 'set AWS_REGION to the region of the bucket'],
   ['InvalidAccessKeyId', 'check AWS_ACCESS_KEY_ID and AWS_ENDPOINT_URL'],
   ['SignatureDoesNotMatch', 'check AWS_SECRET_ACCESS_KEY'],
-  ['AccessDenied', 'check what the bucket allows this key'],
+  ['AccessDenied', 'check the permissions of this access key on the bucket'],
   ['RequestTimeTooSkewed', 'check the clock of this machine'],
   ['NoSuchBucket', 'create the bucket first'],
 ]);
@@ -143,11 +143,11 @@ function hasUnknownAuthority(error: unknown): boolean {
 /** Describes why a connection has failed. */
 export function describeConnectionError(error: unknown): string {
   if (hasUnknownAuthority(error))
-    return 'its certificate is from an unknown authority; name that in AWS_CA_BUNDLE';
+    return 'its certificate is from an unknown authority; set AWS_CA_BUNDLE to the file with the CA certificate';
   const status = tunnelStatusOf(error);
   // In some releases of Node.js, the error's own message has the password of the proxy.
   if (status !== undefined)
-    return `the proxy answers ${status}${status === 407 ? '; check its user and password' : ''}`;
+    return `the proxy returned ${status}${status === 407 ? '; check its user and password' : ''}`;
   const { code } = Object(error);
   return code === 'ECONNRESET' || code === 'EPIPE'
     ? `the connection broke (${code})`

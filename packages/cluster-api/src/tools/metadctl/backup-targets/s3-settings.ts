@@ -90,7 +90,9 @@ function readEndpoint(env: NodeJS.ProcessEnv): URL | undefined {
   const given = readVariable(env, 'AWS_ENDPOINT_URL_S3') ?? readVariable(env, 'AWS_ENDPOINT_URL');
   // An empty variable is probably a mistake in a template. It must not send the backup to Amazon.
   if (given === undefined && (env.AWS_ENDPOINT_URL ?? env.AWS_ENDPOINT_URL_S3) !== undefined)
-    throw invalid('AWS_ENDPOINT_URL is empty; name the endpoint, or unset it for Amazon S3');
+    throw invalid(
+      'AWS_ENDPOINT_URL is empty; set it to the URL of the S3 server, or unset it to use Amazon S3',
+    );
   if (given === undefined) return undefined;
   const url = URL.parse(given);
   if (url === null || !/^https?:$/.test(url.protocol) || url.username || url.password || url.search)

@@ -44,7 +44,7 @@ export async function encrypterFor(texts: readonly string[]): Promise<Encrypt> {
 function describeWrongRecipient(text: string): string {
   if (/^AGE-SECRET-KEY-/i.test(text))
     return 'this is a private key; pass its public key, which age-keygen -y FILE prints';
-  if (text.startsWith('ssh-')) return 'SSH keys are not supported; make a key with age-keygen';
+  if (text.startsWith('ssh-')) return 'SSH keys are not supported; generate a key with age-keygen';
   return `expected a public key from age-keygen, which begins with age1, not ${JSON.stringify(text.slice(0, 100))}`;
 }
 
@@ -104,7 +104,9 @@ export async function decrypterFor(files: readonly string[]): Promise<Decrypt> {
     } catch (error) {
       if (hasInputFailed || error instanceof StoreError) throw error;
       const part =
-        headerBytes === null ? 'its content fails the authentication of age' : 'its age header is invalid';
+        headerBytes === null
+          ? 'its encrypted content fails the integrity check'
+          : 'its age header is invalid';
       throw new StoreError('damaged', `${name} is damaged or truncated: ${part}; use another backup`);
     }
   };

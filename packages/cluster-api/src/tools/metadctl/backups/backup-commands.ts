@@ -47,10 +47,14 @@ function backupCommand(options: ProgramOptions): Command {
       '<target>',
       'A file, - for standard output, a folder (it exists, or ends in /), or s3://BUCKET/PREFIX',
     )
-    .option('--recipient <key>', 'Compress and encrypt for this public key of age. Can be repeated', collect)
+    .option(
+      '--recipient <key>',
+      'Compress the backup, and encrypt it for this age public key. Can be repeated',
+      collect,
+    )
     .option(
       '--keep <count>',
-      "In a folder or bucket, remove this cluster's backups beyond this number (default: all)",
+      "In a folder or bucket, keep this many of the cluster's backups and remove older ones (default: all)",
       parseKeep,
     )
     .option(
@@ -60,14 +64,17 @@ function backupCommand(options: ProgramOptions): Command {
     )
     .option(
       '--place <name>',
-      'Name of the folder or bucket in status and alerts (default: made from its location)',
+      'Name of the folder or bucket in status and alerts (default: derived from its location)',
       parsePlaceName,
     )
     .option('--force', 'Replace the file if it exists')
-    .option('--local', 'Save the state of this node as it is. This works without a majority')
+    .option(
+      '--local',
+      'Back up the local state of one node. This works without a quorum, but may miss recent writes',
+    )
     .option(
       '--from_state <file>',
-      "Save this state file instead of asking a node, such as a repair's damaged-state.db",
+      'Back up this state file instead of a running node, for example the damaged-state.db that a repair leaves',
     )
     .option(
       '--from_data_dir <dir>',
@@ -114,7 +121,7 @@ async function backUpTo(destination: string, flags: BackupFlags, session: Manage
   if (!isUrl(destination) && !destination.endsWith('/') && !isDirectory(destination)) {
     if (flags.keep !== undefined || everyMs !== undefined || place !== undefined)
       throw new CommandError(
-        `--keep, --every and --place need a folder or s3://BUCKET/PREFIX, not ${JSON.stringify(destination)}; end a new folder in /`,
+        `--keep, --every and --place need a folder or s3://BUCKET/PREFIX, not ${JSON.stringify(destination)}; to create a folder, add a trailing /`,
         EXIT.usage,
       );
     const saving = { file: destination, replaces: force, encrypt, signal, output, print };
@@ -125,7 +132,7 @@ async function backUpTo(destination: string, flags: BackupFlags, session: Manage
     // If the endpoints belong to several clusters, only warn: whoever merges the clusters wants a backup first. For a
     // folder or a bucket, the attempt to record the backup gives this warning.
     const split = findSplit(await session.probeEndpoints());
-    if (split !== null) warn(`the backup is of only one cluster: ${describeSplit(split)}`);
+    if (split !== null) warn(`the backup covers only one cluster: ${describeSplit(split)}`);
     return backUp(cluster, { ...saving, local, warn });
   }
   const offlineFlag = (['from_state', 'from_data_dir'] as const).find((name) => flags[name] !== undefined);
@@ -180,7 +187,7 @@ function collect(text: string, earlier: readonly string[] = []): string[] {
 export function clusterOption(): Option {
   return new Option(
     '--cluster <id>',
-    'Only the backups of this cluster. The beginning of its id is enough',
+    'Use only the backups of this cluster. A prefix of the cluster id is enough',
   ).argParser((text) => {
     if (/^[\w-]{1,64}$/.test(text)) return text;
     throw new InvalidArgumentError('expected the id of a cluster, or its beginning');
@@ -205,20 +212,23 @@ function listCommand(options: ProgramOptions): Command {
 function restoreCommand(options: ProgramOptions): Command {
   return new Command('restore')
     .description('Create the data directory of a new cluster from a backup.')
-    .argument('<source>', 'A backup, - for standard input, or a folder or s3://BUCKET/PREFIX for its newest')
+    .argument(
+      '<source>',
+      'A backup, - for standard input, or a folder or s3://BUCKET/PREFIX to use the newest backup there',
+    )
     .requiredOption('--data_dir <path>', 'Data directory to create', flagParser(SETTINGS.shape.data_dir))
     .addOption(
-      new Option('--id <id>', 'Number of the new node').argParser(flagParser(SETTINGS.shape.id)).default(1),
+      new Option('--id <id>', 'ID of the new node').argParser(flagParser(SETTINGS.shape.id)).default(1),
     )
     .addOption(
       new Option('--advertise_cluster <address>', 'Address at which other nodes will reach the new node')
         .argParser(flagParser(SETTINGS.shape.advertise_cluster))
         .default(DEFAULT_ADDRESS, DEFAULT_ADDRESS),
     )
-    .option('--keep_sessions', 'Keep the session modes of a backup from 0.2.0, too')
+    .option('--keep_sessions', 'Keep the session token settings even if the backup is from release 0.2.0')
     .option(
       '--after_version <version>',
-      'Start above this version, too: the highest one that clients have seen',
+      'Highest data version that clients have seen. The new cluster starts above this version',
       flagParser(integer({ min: 0, max: Number.MAX_SAFE_INTEGER - VERSION_STEP })),
     )
     .addOption(identityOption())
@@ -232,7 +242,7 @@ function verifyCommand(options: ProgramOptions): Command {
     .description('Check a backup, or the data directory of a stopped node.')
     .argument(
       '<source...>',
-      'Backups, folders or s3://BUCKET/PREFIX for their newest, or one data directory. Several backups are also compared',
+      'Backups, or one data directory. A folder or s3://BUCKET/PREFIX selects the newest backup there. Several backups are also compared',
     )
     .addOption(identityOption())
     .addOption(clusterOption())
@@ -246,43 +256,43 @@ const DEFAULT_ADDRESS = '127.0.0.1:21001';
 const EXIT_CODES = 'Exit code: 0 on success, 1 on failure, 2 for invalid arguments.';
 
 const BACKUP_NOTES = `
-In a folder or a bucket, the backup is compressed and gets its own name. If the
-listing there shows it, the cluster records it for status and check health.
-Without a majority, a backup is a local one, with a warning. A local or an
-unconfirmed backup is not recorded, and removes no older backups.
+In a folder or a bucket, the backup is compressed and named automatically. Once it appears in the
+listing there, the cluster records it, so that metadctl status and metadctl check health report it.
+Without a quorum, the command prints a warning and backs up the local state of one node.
+A local backup is not recorded, and no older backups are removed after it. The same applies to an
+unconfirmed backup, whose data no quorum has confirmed in a consistency check.
 
-This command takes one backup. To take them by a timer, use
+This command takes one backup. To take backups on a schedule, use
 metadctl cluster schedule-backups. metadctl backups lists them, metadctl verify
-checks one, and metadctl restore or metadctl cluster restore brings one back.
+checks one, and metadctl restore or metadctl cluster restore restores one.
 `;
 
 const LIST_NOTES = `
-This reads the place itself, and needs no cluster. To see which places a cluster
-has used, run metadctl backup-place list. To take a backup, run metadctl backup.
+This command reads the folder or bucket directly, and needs no running cluster. To see where a cluster
+stores its backups, run metadctl backup-place list. To take a backup, run metadctl backup.
 `;
 
 const BUCKET_NOTES = `
-A bucket needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Also read are
-AWS_ENDPOINT_URL, AWS_REGION, AWS_SESSION_TOKEN, AWS_CA_BUNDLE,
-AWS_S3_ADDRESSING_STYLE (path or virtual), AWS_S3_SSE (AES256 or aws:kms),
-AWS_S3_SSE_KMS_KEY_ID, HTTPS_PROXY, HTTP_PROXY and NO_PROXY.
+A bucket needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY. Optional variables are AWS_ENDPOINT_URL,
+AWS_REGION, AWS_SESSION_TOKEN, AWS_CA_BUNDLE, AWS_S3_ADDRESSING_STYLE (path or virtual), AWS_S3_SSE
+(AES256 or aws:kms), AWS_S3_SSE_KMS_KEY_ID, HTTPS_PROXY, HTTP_PROXY and NO_PROXY.
 `;
 
 const VERIFY_NOTES = `
 The command fails when data is damaged, or when backups differ. A backup may be
 gzipped or encrypted. Pass - to read one from standard input.
 
-One backup or directory gets only checksums and SQLite's checks, which don't find
-a value that was wrong before. Of several backups, the first is compared with
-each other one, and up to 100 differences are listed, without values. A repair's
-damaged-state.db can stand for a backup there.
+For a single backup or data directory, the command verifies checksums and runs SQLite's integrity checks.
+These checks cannot detect a value that was already wrong on the node.
+If you pass several backups, the first is compared with each of the others, and up to 100 differences are
+listed, without values. You can also compare a backup with the damaged-state.db that a repair leaves.
 `;
 
 const RESTORE_NOTES = `
-This writes one data directory on this machine. If metadctl init made the
-cluster, use metadctl cluster restore, which restores all voters over SSH.
+This writes one data directory on this machine. If metadctl init created the cluster, use
+metadctl cluster restore, which restores all voters over SSH.
 
-Restore on one node only: each restore makes a separate cluster. Start the other
+Restore on one node only: each restore creates a separate cluster. Start the other
 nodes with empty data directories and --standby, then run metadctl member add.
 
 The new cluster has one node. Nodes of the old cluster can't join it by mistake.

@@ -28,7 +28,7 @@ export interface TargetOptions extends RecordOptions {
 
 const MARKER = Buffer.from('No quorum has confirmed the data of the backup with this name.\n');
 const UNCONFIRMED =
-  "an unconfirmed backup prunes nothing, and is unrecorded, so status and check health don't count it; run metadctl check data, and back up again";
+  'this backup is unconfirmed, so no older backups are removed, and metadctl status and check health do not report it; run metadctl check data, and back up again';
 
 type PlannedBackup = Pick<StoredBackup, 'time' | 'isLocal' | 'isEncrypted' | 'isUnconfirmed'>;
 
@@ -62,12 +62,19 @@ export async function backUpToTarget(options: TargetOptions): Promise<TargetRepo
   const { backup, copy } = await storeUnlessNeedless(status, options);
   if (backup.isUnconfirmed && !backup.isLocal) warn(UNCONFIRMED);
   if (copy === undefined)
-    return skip(backup, `this period has the ${backup.isUnconfirmed ? 'unconfirmed ' : ''}backup`, options);
+    return skip(
+      backup,
+      backup.isUnconfirmed
+        ? 'this period already has the unconfirmed backup'
+        : 'this period already has the backup',
+      options,
+    );
   const check = await checkStored(backup, status.now ?? Date.now, options);
-  if (check.type === 'superseded') return skip(check.by, 'another job has replaced this backup by', options);
+  if (check.type === 'superseded')
+    return skip(check.by, 'another job has replaced this backup with', options);
   if (check.type === 'unchecked')
     warn(
-      `the server has confirmed the backup, but nothing shows that restore would find it; run metadctl verify with a key that may read. The cause: ${check.reason}`,
+      `the server accepted the backup, but metadctl could not list the bucket to check that a restore would find it; run metadctl verify with an access key that has read permission. The cause: ${check.reason}`,
     );
   const report = {
     ...reportOf(backup, options),
@@ -179,15 +186,16 @@ async function prune(
   const counts = { removed: 0, hidden: 0 };
   if (keep === null) return counts;
   try {
-    if (now === undefined) throw new CommandError("the node has not told the cluster's time");
+    if (now === undefined)
+      throw new CommandError("the node did not report the cluster's time, which --keep needs");
     // The status is read again, because the nodes have compared their data for this backup, and may have found that
     // they differ.
     const [status] = await Promise.allSettled([cluster.lastBackup({ signal })]);
     if (status.status === 'fulfilled' && status.value.disputed)
       throw new CommandError(
-        'the nodes have different data, and this backup may have the wrong ones; run metadctl check health',
+        'the nodes have different data, and this backup may contain the incorrect data; run metadctl check health',
       );
-    if (check.type !== 'found') throw new CommandError('--keep needs the right to list');
+    if (check.type !== 'found') throw new CommandError('--keep needs permission to list the bucket');
     for (const { name, isUnconfirmed } of findExpired(check.listing, { keep, everyMs, stored, now: now() })) {
       signal.throwIfAborted();
       counts[await target.remove(name)] += 1;

@@ -5,7 +5,7 @@ import { CommandError } from '../framework/command-error.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { listBackups, mayHavePruned, type StoredBackup } from './catalogue.ts';
 
-// A backup counts only if `restore` would find it. So a stored backup is looked up in the listing that `restore` reads.
+// A backup is useful only if `restore` would find it. So a stored backup is looked up in the listing that `restore` reads.
 // It is not downloaded again: a job's key often may not read, and the server has checked the hashes of the upload.
 
 export type StoredCheck =
@@ -22,7 +22,7 @@ interface CheckOptions extends Pick<ManageSession, 'signal'> {
   readonly target: Pick<BackupTarget, 'location' | 'list' | 'listingPausesMs' | 'missingAdvice'>;
 }
 
-/** Looks for a backup that was just stored. Throws a CommandError if `restore` would not find it whole. */
+/** Looks for a backup that was just stored. Throws a CommandError if `restore` would not find it intact. */
 export async function checkStored(
   stored: Stored,
   now: () => number,
@@ -39,10 +39,11 @@ export async function checkStored(
       if (found === undefined && later !== undefined) return { type: 'superseded', by: later };
       const pauseMs = target.listingPausesMs[attempt];
       if (pauseMs !== undefined) await sleep(pauseMs, undefined, { signal });
-      else if (found === undefined) throw new CommandError(`the listing lacks it; ${target.missingAdvice}`);
+      else if (found === undefined)
+        throw new CommandError(`the backup is missing from the listing; ${target.missingAdvice}`);
       else
         throw new CommandError(
-          `it has only ${found.bytes} of ${stored.bytes} bytes there; verify it, and remove it if it is damaged`,
+          `the stored file has only ${found.bytes} of ${stored.bytes} bytes; check it with metadctl verify, and remove it if it is damaged`,
         );
     }
   } catch (error) {
@@ -51,7 +52,7 @@ export async function checkStored(
     if (error instanceof S3Refusal && error.code === 'AccessDenied')
       return { type: 'unchecked', reason: error.message };
     throw new CommandError(
-      `restore would not find the backup ${target.location}${stored.name}, so it is unrecorded, and prunes nothing: ${error.message}`,
+      `restore would not find the backup ${target.location}${stored.name}, so it was not recorded in the cluster, and no older backups were removed: ${error.message}`,
     );
   }
 }

@@ -56,7 +56,8 @@ function summarize(
     // The usual advice, to take both backups again, does not apply to a file that no running cluster has made.
     if (files.some(({ cluster }) => cluster === null)) {
       if (unreadable.length > 0) return `${apart}, and not everything can be compared`;
-      const doubt = counts.unknown > 0 ? ', but check those that were only perhaps written' : '';
+      const doubt =
+        counts.unknown > 0 ? ', but check the differences marked "perhaps written in between"' : '';
       return `${apart}; no difference points to damage${doubt}`;
     }
     return `${apart}, so not everything can be compared; take both backups again while no client writes`;
@@ -64,7 +65,7 @@ function summarize(
   if (counts.none > 0)
     return `${one} and ${other} differ in their content, although both are at version ${versions[0]}: ${differences}`;
   if (unreadable.length > 0) return `cannot compare all of ${one} with ${other}`;
-  return `${one} and ${other} differ only in records that change without a version`;
+  return `${one} and ${other} differ only in records that can change without a new data version`;
 }
 
 const KINDS = new Map([

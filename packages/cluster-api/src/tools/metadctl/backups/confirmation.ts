@@ -2,7 +2,7 @@ import type { SnapshotManifest } from '@metad/kv-store';
 import { COMPARISON_LEVEL } from '../../shared/comparisons.ts';
 
 // The checksum of a backup shows only that the file is what the node has written. Its rows are confirmed if other voters
-// had the same ones in a comparison right before the copy.
+// had the same ones in a consistency check right before the copy.
 
 type Confirmation = Pick<SnapshotManifest, 'confirmedBy' | 'featureLevel'>;
 
@@ -23,7 +23,7 @@ export function warningAbout({ confirmedBy, featureLevel }: Confirmation): strin
   if (confirmedBy.length > 0) return null;
   const cause =
     featureLevel < COMPARISON_LEVEL
-      ? `Nodes compare their data from feature level ${COMPARISON_LEVEL} on; upgrade all nodes`
-      : 'Too few voters have answered, or their data differ; run metadctl check data';
-  return `no quorum has confirmed this backup, so it has any damage that its node has. ${cause}`;
+      ? `Consistency checks need feature level ${COMPARISON_LEVEL}; upgrade all nodes`
+      : 'Too few voters responded, or their data differs; run metadctl check data';
+  return `no quorum has confirmed this backup, so it may contain undetected damage from its source node. ${cause}`;
 }

@@ -72,8 +72,12 @@ export async function backupFinder(
   options: ProgramOptions,
 ): Promise<(source: string) => Promise<FoundBackup>> {
   if ([...sources, ...identity].filter((path) => path === '-').length > 1) {
-    const content = identity.includes('-') ? 'a backup or a key' : 'one backup';
-    throw new CommandError(`standard input holds ${content}; pass - only once`, EXIT.usage);
+    throw new CommandError(
+      identity.includes('-')
+        ? 'standard input can provide either a backup or a key; pass - only once'
+        : 'standard input can provide only one backup; pass - only once',
+      EXIT.usage,
+    );
   }
   const decrypt = identity.length === 0 ? undefined : await decrypterFor(identity);
   const common = { decrypt, interruption: options.interruption };
@@ -82,7 +86,7 @@ export async function backupFinder(
     const isTarget = isUrl(source) ? object === undefined : isDirectory(source);
     if (!isTarget && cluster !== undefined)
       throw new CommandError(
-        `--cluster chooses in a folder or a prefix, and ${source} is neither`,
+        `--cluster selects among the backups in a folder or a bucket prefix, but ${source} is neither; omit --cluster`,
         EXIT.usage,
       );
     if (!isTarget && !isUrl(source)) return { ...common, path: source };
@@ -122,7 +126,7 @@ function chooseNewest(
   const backups = ofCluster(all, cluster);
   if (all.length === 0)
     throw new CommandError(
-      `${location} has no backups with the names that metadctl gives them; name a file to use another`,
+      `${location} has no backups with the names that metadctl gives them; to use a backup with another name, specify its full path`,
     );
   if (backups.length === 0)
     throw new CommandError(
@@ -134,7 +138,8 @@ function chooseNewest(
     );
   const newest = newestOf(backups, now);
   const future = backups.findLast((backup) => isFuture(backup, now));
-  const advice = 'check the clock of this machine, and who can write there. To use it anyway, name it';
+  const advice =
+    'check the clock of this machine, and who can write to that location. To use this backup anyway, specify its full path';
   const fault = `${location}${future?.name} is dated in the future, so it is not chosen; ${advice}`;
   if (newest === undefined) throw new CommandError(fault);
   if (future !== undefined) process.stderr.write(`metadctl: warning: ${fault}\n`);
@@ -143,9 +148,9 @@ function chooseNewest(
   if (other === undefined) return newest;
   const warn = (remedy: string) =>
     process.stderr.write(
-      `metadctl: warning: the newest backup is unconfirmed, and may have the damage of its node; ${remedy} ${location}${other.name}\n`,
+      `metadctl: warning: the newest backup is unconfirmed, so it may contain undetected damage from its source node; ${remedy} ${location}${other.name}\n`,
     );
-  if (newest.isUnconfirmed) warn('to use the last confirmed one, name');
+  if (newest.isUnconfirmed) warn('to use the last confirmed backup, specify');
   // The newest backup may be unconfirmed although it has no `.unconfirmed` marker file. Then the same may hold for
   // `other`, so this warning does not call it confirmed.
   const onManifest = (manifest: SnapshotManifest) => {

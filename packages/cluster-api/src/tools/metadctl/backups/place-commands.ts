@@ -15,20 +15,33 @@ import { formatTable } from '../framework/output.ts';
 /** The commands on the cluster's records of the folders and buckets that get its backups. */
 export function backupPlaceCommand(options: ProgramOptions): Command {
   return new Command('backup-place')
-    .description('List or retire the folders and buckets in which backups are recorded.')
+    .description(
+      'List or retire backup places: the folders and buckets that hold the backups of the cluster.',
+    )
     .addHelpText('after', '\nTo list all backups in one place, run metadctl backups PLACE.')
     .addCommand(
-      manageCommand('list', 'List the places, each with its last backup.').action((_, command: Command) =>
-        withClient(command, options, list),
-      ),
+      manageCommand(
+        'list',
+        'List the folders and buckets that receive backups, each with its last backup.',
+      ).action((_, command: Command) => withClient(command, options, list)),
     )
     .addCommand(
-      manageCommand('retire', 'Stop expecting backups in a place. Its backups stay.')
-        .argument('<name>', 'The name of the place, as list shows it', parsePlaceName)
+      manageCommand(
+        'retire',
+        'Stop monitoring a folder or bucket for new backups. Existing backups are kept.',
+      )
+        .argument(
+          '<name>',
+          'Name of the backup place, as shown by metadctl backup-place list',
+          parsePlaceName,
+        )
         .action((name: string, _, command: Command) =>
           withClient(command, options, (session) => retire(name, session)),
         )
-        .addHelpText('after', '\nStop the job first: its next backup records the place again.'),
+        .addHelpText(
+          'after',
+          '\nStop the backup job first. Otherwise its next backup registers the folder or bucket again.',
+        ),
     );
 }
 
@@ -50,7 +63,7 @@ async function list(session: ManageSession): Promise<void> {
   session.show(places, {
     table: () =>
       rows.length === 0
-        ? 'No place is recorded. Back up to a folder or a bucket with metadctl backup.'
+        ? 'The cluster has no record of any backup location. Back up to a folder or a bucket with metadctl backup.'
         : formatTable([['PLACE', 'EVERY', 'LAST BACKUP'], ...rows]),
     value: () => places.map(({ name }) => name).join('\n'),
   });
@@ -63,7 +76,11 @@ async function retire(name: string, session: ManageSession): Promise<void> {
   await client.cluster.retireBackupPlace(name, { signal });
   show(
     { name, retired: true },
-    { table: () => `retired the place ${name}; its backups stay`, value: () => name },
+    {
+      table: () =>
+        `retired the place ${name}; the cluster no longer expects backups there, and existing backups are kept`,
+      value: () => name,
+    },
   );
 }
 
@@ -75,6 +92,6 @@ async function readPlaces({ client, signal }: ManageSession) {
     if (statusOf(error) !== 404) throw error;
   }
   throw new CommandError(
-    'places of backups need feature level 6; upgrade all nodes, and check the level with metadctl status',
+    'backup records for each folder or bucket need feature level 6; upgrade all nodes, and check the level with metadctl status',
   );
 }

@@ -49,7 +49,7 @@ export async function readBackupStatus({ cluster, signal, warn }: RecordOptions)
     const skew = Date.now() - now();
     if (Math.abs(skew) > MAX_SKEW_MS)
       warn(
-        `this machine's clock is ${formatSpan(Math.abs(skew))} ${skew > 0 ? 'ahead of' : 'behind'} the cluster's time, which dates the backups`,
+        `this machine's clock is ${formatSpan(Math.abs(skew))} ${skew > 0 ? 'ahead of' : 'behind'} the cluster's time, which is used for backup timestamps; check the clock synchronization`,
       );
     return { ...status, now };
   } catch (error) {
@@ -105,12 +105,17 @@ export async function recordBackup(
     const reason =
       statusOf(error) === 404 ? 'the node runs an earlier release; upgrade all nodes' : reasonOf(error);
     const isUnknown = Object(error).kind === 'unknownOutcome';
-    warn(`the backup is stored, but ${isUnknown ? 'may be unrecorded' : 'unrecorded'}: ${reason}`);
+    warn(
+      isUnknown
+        ? `the backup is stored, but may not be recorded in the cluster: ${reason}`
+        : `the backup is stored, but not recorded in the cluster, so metadctl status does not show it: ${reason}`,
+    );
     return { recorded: false, place: null };
   }
 }
 
-const NO_PLACE = 'this place gets no record of its own, so nothing warns if only its backups stop';
+const NO_PLACE =
+  'the cluster cannot track this backup location separately, so you get no warning if backups stop here but continue elsewhere';
 
 async function choosePlace(
   { places }: BackupStatus,

@@ -30,7 +30,7 @@ export async function restore(source: string, flags: RestoreFlags, options: Prog
   print(`restored ${inputName(input.path)} (version ${restored.backup.version}) to ${data_dir}`);
   print(`  checksum ${restored.backup.checksum}`);
   if (restored.backup.confirmedBy.length === 0)
-    print('  unconfirmed: no quorum had compared its data, so check what matters most');
+    print('  unconfirmed: no quorum confirmed the data in this backup, so check your most important values');
   print(`  new cluster ${restored.cluster} with node ${id}, at version ${restored.version}`);
   print(`  to start it: metad --id ${id} --data_dir ${data_dir} --listen_cluster ${advertise_cluster}`);
   for (const line of ONE_RESTORE_ADVICE) print(line);

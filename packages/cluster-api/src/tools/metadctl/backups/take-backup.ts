@@ -45,7 +45,7 @@ export async function takeBackup<T>(
       throw error;
     const result = await take(true);
     warn(
-      `this is a local backup: it may lack recent writes, is unrecorded, and prunes nothing. The cause: ${reasonOf(error)}`,
+      `this is a local backup: it was taken from one node without a quorum, so it may be missing recent writes. It is not recorded in the cluster, and no older backups are removed. The cause: ${reasonOf(error)}`,
     );
     return result;
   }
@@ -60,7 +60,7 @@ async function whenFree<T>(take: () => Promise<T>, signal: AbortSignal): Promise
     } catch (error) {
       if (!isBusy(error) || performance.now() > deadlineMs) throw error;
     }
-    showProgress('waiting for another backup to end');
+    showProgress('waiting for another backup to finish');
     await sleep(BUSY_PAUSE_MS, undefined, { signal }).finally(hideProgress);
   }
 }

@@ -60,7 +60,7 @@ export async function verify(
       // Success would pass it off as something that `restore` takes.
       if (isState && otherPaths.length === 0)
         throw new CommandError(
-          `${name} is a node's state file, not a backup; name a backup too, to compare them, or make one of it with metadctl backup --from_state`,
+          `${name} is a node's state file, not a backup; also specify a backup to compare it with, or convert it to a backup with metadctl backup --from_state`,
         );
       const fields = isState ? checkStateFile(file, name, print, failures) : verifyFile(file, input, print);
       items.push({ location: input.path, ...fields });
@@ -91,16 +91,16 @@ function verifyFile(file: string, { path, onManifest }: FoundBackup, print: Prin
   const { lines, fields } = describeContent(file, manifest);
   print(`${inputName(path)} is intact: a backup of ${formatBytes(manifest.bytes)}`);
   print(lines);
-  print(`The file is whole, and SQLite's checks passed. ${describeConfirmation(confirmedBy)}`);
+  print(`The file is intact, and SQLite's checks passed. ${describeConfirmation(confirmedBy)}`);
   return { type: 'backup', ...fields, cluster, confirmed_by: confirmedBy };
 }
 
 function describeConfirmation(voters: readonly number[]): string {
   if (voters.length > 1)
     return `Its data was confirmed by nodes ${voters.slice(0, -1).join(', ')} and ${voters.at(-1)}.`;
-  const why =
-    voters.length === 1 ? `It is from a single voter, node ${voters[0]}` : 'Its data is unconfirmed';
-  return `${why}: it has any wrong value that its node had.`;
+  return voters.length === 1
+    ? `It is from a single voter, node ${voters[0]}: if that node had an incorrect value, the backup has it too.`
+    : 'Its data is unconfirmed: if the source node had an incorrect value, the backup has it too.';
 }
 
 /** A node keeps its state in SQLite's WAL mode, which the header shows. No backup has that mode. */
@@ -147,7 +147,7 @@ function verifyDirectory(path: string, print: Print) {
     ]),
   );
   print(
-    "Only SQLite's own checks and the checksums of the log and the snapshot ran. They don't find a wrong value; " +
+    "Only SQLite's own checks and the checksum tests of the log and the snapshot were run. They cannot detect an incorrect value; " +
       'metadctl check data compares the running nodes.',
   );
   return {

@@ -27,7 +27,9 @@ export class ClusterContext {
     this.name = wanted ?? [...contexts].find(([, one]) => this.#isOwn(one))?.[0] ?? DEFAULT_NAME;
     const existing = contexts.get(this.name);
     if (existing === undefined || this.#isOwn(existing)) return;
-    const same = existing.token_file && `For its cluster, use the keys in ${dirname(existing.token_file)}. `;
+    const same =
+      existing.token_file &&
+      `For the cluster of that context, use the keys in ${dirname(existing.token_file)}. `;
     throw conflict(
       `the context ${this.name} exists, and does not use the keys in ${keys.path}. ${same ?? ''}` +
         'For another cluster, choose a name with --context',

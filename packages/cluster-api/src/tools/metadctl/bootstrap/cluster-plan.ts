@@ -51,7 +51,7 @@ export async function planCluster(addresses: readonly string[], sources: Sources
   }
   if (unknown.length > 0 || nodes.length < known.length)
     throw conflict(
-      `${keys.path} is for a cluster of ${known.map(({ address }) => address).join(' ')}; name exactly these. ` +
+      `${keys.path} is for a cluster of ${known.map(({ address }) => address).join(' ')}; specify exactly these addresses. ` +
         'If no machine has been set up yet, you may remove this directory and its context, and begin again',
     );
   context.refuseKnownMachines(nodes);
@@ -71,7 +71,7 @@ export async function planAdditions(
   const member = await findMember(saved, sources);
   if (member === undefined)
     throw new CommandError(
-      '--add: no member of the cluster answers; start the nodes, check that no firewall blocks port 9611, and run metadctl status',
+      '--add: no member of the cluster responds; start the nodes, check that no firewall blocks port 9611, and run metadctl status',
       EXIT.unavailable,
     );
   return {

@@ -15,14 +15,14 @@ const MAX_NODES = 9;
 
 export function initCommand(options: ProgramOptions): Command {
   return new Command('init')
-    .description('Make a cluster: its keys, a file for each node, and a context.')
+    .description('Create a cluster, with its keys, a setup file for each node, and a metadctl context.')
     .argument('<addresses...>', `IP addresses or host names of the voters, at most ${MAX_NODES}`, addAddress)
-    .option('--ssh <user>', 'Also set up each machine, as root or as a user with sudo', userName)
+    .option('--ssh <user>', 'Also set up each machine over SSH, as root or as a user with sudo', userName)
     .option('--package <file>', 'With --ssh: install this Debian package where metad is missing')
     .option('--add', 'Add these machines to the cluster of the current context, as voters')
     .addOption(listenOption())
-    .option('--dir <path>', 'Directory for the keys and the files. Default: pki', flagParser(path()))
-    .option('--context <name>', 'Name of the context. Default: prod')
+    .option('--dir <path>', 'Directory for the keys and the setup files. Default: pki', flagParser(path()))
+    .option('--context <name>', 'Name of the context (saved connection) for the cluster. Default: prod')
     .addHelpText('after', INIT_NOTES)
     .action(async (addresses: readonly string[], flags: InitFlags) =>
       (await import('./init.ts')).init(addresses, flags, options),
@@ -34,17 +34,21 @@ export function setupCommand(options: ProgramOptions): Command {
     .description('Make this machine a node, and start its service.')
     .argument(
       '[file]',
-      'File of this node from metadctl init, or - for stdin. Default: a cluster of one node',
+      'Setup file from metadctl init, or - for stdin. Without a file, a single-node cluster is created',
     )
     .option('--dry_run', 'With a file: check the machine, and change nothing')
     .option(
       '--address <address>',
-      'Without a file: address of this machine. Default: that of its default route',
+      'Without a file: address of this machine. Default: the address of the interface with the default route',
       nodeAddress,
     )
     .addOption(listenOption())
     .option('--bridge <bridge>', 'Without a file: also set up the gateway for the VMs on this bridge')
-    .option('--network <name>', 'With --bridge: name of its network. Default: lan', parseNetwork)
+    .option(
+      '--network <name>',
+      'With --bridge: name of the network on that bridge. Default: lan',
+      parseNetwork,
+    )
     .option('--context <name>', 'Without a file: name of the context. Default: prod')
     .addHelpText('after', SETUP_NOTES)
     .action(async (file: string | undefined, flags: SetupFlags) =>
@@ -60,14 +64,14 @@ For example, three voters, and later two more:
 
 Without --ssh, run "metadctl setup FILE" on each machine, then this command again.
 After a failure, run it again. It keeps all keys, settings and data that exist,
-and never founds a second cluster.
+and never bootstraps a second cluster.
 
 --add needs the directory pki, and sets up the machines. For a node that you
 have started yourself, as in a container, use "metadctl member add" instead.`;
 
 const SETUP_NOTES = `
-It needs root and the Debian package. It writes only the files that /etc/metad
-lacks, and refuses a machine with the keys, settings or data of another node.
+This command needs root and the Debian package. It writes only missing files in /etc/metad, and
+refuses a machine with the keys, settings or data of another node.
 After a failure, run it again.`;
 
 /** The value applies to all nodes, so it may have a loopback address or none, but not that of one machine. */
@@ -93,10 +97,10 @@ export function addAddress(raw: string, earlier: readonly string[] = []): readon
   return addresses;
 }
 
-/** A node on loopback could never grow, and would found a new cluster whenever its data directory is empty. */
+/** A node on loopback could never grow, and would bootstrap a new cluster whenever its data directory is empty. */
 export function nodeAddress(raw: string): string {
   if (raw.includes('@'))
-    throw new InvalidArgumentError('expected only the address; name the user with --ssh');
+    throw new InvalidArgumentError('expected only the address; specify the user with --ssh');
   // A pattern after --package can match several files, and their names are valid host names.
   if (raw.endsWith('.deb'))
     throw new InvalidArgumentError('expected an address; --package takes one file, metad_VERSION_ARCH.deb');

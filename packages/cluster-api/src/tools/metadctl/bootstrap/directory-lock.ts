@@ -27,11 +27,11 @@ export async function withLock<T>(
       // A sandbox may forbid such sockets. That is no reason to refuse the command.
       (error: NodeJS.ErrnoException) => error.code === 'EADDRINUSE',
     );
-  const obstacle = `another metadctl works in ${directory}`;
+  const obstacle = `another metadctl command is using ${directory}`;
   await waitUntil(isTaken, (taken) => (taken ? obstacle : null), {
     signal,
     patienceMs,
-    giveUp: () => conflict(`${obstacle}; run this command again when it has ended`),
+    giveUp: () => conflict(`${obstacle}; run this command again when the other command has finished`),
   });
   try {
     return await act();

@@ -13,7 +13,7 @@ import { endpointOf } from './node-settings.ts';
 const ANSWER_TIMEOUT_MS = 5_000;
 const PATIENCE_MS = 30_000;
 const OPEN_PORTS =
-  'You must reach the nodes on port 9611, and they each other on 21001. Then run this command again.';
+  'Check that this machine can reach the nodes on port 9611, and that the nodes can reach each other on port 21001. Then run this command again.';
 
 export interface Access {
   readonly keys: KeyDirectory;
@@ -85,13 +85,13 @@ export function findSilence(
 ): string | null {
   for (const [at, { id, address }] of nodes.entries()) {
     const answer = answers[at] ?? '';
-    if (!isStatus(answer)) return `node ${id} does not answer: ${answer}`;
+    if (!isStatus(answer)) return `node ${id} does not respond: ${answer}`;
     if (answer.id !== id) throw conflict(`${address} runs node ${answer.id}, not node ${id}`);
   }
   return null;
 }
 
-/** Founds the cluster unless there has been one, and waits until it serves. Returns the record with its id. */
+/** Bootstraps the cluster unless there has been one, and waits until it serves. Returns the record with its id. */
 export async function formCluster(
   { nodes, record, wasReady, hasMember }: Plan,
   access: Access,
@@ -145,7 +145,9 @@ async function found(nodes: readonly RecordedNode[], access: Access): Promise<vo
 function findUnready(statuses: readonly ClusterStatus[]): string | null {
   const empty = statuses.find(({ cluster }) => cluster === null);
   if (empty !== undefined)
-    return printable(`node ${empty.id} has no cluster: ${empty.waits_for ?? 'it waits for the others'}`);
+    return printable(
+      `node ${empty.id} has no cluster: ${empty.waits_for ?? 'it is waiting for the other nodes'}`,
+    );
   if (new Set(statuses.map(({ cluster }) => cluster)).size > 1)
     throw conflict('the nodes belong to different clusters; run metadctl check health');
   const leaderless = statuses.find(({ current_leader }) => current_leader === null);
@@ -170,7 +172,7 @@ export function emptyNode(node: RecordedNode): CommandError {
 
 function noSecondCluster(): CommandError {
   return conflict(
-    'a cluster was founded with these keys before, but no node with its data answers. Check whether all nodes run, and ' +
+    'a cluster was already bootstrapped with these keys, but no node with its data responds. Check that all nodes are running and that ' +
       'their disks are mounted. If all data is lost, run metadctl cluster restore. To begin again with no data, run metadctl found',
   );
 }

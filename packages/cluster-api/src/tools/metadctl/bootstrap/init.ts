@@ -117,18 +117,18 @@ async function addNodes(addresses: readonly string[], job: Job): Promise<void> {
       await changes.add({ id: node.id, address: clusterAddressOf(node), votes: true });
   }).catch((error: unknown) => {
     if (!(error instanceof CommandError) || error.exitCode !== EXIT.unavailable) throw error;
-    throw unreachable(`the new nodes run, but the cluster can't add them: ${error.message}`);
+    throw unreachable(`the new nodes are running, but the cluster can't add them: ${error.message}`);
   });
   await context.include(plan.nodes);
   const member = await findMember(plan.record, job);
   if (member !== undefined) keys.save(updated(plan.record, member));
   options.print(
-    `\nThe context ${context.name} has the new nodes. Gateways learn them by themselves.\n` +
-      `Only one with fixed_nodes, or of release 0.6.0, needs them in its file: ${plan.nodes.map(endpointOf).join(', ')}`,
+    `\nThe context ${context.name} now includes the new nodes. Gateways discover them automatically.\n` +
+      `If a gateway uses fixed_nodes or runs release 0.6.0, add the new nodes to its configuration file: ${plan.nodes.map(endpointOf).join(', ')}`,
   );
   options.print(OWN_SETTINGS_ADVICE);
   if (keys.has('backup.env'))
-    options.print('To let them take backups too, run metadctl cluster schedule-backups.');
+    options.print('To schedule backups on the new nodes too, run metadctl cluster schedule-backups.');
 }
 
 function withChoices<T extends Plan>(plan: T, { choices }: Job): T {

@@ -158,8 +158,8 @@ export class KeyDirectory {
     if (renewal !== undefined || !isGood) {
       if (!this.has('ca.key'))
         throw new CommandError(
-          `${holder.address} needs a new certificate, but ${this.shown('ca.key')} is missing. Put it back. ` +
-            'If it is lost, use only machines that have a node, and then follow "CA rotation" (docs/operations/certificates.md)',
+          `${holder.address} needs a new certificate, but ${this.shown('ca.key')} is missing. Restore that file. ` +
+            'If it is lost, use only machines that already have a node, and then follow "CA rotation" (docs/operations/certificates.md)',
         );
       const own =
         renewal?.inUse && this.accepts(renewal.inUse)
@@ -229,7 +229,7 @@ export class KeyDirectory {
   async #makeAuthority(): Promise<void> {
     if (this.has('ca.key') && !this.has('ca.new'))
       throw new CommandError(
-        `${this.authorityFile} is missing beside its key; put it back, or move the key away`,
+        `${this.authorityFile} is missing, but ca.key exists; restore the certificate, or move ca.key away to create a new CA`,
       );
     const made = await issueAuthority({ name: 'metad CA', days: AUTHORITY_DAYS });
     const both = `${made.key.export({ type: 'pkcs8', format: 'pem' })}${made.certificate}`;
@@ -283,8 +283,8 @@ export class KeyDirectory {
 
 export function lackOfKeys(path: string): CommandError {
   return new CommandError(
-    `${path} has no keys of a cluster; name their directory with --dir. A new node needs ca.key, cluster-token and manage-token ` +
-      'from the directory pki that metadctl init has made. A personal token is not enough',
+    `${path} contains no cluster keys; specify the key directory with --dir. A new node needs ca.key, cluster-token and manage-token ` +
+      'from the directory pki that metadctl init created. A personal token is not enough',
   );
 }
 

@@ -66,6 +66,6 @@ function expectReady({ address }: Machine, state: string): void {
   throw new CommandError(
     state === 'old'
       ? `${address} has a release of metad without "metadctl setup"; upgrade its package`
-      : `${address} lacks the Debian package of metad; install it there, or pass it with --package FILE`,
+      : `${address} does not have the metad Debian package; install it there, or pass it with --package FILE`,
   );
 }

@@ -55,7 +55,7 @@ export class Machine {
   async run(script: string, values: Values = {}, input?: RunOptions['input']): Promise<string> {
     if (this.#lock === 'lost')
       throw new CommandError(
-        `${this.address}: the connection that held its lock has ended; run this command again`,
+        `${this.address}: the connection that held the lock on this machine was closed; run this command again`,
         EXIT.unavailable,
       );
     return this.#outputOf(await this.#start(`${ONE_AT_A_TIME}\n${script}`, values, { input }));
@@ -75,7 +75,7 @@ export class Machine {
     return text && `${text}\n`;
   }
 
-  /** Replaces a file, whole or not at all. */
+  /** Replaces a file, completely or not at all. */
   async write(path: string, text: string, [OWNER, MODE]: Ownership): Promise<void> {
     await this.run(SCRIPTS.writeFile, { FILE: path, BYTES: Buffer.byteLength(text), OWNER, MODE }, text);
   }
@@ -139,7 +139,7 @@ export class Machine {
     const reason = `${this.address}: ${text.split('\n').at(-1)?.slice(0, 500)}`;
     const advice = isSudo
       ? `${this.#user} needs sudo without a password`
-      : `Make sure that "ssh ${this.#user}@${this.address}" works, or name another user with --ssh USER`;
+      : `Make sure that "ssh ${this.#user}@${this.address}" works, or specify another user with --ssh USER`;
     return new CommandError(this.isLocal ? reason : `${reason}\n${advice}.`, EXIT.unavailable);
   }
 

@@ -17,7 +17,7 @@ export const NAME_OF_STDIN = "the node's file";
 const FILE_NAME = /^(ca\.crt|(cluster|manage)-token|node-\d+\.(crt|key))$/;
 
 const NODE_FILE = z.object({
-  /** The id of the cluster, once it exists. With it, a machine that was installed anew may keep its data directory. */
+  /** The id of the cluster, once it exists. With it, a machine that was reinstalled may keep its data directory. */
   cluster: z.string().optional(),
   /** The text of metad.yaml. */
   settings: z.string(),
@@ -42,7 +42,7 @@ export function readNodeFile(path: string): NodeFile {
     return NODE_FILE.parse(load(text));
   } catch (error) {
     const line = error instanceof YAMLException ? error.mark?.line : undefined;
-    const fault = line === undefined ? 'is not the file of a node' : `has invalid YAML in line ${line + 1}`;
+    const fault = line === undefined ? 'is not a node setup file' : `has invalid YAML in line ${line + 1}`;
     throw new CommandError(`${nameOfFile(path)} ${fault}; expected a setup-ID.yaml from metadctl init`);
   }
 }
@@ -55,7 +55,7 @@ export function readWholeNodeFile(path: string): NodeFile {
   const file = readNodeFile(path);
   if (hasKeyOfCertificate(file)) return file;
   throw new CommandError(
-    `${nameOfFile(path)} is cut off or damaged: it lacks the key of the node's certificate. Copy it again`,
+    `${nameOfFile(path)} is truncated or damaged: the private key for the node's certificate is missing. Copy the file again`,
   );
 }
 

@@ -46,7 +46,7 @@ export async function checkGateway(wanted: Bridged, { keys, options }: Job): Pro
     network === wanted.network && bridge === wanted.bridge;
   if ((installed ?? own)?.networks.some(isWanted) === false)
     throw conflict(
-      'the gateway is for another bridge or network; to change that, run metadctl gateway add and metad-gateway setup',
+      'the gateway on this machine is configured for another bridge or network; to change that, run metadctl gateway add and metad-gateway setup',
     );
 }
 
@@ -63,7 +63,7 @@ export async function installGateway({ bridge, network }: Bridged, job: Job): Pr
     return options.print('the gateway runs');
   const command = ['metad-gateway', 'setup', isInstalled ? INSTALLED : file, '--bridge', bridge] as const;
   options.print(
-    await runOrFail(command, { signal, failure: 'the node runs, but the gateway is not set up' }),
+    await runOrFail(command, { signal, failure: 'the node is running, but the gateway is not set up' }),
   );
 }
 
@@ -101,6 +101,6 @@ function readGatewayFile(file: string): z.output<typeof GATEWAY_FILE> | null {
     return GATEWAY_FILE.parse(load(text));
   } catch {
     // The reason could quote the private key.
-    throw conflict(`${file} is not the file of a gateway; correct it, or move it away`);
+    throw conflict(`${file} is not a valid gateway configuration file; correct it, or move it away`);
   }
 }

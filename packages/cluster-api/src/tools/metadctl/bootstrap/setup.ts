@@ -37,7 +37,7 @@ export async function setup(
   const { dry_run: isDryRun, ...others } = flags;
   const [other] = Object.keys(others);
   if (path !== undefined && other !== undefined) throw usage(`--${other} is only for setup without a file`);
-  if (path === undefined && isDryRun) throw usage('--dry_run needs the file of a node');
+  if (path === undefined && isDryRun) throw usage('--dry_run needs a node setup file');
   if (flags.network !== undefined && flags.bridge === undefined) throw usage('--network needs --bridge');
   if (path === undefined) {
     const signal = options.interruption();
@@ -82,7 +82,10 @@ async function setUpAlone(flags: SetupFlags, options: ProgramOptions): Promise<v
   print(
     bridge === undefined
       ? 'Next, as root: metadctl host add NAME ADDRESS --cloud-init FILE'
-      : ['Next, as root, to give each new VM a host:', ...enrollmentSteps([network])].join('\n'),
+      : [
+          'Next, as root, to register each new VM as a host automatically:',
+          ...enrollmentSteps([network]),
+        ].join('\n'),
   );
 }
 

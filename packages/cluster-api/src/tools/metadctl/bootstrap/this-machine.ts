@@ -54,7 +54,7 @@ export function refuseUsedMachine(): void {
 export async function expectOwnAddress(host: string): Promise<void> {
   if ((await findListenFault({ host, port: 0 })) !== null)
     throw new CommandError(
-      `this machine does not have the address ${host}; if its node had that, run metadctl cluster move NEW_ADDRESS`,
+      `this machine does not have the address ${host}; if the address of the machine has changed, run metadctl cluster move NEW_ADDRESS`,
       EXIT.usage,
     );
 }
@@ -100,7 +100,7 @@ export async function installNode(
     renameDurably(draft, SETTINGS_FILE);
   } else await checkSettings(SETTINGS_FILE, signal);
   const kept = differingFiles({ ...file.files, 'metad.yaml': own });
-  for (const path of kept) print(`kept ${path}, which differs from the node's file`);
+  for (const path of kept) print(`kept ${path}, which differs from the copy in the setup file`);
   if (kept.some((path) => /node-\d+\.crt$/.test(path)))
     print('to replace the certificate, run metadctl cluster renew');
 
@@ -148,7 +148,7 @@ function refuseOtherNode(file: NodeFile, wanted: Settings): void {
   if (found.length === 0) return;
   throw conflict(
     `this machine has the keys, settings or data of another node: ${found.join(', ')}. ` +
-      'If you still need that node, use the keys of its cluster, or another machine. If not, stop it and move these away',
+      'If you still need that node, use the keys of its cluster, or another machine. If not, stop the node and move the listed files away',
   );
 }
 
@@ -164,7 +164,7 @@ function explain(fault: NodeJS.ErrnoException, change: string | null): string {
     return `another program uses this port. Stop it${change ? `, or ${change}` : ''}`;
   const cause = fault.code === 'EADDRNOTAVAIL' ? 'this machine has no such address' : reasonOf(fault);
   if (change !== null) return `${cause}; ${change}`;
-  return `${cause}. Use the file of this machine. If it is behind NAT, give metadctl init a host name for it`;
+  return `${cause}. Use the setup file that was created for this machine. If the machine is behind NAT, give metadctl init a host name for it`;
 }
 
 async function findListenFault({ host, port }: ListenAddress): Promise<NodeJS.ErrnoException | null> {
@@ -180,7 +180,10 @@ async function findListenFault({ host, port }: ListenAddress): Promise<NodeJS.Er
 
 async function idOfMetad(flag: '-u' | '-g', signal: AbortSignal): Promise<number> {
   return Number(
-    await runOrFail(['id', flag, 'metad'], { signal, failure: 'the package has not made its user' }),
+    await runOrFail(['id', flag, 'metad'], {
+      signal,
+      failure: 'cannot find the user metad, which the Debian package should have created',
+    }),
   );
 }
 

@@ -43,7 +43,7 @@ export function checkCaCommand(options: ProgramOptions): Command {
         });
         if (failed.length > 0)
           throw new CommandError(
-            `${failed.length} of ${plural(gateways.length, 'gateway')} may not trust the CA; don't go on with the rotation`,
+            `${failed.length} of ${plural(gateways.length, 'gateway')} may not trust the CA; do not continue the CA rotation`,
           );
       });
     });
@@ -54,19 +54,27 @@ function judge(gateway: GatewayStatus, wanted: readonly string[]): Omit<Verdict,
   const fail = (note: string) => ({ passed: false, note });
   if (state === 'off') return { passed: true, note: `it is off; ${EDIT} before it starts again` };
   if (state === 'new')
-    return { passed: true, note: 'it was never installed; make its file again after the rotation' };
+    return {
+      passed: true,
+      note: 'it was never installed; generate its configuration file again after the CA rotation',
+    };
   // A gateway with a refused key can't send a report, so its last one may be old.
   if (state === 'refused')
-    return fail('its key is refused, so its trust is unknown; install a new file there');
+    return fail(
+      'the nodes reject its key, so it cannot report which CAs it trusts; install a new file from metadctl gateway add on its hypervisor',
+    );
   if (state !== 'up')
     return fail(
-      `it is not heard (${stateOf(gateway)}), so its trust is unknown; start it, or run metadctl gateway off ${name}`,
+      `it is not reporting (${stateOf(gateway)}), so it is unknown which CAs it trusts; start it, or run metadctl gateway off ${name}`,
     );
-  if (authorities === null) return fail('it does not report what it trusts; upgrade metad-gateway there');
+  if (authorities === null)
+    return fail('it does not report which CAs it trusts; upgrade metad-gateway on its hypervisor');
   if (!wanted.every((one) => authorities.includes(one)))
     return fail(`it does not trust the CA; ${EDIT}, and restart metad-gateway`);
   return problems.some(({ kind }) => kind === 'shared')
-    ? fail('several hypervisors share its file, and one of them may be stopped; give each its own')
+    ? fail(
+        'several hypervisors share its configuration file, so this check could miss one that is stopped; run metadctl gateway add for each hypervisor',
+      )
     : { passed: true };
 }
 
@@ -75,7 +83,7 @@ function fingerprintsIn(file: string): string[] {
   return certificatesIn(file).map((pem) => {
     try {
       const { ca, fingerprint256 } = new X509Certificate(pem);
-      if (!ca) throw new Error('it is not that of a CA');
+      if (!ca) throw new Error('it is not a CA certificate');
       return fingerprint256.replaceAll(':', '').toLowerCase();
     } catch (error) {
       throw new CommandError(`${file} has an invalid certificate: ${reasonOf(error)}`, EXIT.usage);

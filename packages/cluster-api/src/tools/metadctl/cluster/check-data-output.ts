@@ -56,7 +56,9 @@ export function tableOf(checked: Checked): string {
   const omitted = view.invited.length - shown.length;
   return [
     formatTable([['NODE', 'ROLE', 'VERDICT', 'HASH', ''], ...rows]).replace(/ +$/gm, ''),
-    ...(omitted > 0 ? [`-o json also shows ${plural(omitted, 'invited learner')} without a row`] : []),
+    ...(omitted > 0
+      ? [`-o json also shows ${plural(omitted, 'invited learner')} omitted from this table`]
+      : []),
   ].join('\n');
 }
 
@@ -66,9 +68,10 @@ function noteOn(node: Compared, { isFromVoter }: Checked): string {
     if (hash === null) return 'SQLite reports its state as corrupt';
     return source === null || verdict === 'agrees' ? '' : `an unconfirmed copy of node ${source}`;
   }
-  if (role === 'quarantined') return 'it takes no part until it is rebuilt';
+  if (role === 'quarantined') return 'excluded from the cluster until it is rebuilt';
   if (damage !== null) return printable(damage);
-  if (!isVoter && !isFromVoter) return 'only a voter gets its hash: name one in --endpoints';
+  if (!isVoter && !isFromVoter)
+    return 'learners report their hashes only to voters; specify a voter in --endpoints';
   return isConnected ? 'it has not reported in time' : 'not connected';
 }
 
@@ -85,7 +88,7 @@ export function conclude(checked: Checked): Conclusion {
   const dissenters = dissentersOf(checked.comparison, checked.view);
   if (dissenters.length > 0)
     return {
-      text: `the data of ${listNodes(dissenters)} differ from those of the only voter; ${DISPUTE_REMEDY}`,
+      text: `the data of ${listNodes(dissenters)} differs from the data of the only voter; ${DISPUTE_REMEDY}`,
       exitCode: dissenters.every(isInvited) ? EXIT.done : EXIT.failed,
     };
   const remedy = remedyWithoutWitnesses(checked.comparison, checked.view);
@@ -94,7 +97,7 @@ export function conclude(checked: Checked): Conclusion {
   const [outvoted, absent] = [having('outvoted', nodes), having('absent', nodes)];
   const text = [
     describeAgreement(result, having('agrees', nodes), nodes.length),
-    ...(outvoted.length > 0 ? [`other data on ${listNodes(outvoted)}`] : []),
+    ...(outvoted.length > 0 ? [`different data on ${listNodes(outvoted)}`] : []),
     ...(absent.length > 0 ? [`not compared: ${listNodes(absent)}`] : []),
   ].join('; ');
   const isTrusted = (node: Compared) => !isInvited(node);
@@ -119,9 +122,11 @@ export function whyNotTrusted(checked: Checked, voter: number): string | null {
   const node = nodesOf(checked).find(({ id }) => id === voter);
   if (node?.role === 'quarantined') return 'it is in quarantine';
   if (node === undefined || node.verdict === 'absent')
-    return node?.damage ? `it waits for a repair: ${printable(node.damage)}` : 'it has not reported';
+    return node?.damage
+      ? `it is waiting for a repair: ${printable(node.damage)}`
+      : 'it has not reported a hash of its data';
   if (node.hash === null) return 'its state is corrupt';
-  return node.verdict === 'outvoted' ? 'a majority has outvoted it' : null;
+  return node.verdict === 'outvoted' ? 'a majority of the voters agrees on different data' : null;
 }
 
 /** Whether a member has replaced its state between two comparisons, as far as its status shows. */
@@ -134,7 +139,7 @@ export function wasRepairedBetween(earlier: Checked, later: Checked, member: num
 function describeAgreement(result: Comparison['result'], agreeing: readonly Compared[], all: number): string {
   if (result === 'incomplete') return 'too few voters can confirm the data';
   if (result === 'alone')
-    return `${listNodes(agreeing)} has nobody to compare with. It passes SQLite's own checks, which miss a changed value`;
+    return `${listNodes(agreeing)} has no other node to compare its data with. It passes SQLite's own checks, which cannot detect an altered value`;
   if (agreeing.length === all) return `all ${all} nodes have the same data`;
   return `${listNodes(agreeing)} ${agreeing.length === 1 ? 'has the confirmed data' : 'have the same data'}`;
 }

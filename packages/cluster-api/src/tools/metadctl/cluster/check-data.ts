@@ -39,14 +39,14 @@ interface CheckFlags {
 
 /** `check data`: lets all nodes compare their rows now. With `--trust`, it ends a dispute. */
 export function checkDataCommand(options: ProgramOptions): Command {
-  return manageCommand('data', 'Let all nodes compare their data now.')
+  return manageCommand('data', 'Run a consistency check now, to verify that all nodes have the same data.')
     .option(
       '--trust <id>',
-      'If no majority agrees, replace the data of all other nodes with those of this voter',
+      'If no majority agrees, replace the data of all other nodes with the data of this voter',
       flagParser(SETTINGS.shape.id),
     )
-    .option('--yes', 'With --trust: replace without a question')
-    .option('--dry_run', 'With --trust: only show which nodes would be replaced')
+    .option('--yes', 'With --trust: do not ask for confirmation')
+    .option('--dry_run', 'With --trust: only show which nodes would have their data replaced')
     .action((flags: CheckFlags, command: Command) => {
       if (flags.trust === undefined && (flags.yes || flags.dry_run))
         throw new CommandError('--yes and --dry_run need --trust', EXIT.usage);
@@ -59,11 +59,11 @@ async function checkData({ trust, ...flags }: CheckFlags, session: ManageSession
   const level = Math.max(before.asked.feature_level, before.leader?.feature_level ?? 0);
   if (level < COMPARISON_LEVEL)
     throw new CommandError(
-      `a comparison needs feature level ${COMPARISON_LEVEL}, but the cluster has level ${level}; upgrade all nodes, and check the level with metadctl status`,
+      `a consistency check needs feature level ${COMPARISON_LEVEL}, but the cluster has level ${level}; upgrade all nodes, and check the level with metadctl status`,
     );
   if (trust !== undefined && !before.voters.includes(trust))
     throw new CommandError(
-      `--trust: node ${trust} is no voter; the voters are ${before.voters.join(', ')}`,
+      `--trust: node ${trust} is not a voter; the voters are ${before.voters.join(', ')}`,
       EXIT.usage,
     );
   const checked = await compare(session);
@@ -105,9 +105,9 @@ async function imposeRows(
   const plan = [
     differing.length > 0
       ? `This replaces the data of ${listNodes(differing)}.`
-      : 'No node that has reported differs.',
+      : 'All nodes that reported a hash have the same data as the trusted node.',
     ...(unknown.length > 0
-      ? [`The data of ${listNodes(unknown)} are not known, and are replaced if they differ.`]
+      ? [`The data of ${listNodes(unknown)} could not be checked, and will be replaced if it differs.`]
       : []),
   ].join(' ');
   const preview = `${tableOf(checked)}\n${plan}`;
@@ -130,9 +130,9 @@ async function imposeRows(
   // All nodes then agree, but on the data that the operator has decided against.
   if (wasRepairedBetween(checked, result, trust))
     throw new CommandError(
-      `the data of node ${trust} were replaced meanwhile, by a majority or by another --trust; to get them back, follow "The majority was wrong" in docs/operations/incidents.md`,
+      `the data of node ${trust} was replaced while this command was running, by a majority or by another --trust; to recover that data, follow "The majority was wrong" in docs/operations/incidents.md`,
     );
-  if (output === 'table') print('\nThe next comparison:');
+  if (output === 'table') print('\nConsistency check after the repair:');
   report(result, session, { trusted: trust, replaced: idsOf(replaced) });
 }
 

@@ -39,9 +39,12 @@ export function eraseCommand(options: ProgramOptions): Command {
     'erase',
     'Remove the old values of a path or a host from the history and from all disks.',
   )
-    .argument('[path]', 'Erase at and below this path of the data')
-    .option('--host <name>', 'Erase the old boot files and data of this host, which may be removed')
-    .option('--yes', 'Erase without a question')
+    .argument('[path]', 'Data path to erase, including everything below it')
+    .option(
+      '--host <name>',
+      'Erase the old boot files and data of this host, even if the host has been removed',
+    )
+    .option('--yes', 'Do not ask for confirmation')
     .option('--dry_run', 'Show what would be erased, and change nothing')
     .addOption(
       new Option('--timeout <time>', 'How long to wait for the nodes')
@@ -57,7 +60,10 @@ export function eraseCommand(options: ProgramOptions): Command {
 function pathOf(path: string | undefined, host: string | undefined): string {
   if (host === undefined && path?.startsWith('/')) return path;
   if (path === undefined && host !== undefined && !/^\.{0,2}$|\//.test(host)) return dataPathOf(host);
-  throw new CommandError('name either a path that starts with "/", or a host with --host NAME', EXIT.usage);
+  throw new CommandError(
+    'specify either a path that starts with "/", or a host with --host NAME',
+    EXIT.usage,
+  );
 }
 
 async function erase(path: string, flags: EraseFlags, session: ManageSession): Promise<void> {
@@ -68,14 +74,16 @@ async function erase(path: string, flags: EraseFlags, session: ManageSession): P
   if (preview.versions === 0 && hidden?.length === 0)
     warn(`the history has no old value at ${preview.path}; check the spelling`);
   if (preview.present)
-    warn(`${preview.path} has present values, which stay; delete or replace a secret first`);
+    warn(
+      `${preview.path} has current values, which are not erased; to erase a secret, delete or replace it first`,
+    );
   const erasesHidden = preview.hidden?.erased ?? false;
   const text = describe(preview, erasesHidden ? (hidden ?? []) : []);
   const hiddenWarning = erasesHidden ? null : describeRemainingHidden(hidden);
   if (hiddenWarning !== null) warn(hiddenWarning);
   if (flags.dry_run) return show(preview, { table: () => text, value: () => String(preview.versions) });
   if (output === 'table') print(text);
-  if (!flags.yes) await confirm(`Erase ${printable(preview.path)} for good?`, signal);
+  if (!flags.yes) await confirm(`Erase ${printable(preview.path)} permanently?`, signal);
   const { version } = await client.erase(path, { signal });
   if (output === 'table') print(`Erased in version ${version}. Each node now rewrites its files.`);
   const unfinishedMembers = await waitForNodes(version, flags.timeout, session);
@@ -95,7 +103,7 @@ async function erase(path: string, flags: EraseFlags, session: ManageSession): P
   );
   if (unfinishedMembers.length === 0) return;
   throw new CommandError(
-    `${listNodes(unfinishedMembers)} may still have the values. Each finishes by itself as soon as it can; watch metadctl status. Removed nodes keep theirs`,
+    `${listNodes(unfinishedMembers)} may still have the values. Each node completes the erase automatically as soon as it can; watch metadctl status. Nodes that were removed from the cluster keep their copies`,
     EXIT.unavailable,
   );
 }
@@ -106,14 +114,14 @@ const MAX_NAMED = 10;
 
 function describe({ path, versions }: ErasePreview, hidden: readonly string[]): string {
   const count = versions === 1 ? '1 version has' : `${versions} versions have`;
-  const old = `${count} old values at ${printable(path)}. After an erase, these can't be undone.`;
+  const old = `${count} old values at ${printable(path)}. After an erase, those changes can no longer be undone.`;
   return hidden.length === 0 ? old : `${old}\nIt also removes ${listOf(hidden)}.`;
 }
 
 function describeRemainingHidden(hidden: readonly string[] | null): string | null {
   const advice = `delete the whole branch first, or erase again at feature level ${ERASES_HIDDEN_LEVEL}`;
   if (hidden === null)
-    return `values that a branch of the same name hides stay, and this node can't list them; ${advice}`;
+    return `hidden values (values at a path that also has children) are not erased, and this node can't list them; ${advice}`;
   return hidden.length === 0 ? null : `the erase leaves ${listOf(hidden)}; ${advice}`;
 }
 
@@ -176,8 +184,9 @@ function describeUnfinished(unfinishedMembers: readonly Member[], version: numbe
 function obstacleOf(member: Member, version: number): string {
   const { status, noAnswer, address } = member;
   if (isInvited(member) && member.isAbsent) return `is an absent invited learner (${printable(address)})`;
-  if (noAnswer?.cause === 'noLink') return 'is an invited learner; ask the leader for its status';
-  if (status === null) return 'does not answer';
+  if (noAnswer?.cause === 'noLink')
+    return 'is an invited learner; to see its status, specify the leader in --endpoints';
+  if (status === null) return 'does not respond';
   if ((status.erased_version ?? 0) < version) return 'has not applied the erase';
-  return printable(status.rewrite ?? 'has not begun');
+  return printable(status.rewrite ?? 'has not begun to rewrite its files');
 }

@@ -20,7 +20,7 @@ const FOUNDING_PATIENCE_MS = 10_000;
  * `initial_cluster`.
  */
 export function foundCommand(options: ProgramOptions): Command {
-  return manageCommand('found', 'Let nodes with empty data directories start a new cluster.')
+  return manageCommand('found', 'Bootstrap a new cluster from nodes with empty data directories.')
     .option('--without <ids>', 'Start without these members, such as 3,4. They can be added later')
     .action(({ without }: { without?: string }, command: Command) =>
       withClient(command, options, async ({ client, signal, print, warn }) => {
@@ -46,7 +46,7 @@ export function foundCommand(options: ProgramOptions): Command {
     );
 }
 
-/** If `metadctl init` has made the token, notes the founding beside it. Otherwise `init` could found the cluster again. */
+/** If `metadctl init` has made the token, records the bootstrap beside it. Otherwise `init` could bootstrap the cluster again. */
 function tellInit(tokenFile: string | undefined, warn: (text: string) => void): void {
   if (tokenFile === undefined) return;
   try {

@@ -27,7 +27,10 @@ interface InviteFlags {
  * node joins by itself as an invited learner: an untrusted read replica that can never vote.
  */
 export function invitationCommands(options: ProgramOptions): Command[] {
-  const invite = manageCommand('invite', 'Make an invitation, with which learners join by themselves.')
+  const invite = manageCommand(
+    'invite',
+    'Create an invitation: a secret with which nodes can join as learners.',
+  )
     .option('--uses <number>', 'How many learners may join, or unlimited', checkUses, '1')
     .option(
       '--expires <when>',
@@ -41,8 +44,11 @@ export function invitationCommands(options: ProgramOptions): Command[] {
       checkSpan,
       '1d',
     )
-    .option('--reports', 'Let its learners pass on the reports of guests')
-    .option('--tokens', 'Let its learners pass on requests for identity tokens')
+    .option(
+      '--reports',
+      'Allow the invited learners to forward the SSH host keys and passwords that guests report',
+    )
+    .option('--tokens', 'Allow the invited learners to forward requests for identity tokens')
     .addHelpText('after', INVITE_EXAMPLE)
     .action((flags: InviteFlags, command: Command) =>
       withClient(command, options, async ({ client, signal, show }) => {
@@ -69,12 +75,15 @@ export function invitationCommands(options: ProgramOptions): Command[] {
       }),
   );
 
-  const revoke = manageCommand('revoke', 'Revoke an invitation. Its learners stay members.')
-    .argument('<invitation>', 'The id that member invitations shows', checkId)
+  const revoke = manageCommand(
+    'revoke',
+    'Revoke an invitation. Learners that already joined with it remain members.',
+  )
+    .argument('<invitation>', 'ID of the invitation, as shown by metadctl member invitations', checkId)
     .action((id: string, _: unknown, command: Command) =>
       withClient(command, options, async ({ client, signal, show }) => {
         const revoked = await client.cluster.revokeInvitation(id, { signal });
-        const text = `revoked the invitation ${id}. Its learners stay members; to remove one, run metadctl member remove ID`;
+        const text = `revoked the invitation ${id}. Learners that already joined with it remain members; to remove one, run metadctl member remove ID`;
         show(revoked, { table: () => text, value: () => id });
       }),
     );
@@ -89,7 +98,7 @@ For example, for a group of machines that come and go:
   metad --invitation_file invitation
 
 To set up a learner's machine over SSH too, use metadctl cluster add-learner. An
-invited learner never votes; for a node that may, use metadctl member add.`;
+invited learner never votes; for a node that can vote, use metadctl member add.`;
 
 function isUnlimited(text: string): boolean {
   return text === 'unlimited' || text === 'never';
@@ -153,7 +162,7 @@ function describeCreated({ id, invitation, uses, expires, addresses }: NewInvita
     'It is a secret, and is never shown again. Save it in a file on the new machine, and run: metad --invitation_file FILE',
     ...(hasOnlyLoopback
       ? [
-          'The voters have loopback addresses, so only their own machine can join; see metad --advertise_cluster.',
+          'The voters have loopback addresses, so only learners on the same machine can join; see metad --advertise_cluster.',
         ]
       : []),
   ].join('\n');

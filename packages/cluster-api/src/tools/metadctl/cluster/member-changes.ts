@@ -74,7 +74,7 @@ export class MemberChanges {
     const { isVoter, isConnected, address } = expectMember(view, id);
     if (isVoter) {
       if (view.asked.id === id)
-        throw new CommandError(`node ${id} can't do this itself; name another node with --endpoints`);
+        throw new CommandError(`node ${id} can't demote itself; specify another node with --endpoints`);
       if (!isConnected)
         throw new CommandError(`node ${id} can't be reached; start it, or run metadctl member remove ${id}`);
       await this.#setVoters((voters) => without(voters, id));
@@ -88,11 +88,11 @@ export class MemberChanges {
     const member = await this.#removeMember(id);
     if (member !== undefined) this.#say(`removed node ${id}`);
     else if (await this.#deleteRejoinRecord(id))
-      this.#say(`node ${id} had left already; now it can't return without a valid invitation`);
+      this.#say(`node ${id} had already left the cluster; now it can't rejoin without a valid invitation`);
     else this.#say(`node ${id} is not a member`);
     if (member !== undefined && isInvited(member) && member.admits)
       this.#session.warn(
-        `the invitation of node ${id} would admit it again; to prevent that, run metadctl member revoke ${member.invitation}`,
+        `the invitation of node ${id} would allow it to rejoin; to prevent that, run metadctl member revoke ${member.invitation}`,
       );
     await this.#printTolerance(id);
   }
@@ -171,7 +171,9 @@ export class MemberChanges {
     const unreachable = members.filter(({ id, isConnected }) => voters.includes(id) && !isConnected);
     if (2 * unreachable.length >= voters.length) {
       const reason = `the other voters need ${listNodes(unreachable)}, which can't be reached`;
-      throw new CommandError(`this would stop the cluster, because ${reason}; start or replace that first`);
+      throw new CommandError(
+        `this would stop the cluster, because ${reason}; start or replace each unreachable voter first`,
+      );
     }
     const leaving = members.filter(({ id }) => present.includes(id) && !voters.includes(id));
     // The invitations are read before the change, because the node that answers may be the one that leaves.
@@ -181,8 +183,8 @@ export class MemberChanges {
     if (invitations.length === 0) return;
     hideProgress();
     this.#session.warn(
-      `new learners of the valid invitations (${listIds(invitations)}) still trust the key of ${listNodes(leaving)}. ` +
-        'If its disk is not in safe hands, revoke them with metadctl member revoke',
+      `learners that join with the existing invitations (${listIds(invitations)}) still trust the key of ${listNodes(leaving)}. ` +
+        'If an untrusted person could read that key from the old disk, revoke the invitations with metadctl member revoke',
     );
   }
 
@@ -207,7 +209,7 @@ export class MemberChanges {
         this.#session.warn(`node ${id} can't be reached; waiting up to ${PATIENCE_MS / 1000} s for it`);
       }
       if (stalledMs < PATIENCE_MS)
-        return `node ${id} ${isConnected ? 'receives the data' : 'is not connected'}${lag === null ? '' : `; ${lag} log entries are missing`}`;
+        return `node ${id} ${isConnected ? 'is receiving the data' : 'is not connected'}${lag === null ? '' : `; ${lag} log entries are missing`}`;
       const found = isConnected ? checkMembers(NOT_CAUGHT_UP, view, [member]) : null;
       const reason = found ? `${found.fault}; ${found.remedy}` : `node ${id} can't be reached; start it`;
       throw new CommandError(printable(`${reason}, and repeat this command`), EXIT.unavailable);
@@ -229,15 +231,15 @@ export class MemberChanges {
       const { asked, leader, isChanging } = view;
       const nonMemberFault = findNonMemberFault(view);
       if (nonMemberFault !== null)
-        throw new CommandError(`${nonMemberFault.fault}; name another node with --endpoints`);
+        throw new CommandError(`${nonMemberFault.fault}; specify another node with --endpoints`);
       // A node that is cut off may see the leader's status, but can't send it a change.
       if (asked.current_leader !== null && (leader !== null || isLeaderStatusHidden(view)))
-        return isChanging ? 'waiting for the end of another change' : null;
+        return isChanging ? 'waiting for another membership change to finish' : null;
       if (performance.now() - startedAt < PATIENCE_MS) return 'waiting for a leader';
       throw new CommandError(
         leader === null
           ? 'the cluster has no leader; start a majority of the voters'
-          : `node ${asked.id} has no contact with the leader; name node ${leader.id} with --endpoints`,
+          : `node ${asked.id} has no contact with the leader; specify node ${leader.id} with --endpoints`,
         EXIT.unavailable,
       );
     });

@@ -37,11 +37,11 @@ export async function moveMembers(addresses: Addresses, session: ManageSession):
 }
 
 const NOTES = `
-This works without a leader. If all nodes have moved, name the manage ports of all
-of them in --endpoints: each one is told, and the next leader records the addresses.
+This works without a leader. If all nodes have moved, list the manage ports of all
+of them in --endpoints: each node receives the new addresses, and the next leader records them.
 
-Use this after you have changed the nodes' settings yourself. If metadctl init made
-the cluster, use metadctl cluster move, which also changes the machines over SSH.`;
+Use this after you have changed the nodes' settings yourself. If metadctl init created the cluster,
+use metadctl cluster move, which also changes the machines over SSH.`;
 
 /** Tells every node in `--endpoints`. Each remembers the addresses until they are recorded, so the others may be enough if one fails. */
 async function tellEachNode(
@@ -54,16 +54,20 @@ async function tellEachNode(
       const options = { signal, timeoutMs: ANSWER_TIMEOUT_MS };
       const status = await client.cluster.status(options);
       for (const id of addresses.keys())
-        refuseInvited(status, id, 'has no address to record: it dials the voters from wherever it runs');
+        refuseInvited(
+          status,
+          id,
+          'has no address to record: it connects to the voters from wherever it runs',
+        );
       await client.cluster.moveMembers(addresses, options);
     }),
   );
   signal.throwIfAborted();
   const told = nodes.filter((_, at) => outcomes[at]?.status === 'fulfilled');
-  for (const { endpoint } of told) print(`told ${new URL(endpoint).host}`);
+  for (const { endpoint } of told) print(`sent the new addresses to ${new URL(endpoint).host}`);
   const failures = outcomes.flatMap((outcome) => (outcome.status === 'rejected' ? [outcome.reason] : []));
   if (failures.length === nodes.length) throw failures[0];
-  for (const failure of failures) warn(`a node was not told: ${reasonOf(failure)}`);
+  for (const failure of failures) warn(`could not send the new addresses to a node: ${reasonOf(failure)}`);
 }
 
 async function waitUntilRecorded(addresses: Addresses, { client, signal }: ManageSession): Promise<void> {
@@ -78,8 +82,8 @@ async function waitUntilRecorded(addresses: Addresses, { client, signal }: Manag
       patienceMs: PATIENCE_MS,
       giveUp: () =>
         new CommandError(
-          'no leader has recorded the addresses yet. The nodes continue to try. If more nodes have moved, name all of them, ' +
-            'and tell each one with --endpoints',
+          'no leader has recorded the addresses yet. The nodes continue to try. If more nodes have moved, specify all new addresses, ' +
+            'and list each node in --endpoints',
           EXIT.unavailable,
         ),
     },

@@ -31,18 +31,21 @@ export function memberCommand(options: ProgramOptions): Command {
 
   const add = manageCommand('add', 'Add a node, and let it vote once it has all data.')
     .argument('<id>', 'The --id of the new node', parseId)
-    .argument('<address>', 'Its cluster port: HOST:PORT')
+    .argument('<address>', 'The cluster port of the new node: HOST:PORT')
     .option('--learner', 'Let the node receive all data, but not vote')
     .addHelpText('after', ADD_NOTES)
     .action((id: number, address: string, { learner }: NewMemberFlags, command: Command) =>
       run(command, (changes) => changes.add({ id, address, votes: !learner })),
     );
 
-  const promote = manageCommand('promote', 'Let a learner vote.')
+  const promote = manageCommand('promote', 'Promote a learner to a voter.')
     .argument('<id>', 'The learner', parseId)
     .action((id: number, _: unknown, command: Command) => run(command, (changes) => changes.promote(id)));
 
-  const demote = manageCommand('demote', 'Make a voter a learner, which only receives the data.')
+  const demote = manageCommand(
+    'demote',
+    'Demote a voter to a learner, which receives the data but does not vote.',
+  )
     .argument('<id>', 'The voter', parseId)
     .action((id: number, _: unknown, command: Command) => run(command, (changes) => changes.demote(id)));
 
@@ -52,7 +55,11 @@ export function memberCommand(options: ProgramOptions): Command {
 
   const replace = manageCommand('replace', 'Put a new node in place of an old one.')
     .argument('<old>', 'The node to remove', parseId)
-    .argument('<new>', 'The --id of the new node. If the old node has lost its data, the same id', parseId)
+    .argument(
+      '<new>',
+      'The --id of the new node. If the old node has lost its data, you can reuse its id',
+      parseId,
+    )
     .argument('<address>', 'The cluster port of the new node: HOST:PORT')
     .option('--learner', 'Let the new node receive all data, but not vote')
     .addHelpText('after', REPLACE_NOTES)
@@ -62,7 +69,7 @@ export function memberCommand(options: ProgramOptions): Command {
 
   const snapshot = manageCommand(
     'snapshot',
-    'Take a snapshot on the node that answers, to shorten its log.',
+    'Take a snapshot on the node that handles the request, to compact its Raft log.',
   ).action((_: unknown, command: Command) =>
     withClient(command, options, async ({ client, signal, print }) => {
       const { log_id, version, bytes } = await client.cluster.takeSnapshot({ signal });
@@ -72,7 +79,7 @@ export function memberCommand(options: ProgramOptions): Command {
 
   const shrink = manageCommand(
     'shrink',
-    'Give free space in the files back to the disk, on one endpoint after the other.',
+    'Release unused space in the database files to the file system, on one endpoint at a time.',
   ).action((_: unknown, command: Command) => withClient(command, options, shrinkEach));
 
   const member = new Command('member').description('Add, remove and replace nodes.');
@@ -112,12 +119,12 @@ learners that join by themselves, use metadctl member invite.`;
 
 const REPLACE_NOTES = `${START_IT_FIRST}
 
-Use this for a node that you start yourself. If metadctl init made the cluster,
+Use this for a node that you start yourself. If metadctl init created the cluster,
 use metadctl cluster replace, which also sets up the machine over SSH.`;
 
 const NOTES = `
 These commands use only the API, and leave starting and stopping nodes to you.
-Those of metadctl cluster also change the machines, over SSH.
+The metadctl cluster commands also change the machines, over SSH.
 
 Each command waits until it is done, and refuses a change that would stop the
 cluster. After an interruption, run it again.`;

@@ -39,7 +39,7 @@ export async function readStartingCluster({
       patienceMs: START_PATIENCE_MS,
       giveUp: (obstacle) =>
         new CommandError(
-          `no node that answers has a cluster, after ${START_PATIENCE_MS / 1000} s of ${obstacle}; start a member`,
+          `no reachable node belongs to a cluster, after ${START_PATIENCE_MS / 1000} s of ${obstacle}; start a member`,
           EXIT.unavailable,
         ),
     },
@@ -65,7 +65,7 @@ async function readView(cluster: ManagedCluster, options: CallOptions): Promise<
 function expectCluster(view: ClusterView): ClusterView {
   if (view.members.length > 0) return view;
   const { id, waits_for } = view.asked;
-  throw new CommandError(`node ${id} has no cluster: ${waits_for ?? 'it waits to be added to one'}`);
+  throw new CommandError(`node ${id} has no cluster: ${waits_for ?? 'it is waiting to be added to one'}`);
 }
 
 function isEmpty({ status }: EndpointStatus): boolean {
@@ -101,6 +101,6 @@ export async function readEndpoints(session: ManageSession): Promise<EndpointsVi
 function explainNotFound(error: unknown): never {
   if (!(error instanceof MetadError && error.kind === 'notFound')) throw error;
   throw new CommandError(
-    'this is not a manage port, or the node runs release 0.1.0; name only manage ports of upgraded nodes in --endpoints',
+    'this is not a manage port, or the node runs release 0.1.0; list only manage ports of upgraded nodes in --endpoints',
   );
 }

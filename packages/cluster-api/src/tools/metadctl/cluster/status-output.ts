@@ -86,7 +86,9 @@ function tableOf(
   const backup = lastBackupOf(view);
   return [
     formatTable([HEADINGS, ...rows]).replace(/ +$/gm, ''),
-    ...(omittedCount > 0 ? [`${summarizeInvited(view)}; --all shows the ${omittedCount} without a row`] : []),
+    ...(omittedCount > 0
+      ? [`${summarizeInvited(view)}; --all shows the ${omittedCount} omitted from this table`]
+      : []),
     ...(slow.length > 0
       ? [`requests that depend on ${listNodes(slow)} are delayed; metadctl check health shows what to do`]
       : []),
@@ -149,7 +151,7 @@ function describeAbsence(member: Member, view: ClusterView): string | null {
   if (member.damage !== null) return 'damaged';
   if (isInvited(member)) return describeMissingStatus(member, view);
   if (!member.isConnected) return `node ${view.asked.id} is not connected to it`;
-  return member.status === null ? `does not answer, but node ${view.asked.id} is connected to it` : null;
+  return member.status === null ? `does not respond, but node ${view.asked.id} is connected to it` : null;
 }
 
 function rowOf(member: Member, view: ClusterView, lastEraseVersion: number): string[] {

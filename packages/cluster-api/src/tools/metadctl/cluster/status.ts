@@ -29,9 +29,12 @@ const CLEAR_SCREEN = '\u001b[H\u001b[J';
 /** `status`: the members and their state, as the node that answers sees them. */
 export function statusCommand(options: ProgramOptions): Command {
   return manageCommand('status', 'Show the members of the cluster and their state.')
-    .option('--wait', 'Wait until all members are there and have caught up, except absent invited learners')
+    .option(
+      '--wait',
+      'Wait until all members are reachable and have caught up, except absent invited learners',
+    )
     .option('--watch', 'Show the status again whenever it changes, until you press Ctrl+C')
-    .option('--all', 'Show a row for each invited learner, also if there are many')
+    .option('--all', 'Show a row for each invited learner, even if there are many')
     .action((flags: { wait?: true; watch?: true; all?: true }, command: Command) =>
       withClient(command, options, async (session) => {
         const read = async () => compareEndpoints(await readStartingCluster(session), session);
@@ -40,7 +43,7 @@ export function statusCommand(options: ProgramOptions): Command {
           : null;
         for (const id of awaited?.standbys ?? []) {
           const { fault, remedy } = standbyFault(id);
-          session.warn(`node ${id} is no member: ${fault}. To repair it, ${remedy}`);
+          session.warn(`node ${id} is not a member: ${fault}. To repair it, ${remedy}`);
         }
         const format = (view: EndpointsView) =>
           formatStatus(view, {
@@ -71,7 +74,7 @@ function findWaitReason(view: EndpointsView): WaitReason | null {
   // itself. So `--wait` ends, and the command fails at once.
   if (split !== null || findNonMemberFault(view) !== null) return null;
   if (leader === null) return { what: 'waiting for a leader', why: findLeaderFault(view) };
-  if (isChanging) return { what: 'waiting for the end of a change of the voters', why: null };
+  if (isChanging) return { what: 'waiting for a membership change to finish', why: null };
   const laggingMembers = members.filter((member) => !hasCaughtUp(member) || isStuck(member));
   if (laggingMembers.length > 0)
     return {
@@ -156,7 +159,7 @@ function findProblem(view: EndpointsView): string | null {
     return `${nonMemberFault.fault}; ${nonMemberFault.remedy}`;
   if (asked.removed)
     return (
-      `node ${asked.id} was removed from the cluster; for the current status, ask one of the members above ` +
+      `node ${asked.id} was removed from the cluster; for the current status, query one of the members above ` +
       'with --endpoints'
     );
   if (asked.state === 'Shutdown') return `node ${asked.id} is in quarantine; run metadctl check health`;
@@ -164,6 +167,6 @@ function findProblem(view: EndpointsView): string | null {
   if (hasLeader && hasQuorum) return null;
   return (
     `the cluster has no ${hasLeader ? 'quorum' : 'leader'}; start a majority of the voters, and if their addresses have ` +
-    'changed, run metadctl member move. If they run, metadctl check health says more'
+    'changed, run metadctl member move. If the voters are already running, run metadctl check health for details'
   );
 }

@@ -34,7 +34,8 @@ export function transferLeaderCommand(options: ProgramOptions): Command {
           {
             signal,
             patienceMs: PATIENCE_MS,
-            giveUp: () => new CommandError('no other node leads yet; run metadctl check health'),
+            giveUp: () =>
+              new CommandError('no other node has become the leader yet; run metadctl check health'),
           },
         );
         print(`node ${next} leads`);

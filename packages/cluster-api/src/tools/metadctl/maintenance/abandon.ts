@@ -32,7 +32,7 @@ export async function abandonRestore(cluster: KnownCluster): Promise<void> {
   });
   cluster.print(
     earlier
-      ? 'The last restore is abandoned, but the one before it is not finished either. To abandon that too, start no node, and run this command again.'
-      : `The restore is abandoned, and ${machines.keys} names the old cluster again.`,
+      ? 'The last restore is abandoned, but the one before it is not finished either. To abandon that restore too, leave all nodes stopped and run this command again.'
+      : `The restore is abandoned, and ${machines.keys} refers to the old cluster again.`,
   );
 }

@@ -45,10 +45,14 @@ export async function scheduleBackups(
   const machines = voters.map(({ address }) => survey.at(address).machine);
   const before = (await findSchedule(machines, cluster)) ?? {};
   const target = named ?? before.TARGET;
-  if (target === undefined) throw new CommandError('name a bucket or a folder', EXIT.usage);
+  if (target === undefined)
+    throw new CommandError(
+      'no backup schedule exists yet; specify s3://BUCKET/PREFIX or a folder for the backups',
+      EXIT.usage,
+    );
   if (HIDDEN_FOLDER.test(folderOf(target)))
     throw new CommandError(
-      `the timer can't write to ${target}; choose a folder such as /srv/metad`,
+      `the sandboxed metad-backup service can't write to ${target}; choose a folder such as /srv/metad`,
       EXIT.usage,
     );
   const wanted: Schedule = {
@@ -68,7 +72,7 @@ export async function scheduleBackups(
   const planned = isOwn || (await opens(flags.identity ?? [], recipient));
   if (flags.identity && !planned)
     throw new CommandError(
-      '--identity: none of these keys would open the backups; check --recipient',
+      '--identity: none of these keys could decrypt the backups; check --recipient',
       EXIT.usage,
     );
   for (const machine of machines)
@@ -79,7 +83,7 @@ export async function scheduleBackups(
   const schedule = { ...wanted, RECIPIENT: recipient ?? (await ownRecipient(cluster)) };
   await cluster.save();
   if (ownKey.length === 0 && keys.has(KEY))
-    cluster.print(`wrote the key of the backups to ${keys.shown(KEY)}`);
+    cluster.print(`wrote the decryption key for the backups to ${keys.shown(KEY)}`);
   await installSchedule(schedule, voters, cluster);
   cluster.print(
     `Keep a copy of ${keys.shown()} at another site: a restore needs it${isOwn ? '' : ', and your private key'}.`,
@@ -159,7 +163,7 @@ async function storeFirstBackup(settings: Schedule, machine: Machine, cluster: K
       return cluster.print(printable(`wrote ${last.location}, with the checksum ${last.checksum}`));
   }
   throw new CommandError(
-    'the cluster has recorded no backup, so no schedule was changed; run metadctl check data',
+    'the cluster did not record the test backup, so no schedule was changed; run metadctl check data',
   );
 }
 

@@ -17,7 +17,7 @@ import type { ClusterFlags, KnownCluster } from './known-cluster.ts';
 // Declares `cluster`. The code of a command is loaded when it runs.
 
 const NEW_PACKAGE = ['--package <file>', 'Install this Debian package where metad is missing'] as const;
-const NO_QUORUM = 'Also restart a voter that the quorum needs';
+const NO_QUORUM = 'Restart a voter even if the cluster loses its quorum during the restart';
 const MAX_MACHINES = 1000;
 
 export function clusterCommand(options: ProgramOptions): Command {
@@ -37,43 +37,46 @@ export function clusterCommand(options: ProgramOptions): Command {
     .description('Take a backup, and install a package on one node after the other.')
     .argument('[addresses...]', 'Only these machines. Default: all', addMachines)
     .requiredOption('--package <file>', 'The new Debian package')
-    .option('--renew', 'Also replace certificates of one year, without a question')
+    .option(
+      '--renew',
+      'Also renew the certificates, without confirmation, if any was issued for a year or less',
+    )
     .option('--force', NO_QUORUM)
     .action((addresses, flags) => run(flags, (code, cluster) => code.upgrade(addresses, flags, cluster)));
 
   group
     .command('renew')
-    .description('Give the nodes new certificates, also if theirs have expired.')
+    .description('Give the nodes new certificates, even if the current certificates have expired.')
     .argument('[addresses...]', 'Only these machines. Default: all', addMachines)
     .addOption(daysOption())
     .action((addresses, flags) => run(flags, (code, cluster) => code.renew(addresses, flags.days, cluster)));
 
   group
     .command('schedule-backups')
-    .description('Let the voters store encrypted backups, and take the first.')
+    .description('Schedule encrypted backups on the voters, and take the first backup.')
     .argument('[target]', 's3://BUCKET/PREFIX, or a folder on each voter')
     .option(
       '--recipient <keys>',
-      'Public keys of age, separated by commas. Default: that of a new pki/backup.key',
+      'Encrypt for these age public keys, separated by commas. Default: generate a key in pki/backup.key',
     )
     .addOption(identityOption())
-    .option('--every <time>', 'Period of the backups. Default: 1d', checkedBy(parseTimerPeriod))
-    .option('--keep <count>', 'How many backups stay. Default: all', checkedBy(parseKeep))
+    .option('--every <time>', 'Interval between backups. Default: 1d', checkedBy(parseTimerPeriod))
+    .option('--keep <count>', 'Number of backups to keep. Default: all', checkedBy(parseKeep))
     .addHelpText('after', SCHEDULE_NOTES)
     .action((target, flags) => run(flags, (code, cluster) => code.scheduleBackups(target, flags, cluster)));
 
   group
     .command('add-learner')
-    .description('Add an invited learner that serves gateways.')
-    .argument('<address>', 'Its machine', nodeAddress)
+    .description('Set up an invited learner (a non-voting read replica) that gateways can use.')
+    .argument('<address>', 'Address of the machine for the learner', nodeAddress)
     .option(
       '--for <hypervisors>',
-      'Write "prefer" into the files of the gateways at these addresses. Without SSH, use gateway assign --prefer',
+      'Configure the gateways at these addresses over SSH to prefer the learner. Without SSH, use gateway assign --prefer',
       addMachines,
     )
-    .option('--reports', 'Let it pass on the reports of guests')
-    .option('--tokens', 'Let it pass on requests for identity tokens')
-    .option('--force', 'Also at the address of a former voter')
+    .option('--reports', 'Allow the learner to forward the SSH host keys and passwords that guests report')
+    .option('--tokens', 'Allow the learner to forward requests for identity tokens')
+    .option('--force', 'Add the learner even if its address belonged to a voter')
     .option(...NEW_PACKAGE)
     .addHelpText('after', TWINS.learner)
     .action((address, flags) => run(flags, (code, cluster) => code.addLearner(address, flags, cluster)));
@@ -81,8 +84,12 @@ export function clusterCommand(options: ProgramOptions): Command {
   group
     .command('replace')
     .description('Replace a dead voter, or one that has lost its data.')
-    .argument('<id>', 'The voter', flagParser(identifier()))
-    .argument('[address]', 'A new machine. Default: the same one, whose data is set aside', nodeAddress)
+    .argument('<id>', 'ID of the voter to replace', flagParser(identifier()))
+    .argument(
+      '[address]',
+      'Address of a new machine. Default: reuse the old machine, and move its data to a subfolder',
+      nodeAddress,
+    )
     .option(...NEW_PACKAGE)
     .addHelpText('after', TWINS.replace)
     .action((id, address, flags) => run(flags, (code, cluster) => code.replace(id, address, cluster)));
@@ -91,21 +98,21 @@ export function clusterCommand(options: ProgramOptions): Command {
     .command('move')
     .description('Move nodes to the new addresses of their machines.')
     .argument('<addresses...>', 'The new addresses', addAddress)
-    .option('--force', `${NO_QUORUM}, and leave gateways behind`)
+    .option('--force', `${NO_QUORUM}, and move nodes even if gateways would lose contact with the cluster`)
     .addHelpText('after', TWINS.move)
     .action((addresses, flags) => run(flags, (code, cluster) => code.move(addresses, cluster)));
 
   group
     .command('restore')
-    .description('Make a new cluster from a backup, on old or new machines.')
-    .argument('[source]', 'A backup, or a folder or s3://BUCKET/PREFIX for its newest')
-    .argument('[addresses...]', 'The machines of the voters. Default: the present ones', addAddress)
+    .description('Create a new cluster from a backup, on old or new machines.')
+    .argument('[source]', 'A backup, or a folder or s3://BUCKET/PREFIX to use the newest backup there')
+    .argument('[addresses...]', 'The machines of the voters. Default: the current voters', addAddress)
     .option(
       '--checksum <hex>',
-      'Ask no question if the checksum of the backup begins like this, unless a node has newer data',
+      'Require the backup checksum to start with these digits. Skips the confirmation, unless a node has newer data',
       parseChecksum,
     )
-    .option('--force', 'Also if the cluster has a quorum, or may have one')
+    .option('--force', 'Restore even if the existing cluster has a quorum, or may have one')
     .addOption(
       new Option('--abandon', 'Give up an unfinished restore, and keep the old cluster').conflicts([
         'checksum',
@@ -118,7 +125,7 @@ export function clusterCommand(options: ProgramOptions): Command {
     .addHelpText('after', TWINS.restore)
     .action((source, addresses, flags) => {
       if ((source === undefined) !== (flags.abandon === true))
-        throw new CommandError('name a backup, or pass --abandon without one', EXIT.usage);
+        throw new CommandError('specify either a backup to restore or --abandon, but not both', EXIT.usage);
       return run(flags, (code, cluster) =>
         flags.abandon ? code.abandonRestore(cluster) : code.restore(source, addresses, flags, cluster),
       );
@@ -130,12 +137,12 @@ export function clusterCommand(options: ProgramOptions): Command {
       .option('--yes', 'Answer each question with yes')
       .option(
         '--ssh <user>',
-        'root, or a user with sudo. Default: that of the last change, or root',
+        'SSH user: root, or a user with sudo. Default: the user from the last change, or root',
         userName,
       )
       .option(
         '--dir <path>',
-        'Directory with the keys. Default: that of the context, or pki',
+        'Directory with the keys. Default: the key directory of the context, or pki',
         flagParser(path()),
       )
       .option('--context <name>', 'Context of the cluster. Default: the current one');
@@ -144,8 +151,8 @@ export function clusterCommand(options: ProgramOptions): Command {
 
 const NOTES = `
 These commands need the directory pki, and the Debian package on the machines.
-Each asks all machines over SSH before it changes the first, and deletes no data.
-Only one runs at a time. After a failure or an interruption, run it again.`;
+Each command inspects all machines over SSH before it changes any, and deletes no data.
+Only one command can run at a time. After a failure or an interruption, run it again.`;
 
 const TWINS = {
   learner: `
@@ -158,14 +165,14 @@ container, use "metadctl member replace", which changes only the membership.`,
 This changes the settings and the certificates over SSH, and restarts the nodes.
 If you do that yourself, use "metadctl member move", which changes only the membership.`,
   restore: `
-This retires the old nodes and sets up all voters, over SSH. Without SSH or the Debian
+This disables the old nodes and sets up all voters, over SSH. Without SSH or the Debian
 package, use "metadctl restore", which only writes the data directory of one node.`,
 };
 
 const SCHEDULE_NOTES = `
-If you name a bucket, the voters get those variables of your environment that
-metadctl backup --help lists. What you leave out stays as it was. The present
-schedule stays unless the new one has stored a backup.`;
+If you specify a bucket, your S3 environment variables (see metadctl backup --help) are copied to
+the voters. Options that you omit keep their current values. The current schedule is replaced only
+after a backup with the new settings has succeeded.`;
 
 const MEMBERSHIP_CHANGES = ['add', 'promote', 'demote', 'remove', 'replace', 'move'];
 
@@ -186,7 +193,7 @@ export function updatingKeys(member: Command, options: ProgramOptions): Command 
       });
     } catch (error) {
       process.stderr.write(
-        `metadctl: warning: ${printable(`${dir} may not have this change: ${reasonOf(error)}`)}\n`,
+        `metadctl: warning: ${printable(`the membership change succeeded, but may not be recorded in the key directory ${dir}: ${reasonOf(error)}`)}\n`,
       );
     }
   });

@@ -65,8 +65,8 @@ export async function expectGatewaysAt(
   });
   if (cutOff.length > 0)
     throw conflict(
-      `node ${last.id} stays at its address, because these gateways reach no other voter: ${namesOf(cutOff)}. ` +
-        `Let their hypervisors reach ${others.map(endpointOf).join(', ')}, and run this command again. To cut off their VMs, pass --force`,
+      `node ${last.id} was not moved, because these gateways cannot reach any other voter: ${namesOf(cutOff)}. ` +
+        `Let their hypervisors reach ${others.map(endpointOf).join(', ')}, and run this command again. To move the node anyway and leave their VMs without metadata, pass --force`,
     );
 }
 
@@ -84,7 +84,12 @@ export async function tellHypervisors(condition: string, cluster: KnownCluster):
     const step = registerOwnGateway(cluster).then(() =>
       machine.run('metad-gateway use "$NODES"', { NODES: endpoints }),
     );
-    if (await cluster.attempt(step, 'the gateway of this machine serves no VM; see metad-gateway status'))
+    if (
+      await cluster.attempt(
+        step,
+        'could not switch the gateway on this machine to the new nodes, so its VMs may get no metadata; see metad-gateway status',
+      )
+    )
       others = 'other ';
   }
   cluster.print(

@@ -78,7 +78,7 @@ export class InstalledNode {
       if (isIP(host) === 0 || isWildcard({ host, port: 0 }) || isLoopback({ host, port: 0 })) continue;
       if (await this.machine.test(CAN_LISTEN, { IP: host })) continue;
       throw new CommandError(
-        `${this.machine.address}: this machine does not have that address (${name}: ${host})`,
+        `${this.machine.address}: this machine does not have the address that the node would listen on (${name}: ${host})`,
       );
     }
   }
@@ -118,7 +118,7 @@ export async function planSetup(
   await keys.tentatively(async () => {
     for (const node of nodes) {
       const present = installed.get(node.address);
-      // A key directory that was made anew from a voter's files can't sign.
+      // A key directory that was recreated from a voter's files can't sign.
       if (present && !keys.has('ca.key')) keys.adopt(node, present.pair);
       await keys.certify(node);
       const file = await keys.makeNodeFile(node, record);

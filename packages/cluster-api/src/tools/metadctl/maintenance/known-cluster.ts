@@ -28,7 +28,7 @@ import { describeSurvey, type Survey } from './plans/facts.ts';
 import type { Plan } from './plans/plan.ts';
 
 // The base of the `cluster` commands. Each surveys the machines, gets a plan from a pure function in plans/, has it
-// confirmed, and only then acts. A second run surveys and plans anew, and so completes an interrupted one.
+// confirmed, and only then acts. A second run surveys and plans again, and so completes an interrupted one.
 
 /** Enough for a command that was killed to end. */
 const LOCK_PATIENCE_MS = 3_000;
@@ -71,7 +71,7 @@ function findKeys({ dir, context }: ClusterFlags): KeyDirectory {
     throw conflict(`both ${path} and ${other} have the keys of a cluster; choose one with --dir`);
   if (path !== undefined) return new KeyDirectory(path);
   throw new CommandError(
-    'found no keys of a cluster; name their directory with --dir. After metadctl setup, run this as root',
+    'found no cluster keys; specify the key directory with --dir. If metadctl setup created the cluster, run this command as root',
   );
 }
 

@@ -32,9 +32,13 @@ export async function addLearner(address: string, flags: LearnerFlags, cluster: 
   for (const one of flags.for ?? []) hypervisors.push(await cluster.machineAt(one));
   for (const machine of hypervisors) {
     if (!(await machine.test('metad-gateway --help 2>&1 | grep -qw prefer')))
-      throw new CommandError(`${machine.address}: it needs metad-gateway 0.7.0 or later`);
+      throw new CommandError(
+        `${machine.address}: --for needs metad-gateway 0.7.0 or later on this hypervisor`,
+      );
     if (!(await machine.test('[ -e /etc/metad-gateway/gateway.yaml ]')))
-      throw new CommandError(`${machine.address}: its gateway is not set up`);
+      throw new CommandError(
+        `${machine.address}: its gateway is not set up; run metad-gateway setup on that hypervisor first`,
+      );
   }
   const { learners } = cluster.record;
   const plan = planLearner(machines, cluster.record, {
@@ -62,7 +66,7 @@ export function tellToPrefer(address: string, cluster: KnownCluster): void {
   const url = shellWord(endpointOf({ address }));
   cluster.print(`To let gateways use this learner, run: metadctl gateway assign NAME... --prefer ${url}`);
   cluster.print(
-    `With release 0.7.0, or "prefer" in its file, a gateway needs instead: metad-gateway prefer ${url}`,
+    `If a gateway runs release 0.7.0 or has "prefer" in its configuration file, run this on its hypervisor instead: metad-gateway prefer ${url}`,
   );
 }
 

@@ -25,7 +25,7 @@ export async function move(addresses: readonly string[], cluster: KnownCluster):
   for (const address of plan.learners) {
     const known = recordOf(machines.at(address), address, cluster);
     if (known === undefined)
-      throw conflict(`the node at ${address} is not a member; metadctl status lists them`);
+      throw conflict(`the node at ${address} is not a member; metadctl status lists the members`);
     learners.push({ ...known, address });
   }
   const nodesAfter = (done: readonly RecordedNode[]) =>
@@ -40,7 +40,7 @@ export async function move(addresses: readonly string[], cluster: KnownCluster):
   const old = gateways.filter(({ state, release }) => release === null && ['up', 'unknown'].includes(state));
   if (old.length > 0 && !cluster.isForced)
     throw conflict(
-      `these gateways may be of release 0.6.0, and would not follow; upgrade them, or pass --force: ${namesOf(old)}`,
+      `these gateways may run release 0.6.0, which cannot discover the new addresses; upgrade them, or pass --force: ${namesOf(old)}`,
     );
   if (live[0] !== undefined && down.length === 0) await cluster.expectSpare(live[0].id);
   if (!(await cluster.agreesTo(plan, machines))) return;
@@ -89,6 +89,8 @@ export async function move(addresses: readonly string[], cluster: KnownCluster):
   // be the only node that the gateways reach until the operator has run `metad-gateway use`.
   for (const { address } of canFollow ? [] : (planned.learners ?? []))
     if (!addresses.includes(address))
-      cluster.warn(`a learner serves old data until you then run metadctl cluster add-learner ${address}`);
-  cluster.print('Give Prometheus, and other clients, the new addresses.');
+      cluster.warn(
+        `a learner still uses the old voter addresses and serves stale data; after you have updated the gateways, run metadctl cluster add-learner ${address}`,
+      );
+  cluster.print('Update the node addresses in Prometheus and other clients.');
 }

@@ -21,11 +21,11 @@ export async function waitForPort(
   { keys, signal }: KnownCluster,
 ): Promise<void> {
   const findObstacle = ({ statusCode, socket }: IncomingMessage): string | null => {
-    if (goal === 'data') return statusCode === 200 ? null : 'it does not have all data';
+    if (goal === 'data') return statusCode === 200 ? null : 'the node has not caught up with the cluster';
     const { fingerprint256 } = (socket as TLSSocket).getPeerCertificate();
     return fingerprint256 === keys.certificateOf(holder)?.fingerprint256
       ? null
-      : 'it shows another certificate';
+      : 'the node is not using the new certificate yet';
   };
   const ask = async (): Promise<string | null> => {
     const limit = AbortSignal.any([signal, AbortSignal.timeout(ANSWER_TIMEOUT_MS)]);

@@ -100,7 +100,7 @@ export async function readMachine(
     ...(hasOtherData && {
       fault:
         common.fault ??
-        `data_dir: ${node.dataDir} lacks the data of the running node; if they are lost, stop the node`,
+        `data_dir: ${node.dataDir} does not contain the data of the running node; if the data is lost, stop the node`,
     }),
     machine: fact.get('machine'),
     hasToken,

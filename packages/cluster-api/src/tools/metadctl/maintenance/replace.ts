@@ -20,7 +20,10 @@ export async function replace(
   const { machines, view } = await surveyWithQuorum(() => (newAddress ? [newAddress] : []), cluster);
   const old = [...cluster.record.nodes, ...(cluster.record.non_members ?? [])].find((node) => node.id === id);
   if (old === undefined)
-    throw new CommandError(`the cluster has no voter ${id}; metadctl status lists them`, EXIT.notFound);
+    throw new CommandError(
+      `the cluster has no voter ${id}; metadctl status lists the members`,
+      EXIT.notFound,
+    );
   const address = newAddress ?? old.address;
   const { nodes, record } = withNodesAt([address], cluster.record, cluster.keys);
   const node = nodes[0] as RecordedNode;
@@ -48,7 +51,7 @@ export async function replace(
     if (plan.removes) await change((changes) => changes.remove(node.id));
     await present?.setDataAside(cluster.options.print);
     await present?.machine.run(START);
-  } else if (isSame && view.voters.includes(id)) cluster.print(`node ${id} works, so it keeps its data`);
+  } else if (isSame && view.voters.includes(id)) cluster.print(`node ${id} is healthy, so it keeps its data`);
   await waitForNodes([node], cluster);
   await change((changes) =>
     changes.replace(id, { id: node.id, address: clusterAddressOf(node), votes: true }),
@@ -60,6 +63,6 @@ export async function replace(
   if (present === undefined) cluster.print(OWN_SETTINGS_ADVICE);
   if (!isSame)
     cluster.print(
-      `If ${old.address} still runs, stop it. Give Prometheus, and gateways with fixed_nodes, the new address.`,
+      `If ${old.address} still runs, stop it. Update the node address in Prometheus, and in gateways that use fixed_nodes.`,
     );
 }

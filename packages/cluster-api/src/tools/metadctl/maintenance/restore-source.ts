@@ -46,15 +46,20 @@ export async function withBackup<T>(
     input.onManifest?.(manifest);
     cluster.print(`${printable(inputName(input.path))} is intact\n${describeContent(file, manifest).lines}`);
     if (manifest.confirmedBy.length === 0)
-      cluster.warn('no quorum has confirmed this backup, so it has any damage that its node had');
+      cluster.warn(
+        'no quorum has confirmed this backup, so it may contain undetected damage from its source node',
+      );
     if (flags.checksum !== undefined && !manifest.checksum.startsWith(flags.checksum))
-      throw new CommandError('--checksum: this backup has another one; nothing was changed', EXIT.differs);
+      throw new CommandError(
+        '--checksum: this backup has a different checksum; nothing was changed',
+        EXIT.differs,
+      );
     cluster.print(`${describeAge(input.path, file)}. All later writes will be lost.`);
     cluster.print(
       manifest.cluster === usualCluster
-        ? `It is of the cluster that ${keys.shown()} names.`
+        ? `The backup is from the cluster that is recorded in ${keys.shown()}.`
         : printable(
-            `It is of the cluster ${manifest.cluster ?? 'unknown'}, but ${keys.shown()} names ${record.cluster ? `another one, ${record.cluster}` : 'none'}.`,
+            `The backup is from the cluster ${manifest.cluster ?? 'unknown'}, but ${keys.shown()} records ${record.cluster ? `a different cluster, ${record.cluster}` : 'no cluster'}.`,
           ),
     );
     return await use({ file, manifest });

@@ -45,7 +45,9 @@ export async function switchClusters(plan: RestorePlan, machines: Machines, clus
   await machine.run(START);
   const [status] = await waitForNodes([first], cluster);
   if (status?.cluster !== id)
-    throw conflict(`node ${first.id} has lost the restored data; to begin anew, run this command again`);
+    throw conflict(
+      `node ${first.id} has lost the restored data; to restart the restore, run this command again`,
+    );
   cluster.print(`node ${first.id} serves the new cluster ${id}, from version ${restore?.version}`);
   await tellHypervisors(', unless a voter has kept its address', cluster);
 
@@ -77,7 +79,7 @@ async function retire(
   const voters = cluster.record.nodes.map(({ address }) => address);
   const values = {
     SUCCESSOR: JSON.stringify({ cluster: cluster.record.cluster, voters }),
-    REASON: `a restore has replaced its cluster by the one at ${voters.join(', ')}. To use this machine for a new node, move the files in that directory away`,
+    REASON: `a restore has replaced its cluster with the one at ${voters.join(', ')}. To use this machine for a new node, move the files in that directory away`,
   };
   const unmarked: string[] = [];
   for (const address of addresses) {
@@ -102,15 +104,16 @@ export async function finishRestore(
   for (const address of not_retired) {
     const id = unfinished?.old_nodes.find((old) => old.address === address)?.id;
     cluster.warn(
-      `could not stop the old node ${id ? `${id} ` : ''}at ${address} for good, so it is not retired. ` +
-        `If it is of the replaced cluster, run there: systemctl disable --now metad; echo retired > ${DATA_DIR}/quarantined.txt`,
+      `could not stop the old node ${id ? `${id} ` : ''}at ${address} permanently, so it is not retired and may still serve old data. ` +
+        `If it belongs to the replaced cluster, run this on its machine: systemctl disable --now metad; echo retired > ${DATA_DIR}/quarantined.txt`,
     );
   }
   await machines.include(learners.map(({ address }) => address));
   for (const learner of learners) {
     const { address } = learner;
     const setUp = async () => {
-      if (!expectNode(machines, address, { certifies: true }).isLearner) throw conflict('it is no learner');
+      if (!expectNode(machines, address, { certifies: true }).isLearner)
+        throw conflict('the node on that machine is not a learner');
       await setUpLearner(learner, machines.at(address), cluster);
     };
     await cluster.attempt(
@@ -124,11 +127,11 @@ export async function finishRestore(
   if (!isScheduled) await backUpBesideKeys('after-restore', cluster);
   const gateways = namesOf(await listGateways(cluster)) || 'none';
   cluster.print(
-    `The backup has these gateways: ${gateways}. Any other, and any with a newer key, needs metadctl gateway add.`,
+    `The backup has these gateways: ${gateways}. If a gateway is not listed, or got a new key after the backup, register it again with metadctl gateway add.`,
   );
   await cluster.save({ restore });
   cluster.print(
-    `restored ${printable(restore.source)}. Copy ${cluster.keys.shown()} to your other site again, and make new tokens for people and for Prometheus.`,
+    `restored ${printable(restore.source)}. Copy ${cluster.keys.shown()} to your other site again, and create new tokens for people and for Prometheus.`,
   );
   if (schedule !== null && !isScheduled) throw new CommandError(`the cluster is restored, but ${advice}`);
 }

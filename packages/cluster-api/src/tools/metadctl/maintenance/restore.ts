@@ -52,11 +52,11 @@ export async function restore(
   const view = mayBeDone && !cluster.isForced ? await cluster.view() : '';
   if (typeof view !== 'string' && view.hasQuorum)
     return cluster.print(
-      'the cluster has a quorum, and was restored from there already. To restore it again, pass --force',
+      'the cluster has a quorum, and was already restored from this backup. To restore it again, pass --force',
     );
   const { record, isForced } = cluster;
   const addresses = named.length > 0 ? named : votersOf(record).map(({ address }) => address);
-  if (addresses.length === 0) throw new CommandError('name the addresses of the voters', EXIT.usage);
+  if (addresses.length === 0) throw new CommandError('specify the addresses of the voters', EXIT.usage);
 
   const machines = await Machines.survey([...addresses, ...recorded], cluster);
   const continues = isSame && canContinue(machines, record, addresses);
@@ -83,7 +83,9 @@ export async function restore(
     const now = await Machines.survey(machines.addresses, cluster);
     const rest = planRest(now, job);
     if (!canContinue(now, cluster.record, voters))
-      throw conflict(`${voters[0]} has lost the restored data; to begin anew, run this command again`);
+      throw conflict(
+        `${voters[0]} has lost the restored data; to restart the restore, run this command again`,
+      );
     const isStale = needsQuestion(rest, job) && !cluster.flags.yes;
     await agreesTo(rest, now, job);
     await noteProgress({ accepted: [...job.accepted] }, cluster);
@@ -145,10 +147,12 @@ async function begin(backup: Backup, machines: Machines, job: Job): Promise<bool
     const advice = 'compare the checksum with the log of the job that made the backup';
     if (!process.stdin.isTTY && !cluster.flags.dry_run)
       throw new CommandError(`${advice}, and pass it with --checksum`, EXIT.usage);
-    cluster.print(`Whoever can write there could plant a backup, so ${advice}.`);
+    cluster.print(`Anyone who can write to the backup location could plant a forged backup, so ${advice}.`);
     if (cluster.flags.dry_run)
-      cluster.print('To also ask the members that the backup names, add --checksum or --yes.');
-    const question = `Do you trust this backup, and want to make a new cluster from it on ${voters.join(', ')}?`;
+      cluster.print(
+        'To also inspect the machines that the backup lists as members, add --checksum or --yes.',
+      );
+    const question = `Do you trust this backup, and want to create a new cluster from it on ${voters.join(', ')}?`;
     if (!(await agreesTo(planRestore(machines, request), machines, job, question))) return false;
   }
   // The key directory may be older than the backup. But only a backup that the operator trusts may say where to log in.
@@ -208,7 +212,7 @@ async function prepareVoters({ installed }: Machines, { voters, cluster }: Job) 
     record,
     nodes.map(({ id, address }) => ({ id, address })),
   );
-  // The record needs some cluster id, even 'unknown': a new node then waits to be added, and founds no cluster.
+  // The record needs some cluster id, even 'unknown': a new node then waits to be added, and bootstraps no cluster.
   cluster.record = { ...members, cluster: record.cluster ?? 'unknown' };
   return await planSetup(members.nodes, installed, cluster);
 }

@@ -33,7 +33,7 @@ export function bucketIn(variables: Variables, names = [...CREDENTIALS, ...SETTI
   return Object.fromEntries(Object.entries(variables).filter(([name]) => names.includes(name))) as Schedule;
 }
 
-/** With an access key, only the operator's own variables count. Without one, `saved` gives the key, and each setting that `own` lacks. */
+/** With an access key, only the operator's own variables apply. Without one, `saved` gives the key, and each setting that `own` lacks. */
 export function bucketFor(own: Variables, saved: Schedule): Schedule {
   if (own.AWS_ACCESS_KEY_ID) return bucketIn(own);
   const settings = SETTINGS.map((names) => bucketIn(names.some((name) => name in own) ? own : saved, names));

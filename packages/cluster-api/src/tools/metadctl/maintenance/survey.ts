@@ -50,7 +50,7 @@ export class Machines implements Survey {
     const further = [...new Set(addresses)].filter((one) => !this.addresses.includes(one)).sort();
     if (further.length === 0) return;
     if (this.addresses.length + further.length > MAX_MACHINES)
-      throw new CommandError(`the cluster names more than ${MAX_MACHINES} machines; see metadctl status`);
+      throw new CommandError(`the cluster lists more than ${MAX_MACHINES} machines; see metadctl status`);
     this.addresses.push(...further);
     const found = new Map<string, NodeFacts | undefined>();
     // One at a time, so that the questions of ssh don't mix. And in order, so that one of two commands gets all locks.
@@ -77,7 +77,7 @@ export class Machines implements Survey {
   async #askBySsh(address: string): Promise<NodeFacts | undefined> {
     const cluster = this.#cluster;
     const machine = await cluster.machineAt(address);
-    showProgress(`asking ${address}`);
+    showProgress(`inspecting ${address}`);
     try {
       if (!this.#isLearner(address) && !cluster.flags.dry_run) await machine.lock();
       const node = new InstalledNode(machine, await machine.read(SETTINGS_FILE));
@@ -129,9 +129,10 @@ export async function surveyWithQuorum(addresses: () => readonly string[], clust
   while ((await cluster.refresh()) === undefined) {
     await sleep(500, undefined, { signal: cluster.signal });
     if (performance.now() < deadline) continue;
-    const cause = cluster.record.nodes.length > 0 ? await cluster.view() : 'none is known';
+    const cause =
+      cluster.record.nodes.length > 0 ? await cluster.view() : 'the key directory lists no members';
     throw new CommandError(
-      `no member of the cluster answers: ${typeof cause === 'string' ? cause : 'see metadctl status'}\n${advice}.`,
+      `no member of the cluster responds: ${typeof cause === 'string' ? cause : 'see metadctl status'}\n${advice}.`,
       EXIT.unavailable,
     );
   }

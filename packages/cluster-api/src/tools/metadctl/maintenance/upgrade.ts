@@ -40,7 +40,7 @@ export async function upgrade(
     const { machine } = machines.at(one.holder.address);
     cluster.print(`${one.holder.address}: checking the package`);
     const [version = '', installed] = (await machine.usePackage(bytes, 'check')).split('\n');
-    // A learner is untrusted, so the version that it reports counts only if no member reports one.
+    // A learner is untrusted, so the version that it reports is used only if no member reports one.
     if (release === '' || !one.node.isLearner) release = printable(version);
     // A package may be installed while the old process still runs.
     if (installed === undefined || (!one.node.isLearner && !runs(before, one.node.id))) outdated.push(one);
@@ -84,10 +84,10 @@ async function tellWhatIsOlder(release: string, cluster: KnownCluster): Promise<
   const gateways = (await listGateways(cluster)).filter((one) => one.state !== 'new' && isOlder(one.release));
   if (gateways.length > 0)
     cluster.print(
-      `These gateways have an older release, or have not told theirs; install metad-gateway ${release} there: ${namesOf(gateways)}`,
+      `These gateways have an older release, or have not reported their release; install metad-gateway ${release} there: ${namesOf(gateways)}`,
     );
   if (isOlder(PACKAGE_VERSION))
-    cluster.print(`This metadctl has ${PACKAGE_VERSION}; install the package here too.`);
+    cluster.print(`This metadctl is still release ${PACKAGE_VERSION}; install the package here too.`);
 }
 
 async function agreesToRenew(cluster: KnownCluster): Promise<boolean> {

@@ -11,7 +11,7 @@ cd "$dir"
 cat > metad.deb
 echo "$SHA256  metad.deb" | sha256sum --check --quiet
 # After a failure, this trap tests whether the package is damaged. Not earlier, because the test takes seconds.
-trap '[ $? = 0 ] || dpkg-deb --fsys-tarfile metad.deb > /dev/null 2>&1 || echo --package is cut off or damaged >&2; rm -r "$dir"' EXIT
+trap '[ $? = 0 ] || dpkg-deb --fsys-tarfile metad.deb > /dev/null 2>&1 || echo --package is truncated or damaged >&2; rm -r "$dir"' EXIT
 name=$(dpkg-deb --field metad.deb Package)
 [ "$name" = metad ] || fail 1 "--package is $name, not metad; pass metad_VERSION_ARCH.deb"
 
@@ -21,7 +21,7 @@ check() {
   have=$(dpkg-query --show metad | cut -f 2)
   arch=$(dpkg --print-architecture)
   [ "$(dpkg-deb --field metad.deb Architecture)" = "$arch" ] || fail 1 "this machine needs the package for $arch"
-  dpkg --compare-versions "$have" le "$version" || fail 4 "it has $have, which is newer than $version"
+  dpkg --compare-versions "$have" le "$version" || fail 4 "cannot downgrade: this machine has $have, which is newer than $version"
   echo "$version"
   [ "$have" != "$version" ] || [ -n "$(dpkg --audit metad)" ] || { echo installed; exit; }
   chmod 755 .

@@ -22,7 +22,7 @@ export function readAuthority(dir: string): Credentials {
   for (const file of [files.certificate, files.key]) {
     if (existsSync(file)) continue;
     throw new CommandError(
-      `${file} is missing: name the directory of the certificate authority (--dir), or make one with "metadctl cert ca"`,
+      `${file} is missing: specify the directory of the certificate authority (--dir), or create one with "metadctl cert ca"`,
     );
   }
   const certificate = read(files.certificate, (pem) => new X509Certificate(pem));
@@ -38,7 +38,7 @@ export function readAuthority(dir: string): Credentials {
   }
   if (certificate.validToDate.getTime() < Date.now()) {
     throw new CommandError(
-      `${files.certificate} expired on ${certificate.validTo}: make a new authority in another directory`,
+      `${files.certificate} expired on ${certificate.validTo}: create a new authority in another directory`,
     );
   }
   return { certificate, key };
@@ -72,7 +72,7 @@ export function writeCredentials(
   createDirectory(dirname(files.key), 'the directory', 0o777);
   if (existsSync(parts.key)) {
     throw new CommandError(
-      `${parts.key} exists: another command is writing it, or was killed; then remove it`,
+      `${parts.key} exists: another command is writing it, or was killed; if no other command is running, remove the file`,
     );
   }
   withFileErrors(parts.key, (part) =>

@@ -13,12 +13,14 @@ const MAX_DAYS = 36_500;
 
 /** `cert`: makes certificates. The code of a subcommand is loaded when it runs. */
 export function certCommand({ print }: ProgramOptions): Command {
-  const cert = new Command('cert').description('Make certificates for TLS.').addHelpText('after', AFTERWORD);
+  const cert = new Command('cert')
+    .description('Create certificates for TLS.')
+    .addHelpText('after', AFTERWORD);
 
   withCommonFlags(
     cert
       .command('ca')
-      .description('Make a private certificate authority: ca.crt and ca.key.')
+      .description('Create a private certificate authority: ca.crt and ca.key.')
       .addOption(
         new Option('--name <name>', 'Name of the authority').argParser(authorityName).default('metad CA'),
       ),
@@ -28,8 +30,8 @@ export function certCommand({ print }: ProgramOptions): Command {
   withCommonFlags(
     cert
       .command('node')
-      .description('Make the certificate of a node: node-ID.crt and node-ID.key.')
-      .requiredOption('--id <id>', 'Number of the node', flagParser(identifier()))
+      .description('Create the certificate of a node: node-ID.crt and node-ID.key.')
+      .requiredOption('--id <id>', 'ID of the node', flagParser(identifier()))
       .requiredOption(
         '--address <hosts>',
         'IP addresses and host names of the node, separated by commas',
@@ -40,7 +42,7 @@ export function certCommand({ print }: ProgramOptions): Command {
   withCommonFlags(
     cert
       .command('learner')
-      .description('Make the certificate of an invited learner, which can only serve.')
+      .description('Create a server-only certificate for an invited learner.')
       .requiredOption(
         '--address <hosts>',
         'IP addresses and host names of the learner, separated by commas',
@@ -51,7 +53,7 @@ export function certCommand({ print }: ProgramOptions): Command {
   withCommonFlags(
     cert
       .command('client')
-      .description('Make the certificate of a client: NAME.crt and NAME.key.')
+      .description('Create the certificate of a client: NAME.crt and NAME.key.')
       .requiredOption('--name <name>', 'Name of the client', clientName),
     CLIENT_DAYS,
   ).action(async (flags: ClientFlags) => (await import('./make-cert.ts')).makeClient(flags, print));
@@ -59,7 +61,7 @@ export function certCommand({ print }: ProgramOptions): Command {
 }
 
 export function daysOption(days?: number): Option {
-  const help = `Days until the certificate expires${days === undefined ? '. Default: when the authority does' : ''}`;
+  const help = `Days until the certificate expires${days === undefined ? '. Default: it expires together with the CA' : ''}`;
   return new Option('--days <number>', help)
     .argParser(flagParser(integer({ min: 1, max: MAX_DAYS })))
     .default(days);
@@ -80,8 +82,8 @@ function withCommonFlags(command: Command, days?: number): Command {
 const EXIT_CODE = '\nExit code: 0 on success, 1 on failure, 2 for invalid arguments.';
 
 const AFTERWORD = `
-Start with "metadctl cert ca". Then make a certificate for each node.
-Keep ca.key secret: whoever has it can make certificates that every node trusts.`;
+Start with "metadctl cert ca". Then create a certificate for each node.
+Keep ca.key secret: whoever has it can issue certificates that every node trusts.`;
 
 /** Reads addresses in the spelling that certificates need; the flag may come several times. */
 function addresses(raw: string, earlier: readonly string[] = []): readonly string[] {
@@ -118,6 +120,6 @@ function clientName(raw: string): string {
   // Some file systems ignore case.
   if (!/^(ca|node-\d+)$/i.test(raw)) return raw;
   throw new InvalidArgumentError(
-    'expected another name: the authority and the nodes have files of this name',
+    'expected another name: "ca" and "node-ID" are reserved for the files of the CA and the nodes',
   );
 }

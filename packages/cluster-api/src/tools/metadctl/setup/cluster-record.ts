@@ -33,10 +33,10 @@ export type RecordedLearner = z.output<typeof LEARNER>;
 
 /**
  * What `init` and the `cluster` commands remember beside the keys. Empty nodes can't tell a new cluster from one that has
- * lost its disks, so this record is what keeps `init` from founding a second one.
+ * lost its disks, so this record is what keeps `init` from bootstrapping a second one.
  */
 const RECORD = z.object({
-  /** The members, or the founders of a new cluster. */
+  /** The members, or the initial voters of a new cluster. */
   nodes: z.array(NODE),
   /** The nodes that have left, or are about to be added. A machine at such an address keeps its id. */
   non_members: z.array(NODE).optional(),
@@ -46,7 +46,7 @@ const RECORD = z.object({
   /** The metadata port of new nodes, from `--listen`. */
   listen: z.string().optional(),
   /**
-   * Written before the nodes are told to found the cluster: the ids of their data directories. The request may be repeated
+   * Written before the nodes are told to bootstrap the cluster: the ids of their data directories. The request may be repeated
    * only for exactly these. Empty if `metadctl found` has sent it.
    */
   founded_on: z.array(z.string()).optional(),
@@ -106,7 +106,7 @@ export function refuseDuringRestore(record: ClusterRecord | null): void {
   if (record?.restore?.unfinished === undefined) return;
   const source = shellWord(printable(record.restore.source || 'BACKUP'));
   throw conflict(
-    `a restore is not finished; run metadctl cluster restore ${source}. If one of its machines has failed, name the voters that you want now. To keep the old cluster instead, run metadctl cluster restore --abandon`,
+    `a restore is not finished; run metadctl cluster restore ${source}. If one of its machines has failed, add the addresses of the voters that you want to use now. To keep the old cluster instead, run metadctl cluster restore --abandon`,
   );
 }
 
@@ -121,7 +121,9 @@ export function readRecord(dir: string): ClusterRecord | null {
     return RECORD.parse(JSON.parse(readUserText(file, MAX_BYTES)));
   } catch (error) {
     const reason =
-      error instanceof z.ZodError ? 'metadctl init has not written it like this' : reasonOf(error);
+      error instanceof z.ZodError
+        ? 'the file is not in the format that metadctl init writes'
+        : reasonOf(error);
     throw new CommandError(`cannot use ${file}: ${reason}`);
   }
 }

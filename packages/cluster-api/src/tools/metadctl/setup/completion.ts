@@ -29,8 +29,8 @@ The Debian package installs these scripts. Otherwise, to use one in every new sh
   zsh    echo 'source <(metadctl completion zsh)' >> ~/.zshrc
   fish   metadctl completion fish > ~/.config/fish/completions/metadctl.fish
 
-Paths, hosts, ranges and networks come from the cluster that the options, the
-METADCTL_ variables or the context name.`;
+Paths, hosts, ranges and networks come from the cluster selected by the options, the METADCTL_
+variables or the context.`;
 
 // Bash splits COMP_WORDS at ":" and "=", too, and replaces only the last part. So the script splits the line itself.
 const BASH = `

@@ -13,7 +13,9 @@ import { formatDocument, formatTable, type OutputForm } from '../framework/outpu
 
 /** `context`: named clusters, so that an operator need not repeat the options for a connection. */
 export function contextCommand({ print }: ProgramOptions): Command {
-  const context = new Command('context').description('Name clusters, and choose the one to use.');
+  const context = new Command('context').description(
+    'Manage contexts (saved cluster connections), and choose the one to use.',
+  );
   context.addHelpText('after', NOTES);
 
   addConnectionOptions(context.command('add').description('Save the options for a connection under a name.'))
@@ -32,7 +34,7 @@ export function contextCommand({ print }: ProgramOptions): Command {
 
   context
     .command('use')
-    .description('Choose the context of later commands.')
+    .description('Choose the context that later commands use.')
     .argument('<context>', 'Name of a context')
     .action(async (name: string) => {
       const file = new ContextFile();
@@ -57,7 +59,7 @@ export function contextCommand({ print }: ProgramOptions): Command {
 
   context
     .command('remove')
-    .description('Remove a context. The cluster and the files stay.')
+    .description('Remove a context. The cluster, and the token and certificate files, are not affected.')
     .argument('<context>', 'Name of a context')
     .action(async (name: string) => {
       const file = new ContextFile();
@@ -69,9 +71,9 @@ export function contextCommand({ print }: ProgramOptions): Command {
 }
 
 const NOTES = `
-The contexts are in ~/.config/metadctl.yaml, or in the file that METADCTL_CONFIG
-names. Options override METADCTL_ variables, and variables override the context.
-A context that --context names overrides the variables, too.`;
+The contexts are in ~/.config/metadctl.yaml, or in the file that METADCTL_CONFIG specifies. Options
+override METADCTL_ variables, and variables override the context.
+A context selected with --context overrides the variables, too.`;
 
 const HEADINGS = ['', 'NAME', 'ENDPOINTS', 'CREDENTIAL'];
 

@@ -40,12 +40,12 @@ export async function makeAuthority(flags: AuthorityFlags, print: Print): Promis
   writeCredentials({ certificate, key }, files, {
     replaces: flags.force ?? false,
     advice:
-      'make a new authority in another directory (--dir). If you replace this one (--force), the certificates that it has signed are not trusted any more',
+      'create a new authority in another directory (--dir). If you replace this one (--force), the certificates that it has signed are not trusted any more',
   });
   print(`${written(files)}\nThe certificate expires on ${dateOf(certificate)}.`);
   print(`In metad.yaml of every node:\n  tls_ca: ${files.certificate}`);
   print(
-    'Nodes need only ca.crt. Keep ca.key secret: whoever has it can make certificates that every node trusts.',
+    'Nodes need only ca.crt. Keep ca.key secret: whoever has it can issue certificates that every node trusts.',
   );
 }
 
@@ -57,7 +57,7 @@ export async function makeNode(flags: NodeFlags, print: Print): Promise<void> {
   const files = save(node, name, { authority, flags, print });
   if (isRenewal) {
     print(`Put both files in place of the old ones on node ${flags.id}. It loads them without a restart.`);
-    print('metadctl cluster renew does that for you.');
+    print('To renew and install certificates in one step, use metadctl cluster renew.');
     return;
   }
   print(`In metad.yaml of node ${flags.id}, with the paths on its machine:

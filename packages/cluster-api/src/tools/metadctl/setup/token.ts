@@ -12,8 +12,8 @@ interface CreateFlags {
 
 /** `token`: the credentials of programs and people for the manage and the cluster port. */
 export function tokenCommand(options: ProgramOptions): Command {
-  const create = manageCommand('create', 'Make a token. Earlier tokens of the name stay valid.')
-    .argument('<name>', 'Name of a program or a person, for the history')
+  const create = manageCommand('create', 'Create a token. Existing tokens with the same name remain valid.')
+    .argument('<name>', 'Name of a program or a person, recorded in the history as the author of changes')
     .requiredOption(
       '--scope <scope>',
       `Allowed requests: ${SCOPES.join(', ')}. Can be repeated. read=/PATH and write=/PATH allow only a part of the data, addresses=NETWORK only one network`,
@@ -34,19 +34,24 @@ export function tokenCommand(options: ProgramOptions): Command {
       }),
     );
 
-  const list = manageCommand('list', 'List the tokens and certificates, with their scopes and ends.').action(
-    (_: unknown, command: Command) =>
-      withClient(command, options, async ({ client, signal, show }) => {
-        const found = await client.credentials.list({ signal });
-        const text = {
-          table: () => formatTable([HEADINGS, ...found.map(rowOf)]),
-          value: () => [...new Set(found.map(({ name }) => name))].join('\n'),
-        };
-        show(found, text);
-      }),
+  const list = manageCommand(
+    'list',
+    'List the tokens and certificates, with their scopes and expiration times.',
+  ).action((_: unknown, command: Command) =>
+    withClient(command, options, async ({ client, signal, show }) => {
+      const found = await client.credentials.list({ signal });
+      const text = {
+        table: () => formatTable([HEADINGS, ...found.map(rowOf)]),
+        value: () => [...new Set(found.map(({ name }) => name))].join('\n'),
+      };
+      show(found, text);
+    }),
   );
 
-  const revoke = manageCommand('revoke', 'Revoke all tokens and the certificate of a name.')
+  const revoke = manageCommand(
+    'revoke',
+    'Revoke all tokens with this name, and stop accepting client certificates with this name.',
+  )
     .argument('<name>', 'Name of a program or a person')
     .option('--keep_newest', 'Revoke only the older tokens')
     .action((name: string, { keep_newest: keeps }: { keep_newest?: true }, command: Command) =>

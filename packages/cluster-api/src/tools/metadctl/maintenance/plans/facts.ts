@@ -122,14 +122,14 @@ export function listStartable({ nodes }: Survey, cluster: string | undefined): s
 export function describeSurvey(survey: Survey): string[] {
   return [...Map.groupBy(survey.addresses, (one) => mainAddress(survey, one))].map(([address, all]) => {
     const [node, silence] = [nodeAt(survey, address), survey.unreached.get(address)];
-    if (node === undefined) return silence?.split('\n')[0] ?? `${address}: it has no node`;
+    if (node === undefined) return silence?.split('\n')[0] ?? `${address}: no node is set up on this machine`;
     const { id, data, runs, successor, isBarred, isUnreadable, portFault, fault } = node;
     const state = runs ? 'runs' : successor ? 'is retired' : isBarred ? 'is quarantined' : 'is stopped';
     if (node.isLearner) return `${address}: an invited learner ${state}`;
     const content = data && `version ${data.version} of the cluster ${data.cluster}`;
     return (
       `${all.join(' = ')}: node ${id} ${state}, with ${content ?? (isUnreadable ? 'unreadable data' : 'no data')}` +
-      (portFault === null ? '' : `; from here, its manage port gives: ${portFault}`) +
+      (portFault === null ? '' : `; a request from this machine to its manage port failed: ${portFault}`) +
       (fault === null ? '' : `; it would not start: ${fault}`)
     );
   });

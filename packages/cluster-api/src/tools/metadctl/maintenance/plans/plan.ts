@@ -35,7 +35,7 @@ export function changeable(survey: Survey, address: string, change: Change = {})
   }
   if (!node.hasToken || !node.hasAuthority)
     throw conflict(
-      `${address} has a node that does not use the token and the CA in ${survey.keys}. If that directory is an old copy, use the present one. ` +
+      `${address} has a node that does not use the token and the CA in ${survey.keys}. If that directory is an old copy, use the current key directory. ` +
         `If you don't need the node, stop it, and move ${SETTINGS_DIR} and its data in ${DATA_DIR} away`,
     );
   return node;
@@ -62,8 +62,8 @@ export function refuseReplaced(survey: Survey, cluster: string | undefined): voi
   for (const { address, id, data, successor } of survey.nodes)
     if (successor !== null && data !== null && data.cluster === cluster)
       throw conflict(
-        `node ${id} at ${address} is retired: a restore has replaced its cluster by the one at ${successor.voters.join(', ')}. ` +
-          `If ${survey.keys} is a copy from before that restore, use the present one. To go back on purpose, ${TAKE_BACK}`,
+        `node ${id} at ${address} is retired: a restore has replaced its cluster with the one at ${successor.voters.join(', ')}. ` +
+          `If ${survey.keys} is a copy from before that restore, use the current key directory. To return to the old cluster deliberately, ${TAKE_BACK}`,
       );
 }
 
@@ -74,7 +74,7 @@ export function risksOfStarting(nodes: readonly NodeFacts[], survey: Survey): st
   for (const { address, id, data, isBarred, isEnabled, runs } of nodes) {
     if (isBarred)
       throw conflict(
-        `the data at ${address} are retired or quarantined, so its node can't start. Name only the other machines. To give this node new data, run metadctl cluster replace ${id}`,
+        `the data at ${address} is quarantined or was retired by a restore, so its node can't start. Specify only the other machines. To give this node new data, run metadctl cluster replace ${id}`,
       );
     if (data === null) continue;
     // A quorum that is only possible is no reason to start a node beside another one.
@@ -92,12 +92,12 @@ export function risksOfStarting(nodes: readonly NodeFacts[], survey: Survey): st
     );
     if (rivals.length > 0)
       throw conflict(
-        `node ${id} at ${address} is of the cluster ${data.cluster}, but another cluster with the same keys is at ${listAddresses(rivals)}. ` +
+        `node ${id} at ${address} belongs to the cluster ${data.cluster}, but another cluster with the same keys is at ${listAddresses(rivals)}. ` +
           `Only one of them may run; to retire the other, ${TAKE_BACK}`,
       );
     if (!mayWork && !runs && !isEnabled)
       risks.push(
-        `The service at ${address} is disabled, as a restore by release 0.7.0 leaves it. If its cluster was replaced, starting it makes a second one.`,
+        `The service at ${address} is disabled, possibly by a restore with release 0.7.0. If a restore has replaced its cluster, starting this node could leave you with two running clusters.`,
       );
   }
   return risks;

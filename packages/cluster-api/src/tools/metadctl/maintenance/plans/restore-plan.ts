@@ -65,10 +65,14 @@ export function planRestore(survey: Survey, request: RestoreRequest): RestorePla
   const live = old.filter((node) => mayHaveQuorum(node, survey));
   if (live.length > 0 && !request.isForced) throw quorumRefusal(survey, record);
   for (const address of voters) {
-    const fault = futureVoter(survey, address, '\nTo use other machines, name their addresses.')?.portFault;
+    const fault = futureVoter(
+      survey,
+      address,
+      '\nTo use other machines, specify their addresses.',
+    )?.portFault;
     if (fault)
       throw new CommandError(
-        `${address}: the node runs, but its manage port gives: ${fault}\nOpen port 9611 for this machine, and check that ${survey.keys} has the present manage-token.`,
+        `${address}: the node is running, but a request to its manage port failed: ${fault}\nOpen port 9611 for this machine, and check that ${survey.keys} has the current manage-token.`,
         EXIT.unavailable,
       );
   }
@@ -104,7 +108,10 @@ export function planRestore(survey: Survey, request: RestoreRequest): RestorePla
     ],
     steps: [
       ...(restored === undefined ? [`restore the backup into a new folder at ${voters[0]}`] : []),
-      ...retire.map(({ id, address }) => `stop node ${id} at ${address}, and retire its data`),
+      ...retire.map(
+        ({ id, address }) =>
+          `stop node ${id} at ${address}, and mark its data as retired so that it cannot restart`,
+      ),
       `start the new cluster at ${voters[0]}`,
       ...voters.slice(1).map((address) => `make ${address} a voter of the new cluster`),
       'set up the learners and the scheduled backups again, and take a backup',
@@ -128,7 +135,7 @@ function silentIn(survey: Survey): string[] {
 function quorumRefusal(survey: Survey, { restore }: ClusterRecord): CommandError {
   const advice = restore?.unfinished
     ? 'To go back to the cluster from before the unfinished restore, run metadctl cluster restore --abandon.'
-    : `If only you can't reach it, check the firewall, and whether ${survey.keys} is an old copy.`;
+    : `If the cluster works but you can't reach it, check the firewall, and whether ${survey.keys} is an old copy.`;
   return conflict(
     'the cluster has a quorum, or may have one. A restore drops all writes since the backup; if you want that, pass --force\n' +
       [...describeSurvey(survey).map((line) => `  ${line}`), advice].join('\n'),
@@ -175,7 +182,7 @@ export function planAbandon(survey: Survey, record: ClusterRecord) {
     risks: [
       ...(restore.unfinished.before === undefined && served.length > 0
         ? [
-            'Release 0.7.0 has begun this restore, so you must move the old data back yourself, from the folders old-… in the data directories.',
+            'This restore was started with release 0.7.0, so you must move the old data back yourself, from the folders old-… in the data directories.',
           ]
         : []),
       ...served.map(
@@ -185,13 +192,15 @@ export function planAbandon(survey: Survey, record: ClusterRecord) {
       ...silentIn(survey).map((one) =>
         survey.nodes.some((node) => node.address === one && isNew(node))
           ? `${one} runs the new cluster, and can't be stopped without SSH. Its writes will be lost. Turn it off before you start an old node, or there will be two clusters.`
-          : `${one} was not reached. It may run the new cluster, or stay retired.`,
+          : `${one} was not reached. It may still be running the new cluster, or its old node may remain retired and unable to start.`,
       ),
     ],
     steps: [
       ...empty.map(({ address }) => `stop the new node at ${address}, and set its data aside`),
-      ...(own.length > 0 ? [`take back any retirement by this restore at ${listAddresses(own)}`] : []),
-      `let ${survey.keys} and the context name the old cluster again`,
+      ...(own.length > 0
+        ? [`reinstate any old data that this restore retired at ${listAddresses(own)}`]
+        : []),
+      `point ${survey.keys} and the context at the old cluster again`,
     ],
   };
 }

@@ -26,10 +26,13 @@ export function chooseNodes(
   { certifies = false } = {},
 ): Chosen[] {
   const all = addressesOrAll(named, record);
-  if (all.length === 0) throw new CommandError('no node is known or answers; name their addresses');
+  if (all.length === 0)
+    throw new CommandError(
+      'the key directory lists no nodes, and no node responds; specify the addresses of the nodes',
+    );
   return all.map((address) => {
     const others = named.length > 0 ? '' : all.filter((one) => one !== address).join(' ');
-    const advice = others && `\nTo go on without it, name the others: ${others}`;
+    const advice = others && `\nTo continue without this machine, specify the other addresses: ${others}`;
     const node = expectNode(survey, address, { certifies, advice });
     const holder = node.isLearner
       ? record.learners?.find((one) => one.address === address)
@@ -91,7 +94,7 @@ export function planReplacement(
   if (old.votes === false && !works(id))
     throw conflict(`node ${id} is a learner; remove it with metadctl member remove ${id}`);
   if (node.id !== id && voters.includes(id) && voters.includes(node.id))
-    throw conflict(`${address} is the voter ${node.id}; choose another machine`);
+    throw conflict(`${address} already belongs to voter ${node.id}; choose another machine`);
   // If neither node is a member, an even number of voters means that one is missing, as after `member remove` or an
   // interrupted run. With an odd number, there is nothing to replace.
   if (!isMember(id) && !isMember(node.id) && voters.length % 2 === 1)
@@ -99,7 +102,7 @@ export function planReplacement(
   const present = futureVoter(survey, address);
   if (present !== undefined && present.id !== node.id)
     throw conflict(
-      `${address} has node ${present.id}. If that has moved there, run metadctl cluster move ${address}`,
+      `${address} has node ${present.id}. If that node has moved there, run metadctl cluster move ${address}`,
     );
   // A node that works has its data from the cluster: it needs no repair, or an earlier run has added it.
   const empties = !works(node.id);
@@ -108,7 +111,7 @@ export function planReplacement(
   const dead = members.filter((one) => one.isVoter && !works(one.id));
   if (node.id !== id && works(id) && dead.length > 0)
     risks.push(
-      `Node ${id} works, and will be removed. The fault is with ${listNodes(dead)}, which this does not replace.`,
+      `Node ${id} is healthy, but will be removed. The fault is with ${listNodes(dead)}, which this command does not replace.`,
     );
   if (empties && present?.data && present.data.cluster !== asked.cluster && !present.isBarred)
     risks.push(
@@ -139,18 +142,18 @@ export function planMove(survey: Survey, { addresses, members, answering, isForc
   for (const { id, address, runs, boundAddress } of nodes.filter(({ isLearner }) => !isLearner)) {
     const known = members.find((one) => one.id === id);
     if (known === undefined)
-      throw conflict(`the node at ${address} is not a member; metadctl status lists them`);
+      throw conflict(`the node at ${address} is not a member; metadctl status lists the members`);
     if (moved.some((one) => one.id === id)) throw conflict(`two of these addresses lead to node ${id}`);
     // A node that only the operator can't reach may still serve, so it must not be restarted together with others.
     const isUnseen = runs && (boundAddress ?? address) !== address && !answering.some((one) => one.id === id);
     if (isUnseen && !isForced)
       throw conflict(
-        `node ${id} runs at ${boundAddress}, but does not answer there; see metadctl status. To restart it all the same, pass --force`,
+        `node ${id} runs at ${boundAddress}, but does not respond there; see metadctl status. To restart it anyway, pass --force`,
       );
     moved.push({ ...known, address });
   }
   if (members.some((old) => addresses.includes(old.address) && !moved.some(({ id }) => id === old.id)))
-    throw conflict('another member has one of these addresses; name its new address too');
+    throw conflict('another member has one of these addresses; specify the new address of that member too');
   const live = moved.filter(({ id, address }) =>
     answering.some((one) => one.id === id && one.address !== address),
   );
@@ -160,7 +163,8 @@ export function planMove(survey: Survey, { addresses, members, answering, isForc
       .filter((node) => !live.includes(node))
       .map(({ id, address }) => `let node ${id} run at ${address}`),
     ...live.map(
-      ({ id, address }) => `restart node ${id} at ${address}, if the quorum and the gateways can spare it`,
+      ({ id, address }) =>
+        `restart node ${id} at ${address}, if the cluster keeps its quorum and the gateways can reach another voter`,
     ),
     ...learners.map((address) => `restart the learner at ${address}`),
   ];
@@ -175,7 +179,7 @@ export function planLearner(
   const { address, hypervisors, isForced } = request;
   if (non_members?.some((node) => node.address === address) && !isForced)
     throw conflict(
-      `${address} was a voter, so old contexts would send their tokens to the learner; choose another address, or pass --force`,
+      `${address} was a voter, so metadctl contexts that still list this address would send their tokens to the untrusted learner; choose another address, or pass --force`,
     );
   const present = changeable(survey, address, { certifies: true });
   if (present?.isLearner === false || nodes.some((node) => node.address === address))
@@ -184,19 +188,21 @@ export function planLearner(
     );
   const steps = [
     `set up an invited learner at ${address}, and wait until it has all data`,
-    ...hypervisors.map((one) => `let the gateway at ${one} prefer it`),
+    ...hypervisors.map((one) => `configure the gateway at ${one} to prefer the learner`),
   ];
   return { steps, risks: [] };
 }
 
 /** `losesKey`: the key in the key directory opens the present backups, but no key at hand opens the planned ones. */
 export function planSchedule(survey: Survey, record: ClusterRecord, target: string, losesKey: boolean): Plan {
-  const risk = `${survey.keys}/backup.key opens the present backups, but will not open the new ones. To check your own private key, pass it with --identity.`;
+  const risk = `${survey.keys}/backup.key decrypts the existing backups, but will not decrypt the new ones. To check your own private key, pass it with --identity.`;
   return {
     risks: losesKey ? [risk] : [],
     steps: [
       `store one backup in ${target} with the new settings`,
-      ...votersOf(record).map(({ address }) => `give ${address} these settings, if that has worked`),
+      ...votersOf(record).map(
+        ({ address }) => `install the new settings at ${address}, if that backup has succeeded`,
+      ),
     ],
   };
 }
