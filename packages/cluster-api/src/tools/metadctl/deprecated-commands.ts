@@ -29,7 +29,7 @@ import { formatTable } from './framework/output.ts';
 
 const DEFAULT_ENDPOINT = 'http://127.0.0.1:21001';
 const PROBE_TIMEOUT_MS = 3_000;
-/** A node copies its whole state before it answers. */
+/** A node copies its whole state before it responds. */
 const COPY_TIMEOUT_MS = 30 * 60_000;
 const IDLE_TIMEOUT_MS = 60_000;
 const MAX_ANSWER_BYTES = 8 * 1024 * 1024;
@@ -93,7 +93,7 @@ async function usesClusterPort(command: Command): Promise<boolean> {
   if (from('cli').includes('endpoint')) {
     if (newerFlag === undefined) return true;
     throw new CommandError(
-      `--${newerFlag} does not work with --endpoint; name the manage port with --endpoints`,
+      `--${newerFlag} does not work with --endpoint; specify the manage port with --endpoints`,
       EXIT.usage,
     );
   }
@@ -106,7 +106,7 @@ async function usesClusterPort(command: Command): Promise<boolean> {
   return isUnusable && (await probe(cluster, '/metrics', tlsModesFor(cluster))) === 200;
 }
 
-/** Returns the status of the answer, or null if there is none. */
+/** Returns the status of the response, or null if there is none. */
 async function probe(port: Port, path: string, tlsModes: WaysToConnect): Promise<number | null> {
   const [sent] = await Promise.allSettled([send(port, { path, tlsModes })]);
   return sent.status === 'fulfilled' ? (sent.value.destroy().statusCode ?? null) : null;
@@ -146,7 +146,7 @@ interface PortRequest {
   readonly tlsModes?: WaysToConnect;
 }
 
-/** Throws a CommandError if there is no answer. */
+/** Throws a CommandError if there is no response. */
 async function send(port: Port, { path, tlsModes, ...request }: PortRequest): Promise<IncomingMessage> {
   try {
     // The TLS modes decide on encryption, not the scheme. A URL with http: would lose the port 80.
@@ -185,7 +185,7 @@ async function askFor<T>(schema: z.ZodType<T>, port: Port, request: PortRequest)
   try {
     return schema.parse(JSON.parse(await readStart(answer, MAX_ANSWER_BYTES)).Ok);
   } catch {
-    throw new CommandError(`${originOf(port)} is no cluster port of metad, or its answer is incomplete`);
+    throw new CommandError(`${originOf(port)} is not a metad cluster port, or its response is incomplete`);
   }
 }
 
@@ -203,7 +203,9 @@ async function takeSnapshot(port: Port, print: Print): Promise<void> {
 function takeBackup(port: Port, print: Print, command: Command): Promise<void> {
   const { force = false, local = false } = command.opts<{ force?: true; local?: true }>();
   if (isUrl(command.processedArgs[0]) || isDirectory(command.processedArgs[0]))
-    throw new CommandError('a folder or a bucket needs the manage port; name it with --endpoints');
+    throw new CommandError(
+      'a backup to a folder or a bucket needs the manage port; specify that port with --endpoints',
+    );
   const path = `/backup?consistency=${local ? 'local' : 'linearizable'}`;
   const source: BackupSource = {
     withBackup: async (read) => read(await ask(port, { path, headersTimeoutMs: COPY_TIMEOUT_MS })),
@@ -264,11 +266,16 @@ async function showStatus(port: Port, print: Print): Promise<void> {
   print(formatTable([head, ...rows]));
   if (configs.length > 1) print('a change of voters is under way');
   if (asked.removed)
-    throw new CommandError(`${originOf(port)} is node ${asked.id}, which was removed; ask a member`);
+    throw new CommandError(
+      `${originOf(port)} is node ${asked.id}, which was removed from the cluster; pass a current member to --endpoint`,
+    );
   const foreign = members.find(({ type }) => type === 'foreign');
   if (foreign)
-    throw new CommandError(`another node answers for node ${foreign.id}; stop it, or correct the address`);
-  if (leader === undefined) throw new CommandError('no node leads: a majority of the voters must run');
+    throw new CommandError(
+      `another node responds at the address of node ${foreign.id}; stop it, or correct the address`,
+    );
+  if (leader === undefined)
+    throw new CommandError('the cluster has no leader: a majority of the voters must be running');
 }
 
 function rowOf(member: Member, voters: readonly number[], lastIndex: number | null): string[] {
@@ -296,7 +303,7 @@ async function readMember(first: Port, node: Pick<Member, 'id' | 'addr'>, asked:
 }
 
 /**
- * Describes the node that answers in place of member `id`, or returns null if it is the member. `found` are the metrics
+ * Describes the node that responds in place of member `id`, or returns null if it is the member. `found` are the metrics
  * of that node, and `asked` those of the node in `--endpoint`. An `instance` identifies a data directory.
  */
 function findForeign(id: number, found: Metrics, asked: Metrics): string | null {

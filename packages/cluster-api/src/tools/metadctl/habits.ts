@@ -25,7 +25,7 @@ const ALIASES: Readonly<Record<string, string>> = {
   gateways: 'gateway',
 };
 
-const NEW_CLUSTER = 'to make a cluster, run metadctl init ADDRESS...';
+const NEW_CLUSTER = 'to create a cluster, run metadctl init ADDRESS...';
 const CREDENTIALS = 'to give a person or a program access, run metadctl token create NAME --scope SCOPE';
 const SHRINK = 'to give free space back to the disk, run metadctl member shrink';
 const SET_NETWORK =
@@ -50,14 +50,14 @@ const BACKUP_HINTS: ReadonlyMap<string, string> = new Map([
   ...['create', 'save', 'now'].map((verb) => [verb, TAKE_BACKUP] as const),
   ...['verify', 'check', 'show'].map((verb) => [verb, CHECK_BACKUP] as const),
   ['restore', RESTORE_BACKUP],
-  ['status', 'to see the last backup in each place, run metadctl backup-place list'],
-  ['schedule', 'to take backups by a timer, run metadctl cluster schedule-backups PLACE'],
+  ['status', 'to see the last backup in each backup location, run metadctl backup-place list'],
+  ['schedule', 'to take backups on a schedule, run metadctl cluster schedule-backups PLACE'],
   ['prune', 'to keep only the newest backups, run metadctl backup PLACE --keep COUNT'],
   ['help', 'to see the help, run metadctl backup --help'],
 ]);
 
 const HINTS: Readonly<Record<string, string>> = {
-  bootstrap: `${NEW_CLUSTER}; if its nodes already run and wait, run metadctl found`,
+  bootstrap: `${NEW_CLUSTER}; if its nodes are already running and waiting for bootstrap, run metadctl found`,
   'cluster init': NEW_CLUSTER,
   'cluster create': NEW_CLUSTER,
   install: 'to make this machine a node, run metadctl setup',
@@ -73,7 +73,7 @@ const HINTS: Readonly<Record<string, string>> = {
   mapping: GRANTS,
   rule: GRANTS,
   upgrade: 'to upgrade the nodes, run metadctl cluster upgrade --package FILE',
-  'token delete': 'to end all tokens of a name, run metadctl token revoke NAME',
+  'token delete': 'to revoke all tokens of a credential, run metadctl token revoke NAME',
   'network add': SET_NETWORK,
   'network create': SET_NETWORK,
   'profile add': SET_PROFILE,
@@ -98,7 +98,7 @@ const HINTS: Readonly<Record<string, string>> = {
   lease: 'values do not expire; to remove one, run metadctl delete PATH',
   txn: 'to make several changes at once, run metadctl apply FILE',
   describe: 'to see a host, run metadctl host show NAME',
-  logs: "to see what guests have asked, run metadctl requests; for a node's log, run journalctl --unit metad there",
+  logs: "to see the requests of guests, run metadctl requests; for a node's log, run journalctl --unit metad on that node",
   reset: REMOVE_NODE,
   'cluster remove': REMOVE_NODE,
   'config use-context': 'to choose a saved connection, run metadctl context use NAME',
@@ -117,8 +117,8 @@ const OPTION_HINTS: ReadonlyMap<string, string> = new Map([
   ['--print_value_only', OUTPUT],
   ['--write_out', OUTPUT],
   ['-w', OUTPUT],
-  ['--cacert', 'to name the authority, pass --ca FILE'],
-  ['-f', 'a file is an argument, as in metadctl apply FILE'],
+  ['--cacert', 'to specify the CA certificate, pass --ca FILE'],
+  ['-f', 'pass the file as an argument, as in metadctl apply FILE'],
 ]);
 
 /** The common options, which etcdctl and kubectl also take before the command. */

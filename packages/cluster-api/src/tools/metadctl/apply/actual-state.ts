@@ -69,7 +69,7 @@ export async function readActualState(scope: ReadScope, session: ManageSession):
     for await (const item of items) {
       if (version === 0) noteVersion();
       take(item);
-      if (++count % 10_000 === 0) showProgress(`read ${count.toLocaleString('en')} items of the cluster`);
+      if (++count % 10_000 === 0) showProgress(`read ${count.toLocaleString('en')} items from the cluster`);
     }
     noteVersion();
   };

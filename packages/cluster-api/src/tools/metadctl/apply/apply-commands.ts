@@ -11,9 +11,9 @@ import type { ExportFlags } from './export.ts';
 // other commands.
 
 const APPLY_NOTES = `
-Apply changes what the files state, and leaves the rest. Lists are replaced whole.
+Apply changes only what the files define. A list is replaced as a whole.
 A table needs columns for names and addresses; other columns become the host's data.
---prune /profiles also removes unused profiles. Enrolled hosts and their data stay.
+--prune /profiles also removes unused profiles. --prune skips enrolled hosts and their data.
 
   metadctl apply fleet/ --prune /nodes --prune default
   metadctl apply fleet/ --dry-run --exit-code
@@ -25,7 +25,7 @@ A table needs columns for names and addresses; other columns become the host's d
 export function planCommand(name: string, description: string): Command {
   return manageCommand(name, description)
     .option('--dry_run', 'Show the plan, and change nothing')
-    .option('--yes', 'Write without a question');
+    .option('--yes', 'Do not ask for confirmation');
 }
 
 /** `export`: writes the cluster's content as files. */
@@ -34,7 +34,7 @@ export function exportCommand(options: ProgramOptions): Command {
     .argument('<folder>', 'Folder for the files', parseFile)
     .option(
       '--exclude <path>',
-      'Leave out a path, which may have *, or "cloud-init" (repeatable)',
+      'Omit a data path (* is a wildcard), or "cloud-init" to omit all boot files (repeatable)',
       collect(parseExclusion),
     )
     .option('--force', 'Replace the files of an earlier export')
@@ -50,28 +50,27 @@ export function applyCommand(options: ProgramOptions): Command {
     'apply',
     'Make the cluster match a folder, a YAML or JSON file, or a CSV table of hosts.',
   )
-    .argument('<folder|file>', 'The files; - is standard input', parseFile)
+    .argument('<folder|file>', 'Folder or file to apply; - is standard input', parseFile)
     .option(
       '--prune <path|network>',
-      'Here, also remove what the files omit (repeatable)',
+      'Remove everything in this path or network that is not in the files (repeatable)',
       collect(parseScope),
     )
     .option('--exit_code', `With --dry-run: exit with ${EXIT.differs} if the plan has changes`)
     .option(
       '--take_over',
-      "Take an address from its present owner, or a table's host from another network or tenant",
+      'Allow reassigning an address that is in use, or moving a host in a table to another network or tenant',
     )
     .addOption(
-      new Option('--format <format>', 'Format of the file, if its name does not tell').choices([
-        'json',
-        'yaml',
-        'csv',
-      ]),
+      new Option(
+        '--format <format>',
+        'Format of the file, if it cannot be detected from the file name',
+      ).choices(['json', 'yaml', 'csv']),
     )
     .option('--name_column <heading>', 'Column of a table with the names of the hosts')
     .option(
       '--name_prefix_column <heading>',
-      'Start each name with this column of a table, such as the tenant (repeatable)',
+      'Prefix each host name with the value in this table column, such as the tenant (repeatable)',
       collect(String),
     )
     .option(
@@ -90,7 +89,7 @@ export function applyCommand(options: ProgramOptions): Command {
     .option('--profile_column <heading>', 'Column of a table with the profiles of the hosts')
     .option(
       '--meta_column <heading>',
-      'Column of a table with values for this key of meta-data (repeatable)',
+      'Column of a table to store in the meta-data of each host, with the heading as the key (repeatable)',
       collect(String),
     )
     .option(
@@ -100,7 +99,7 @@ export function applyCommand(options: ProgramOptions): Command {
     )
     .option(
       '--network <network>',
-      'Network of the hosts in a table, unless an address names another',
+      'Network of the hosts in a table, unless an address is written as ADDRESS@NETWORK',
       parseNetwork,
     )
     .addOption(
@@ -124,7 +123,7 @@ export function applyCommand(options: ProgramOptions): Command {
 /** Refuses an empty name, because an unset variable in a script must not mean the working directory. */
 function parseFile(text: string): string {
   if (text !== '') return text;
-  throw new InvalidArgumentError('Expected a name, or . for this folder.');
+  throw new InvalidArgumentError('Expected a file or folder name, or . for the current folder.');
 }
 
 /** Parses a value of `--prune`: a path of the data, or the name of a network. */

@@ -72,7 +72,10 @@ export function readDesiredState(source: string, flags: InputFlags = {}): Desire
   }
   const flag = TABLE_FLAGS.find((one) => flags[one] !== undefined);
   if (flag !== undefined && desired.columnNotes.length === 0)
-    throw new CommandError(`--${flag.replaceAll('_', '-')} is for tables, and ${name} has none`, EXIT.usage);
+    throw new CommandError(
+      `--${flag.replaceAll('_', '-')} applies only to CSV tables, but ${name} does not contain one`,
+      EXIT.usage,
+    );
   // With --prune, a wrong folder or a truncated file would remove everything.
   if (desired.isEmpty) {
     const causes = desired.warnings.slice(0, 1).map((warning) => `; ${warning}`);
@@ -194,7 +197,7 @@ function describePlan({ parts }: Plan, changes: readonly Difference[], flags: Ap
   lines.push(`Plan: ${a} to add, ${c} to change, ${r} to remove.`);
   if (parts.length > 1)
     lines.push(
-      `This takes ${plural(parts.length, 'write')}, restrictions first. After an interruption, run the command again.`,
+      `This takes ${plural(parts.length, 'write')}; changes that restrict access are written first. If the command is interrupted, run it again.`,
     );
   return lines.join('\n');
 }
@@ -204,5 +207,5 @@ function describeResults(results: readonly WriteResult[], hasTriedToWrite: boole
   if (first === undefined || last === undefined)
     return hasTriedToWrite ? 'Somebody else has made these changes meanwhile.' : '';
   if (first === last) return `Done. ${undoAdvice(first)}`;
-  return `Done in ${plural(results.length, 'write')}, from version ${first.version} to ${last.version}. metadctl undo reverses one at a time, newest first.`;
+  return `Done in ${plural(results.length, 'write')}, from version ${first.version} to ${last.version}. To reverse them, run metadctl undo for each write, newest first.`;
 }

@@ -32,7 +32,7 @@ async function keepEnrolled(
   } catch (error) {
     if (!isForbidden(error)) throw error;
     warn(
-      `this credential can't tell which hosts are enrolled, so --prune spares data such as /nodes/${[...spared][0]}`,
+      `this credential may not list hosts, so --prune keeps data that may belong to enrolled hosts, such as /nodes/${[...spared][0]}`,
     );
     return spared;
   }
@@ -78,11 +78,11 @@ export async function findSpared(
   const warnings: string[] = [];
   if (paths.length > 0)
     warnings.push(
-      `--prune spares ${plural(paths.length, 'value')} of enrolled hosts, such as ${named}; to remove one, use metadctl delete PATH, or list its host under "hosts" in the files`,
+      `--prune keeps ${plural(paths.length, 'value')} of enrolled hosts, such as ${named}; to remove one, use metadctl delete PATH, or list its host under "hosts" in the files`,
     );
   if (records.length > 0)
     warnings.push(
-      `--prune spares ${plural(records.length, 'enrolled host')}; metadctl host prune removes those whose VM is gone`,
+      `--prune keeps ${plural(records.length, 'enrolled host')}; metadctl host prune removes enrolled hosts whose VM no longer exists`,
     );
   return { hosts, warnings, differing: differing.length };
 }

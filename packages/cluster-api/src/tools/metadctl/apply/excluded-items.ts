@@ -35,7 +35,10 @@ export function checkExcludedItems({ data, exclude, locations }: DesiredState, a
       const [from, to] = [oldItems.get(position), after.get(list)?.get(position) ?? NO_ITEM];
       const value = `${list}/${position}${[...excludedValues.keys()][0]}`;
       if (from === undefined) {
-        if (to.size > 0) warnings.push(`a new item of ${list} gets the excluded value at ${value}`);
+        if (to.size > 0)
+          warnings.push(
+            `a new item of ${list} inherits the existing value at ${value}, which is excluded from the files`,
+          );
       } else if (!isSameItem(from, to, isUnique))
         throw new CommandError(
           locations.locate(

@@ -71,18 +71,18 @@ export async function exportTo(folder: string, flags: ExportFlags, session: Mana
   const enrolled = all.hosts.size - actual.hosts.size;
   if (enrolled > 0)
     session.warn(
-      `the files omit ${plural(enrolled, 'enrolled host')}, with data and boot files; metadctl backup saves everything`,
+      `the files omit ${plural(enrolled, 'enrolled host')}, including their data and boot files; to save everything, use metadctl backup`,
     );
   if (session.client.version !== version)
     session.warn(
-      'the cluster changed during the export, so the files may mix versions; metadctl backup saves exactly one',
+      'the cluster changed during the export, so the files may mix versions; for a consistent copy, use metadctl backup',
     );
   // A host's `next` remembers what its released addresses could see, and limits its next address to that. The files
   // have no field for it.
   const hostWithReleasedGrants = [...actual.hosts.values()].find(({ next }) => next !== undefined);
   if (hostWithReleasedGrants !== undefined)
     session.warn(
-      `the files lack what released addresses could see, as in metadctl host show ${hostWithReleasedGrants.name}; in another cluster, a new address may see more`,
+      `the export omits the access limits that hosts keep from their released addresses (see metadctl host show ${hostWithReleasedGrants.name}); if you apply it to another cluster, a new address of such a host may get more access`,
     );
   const isExcluded = matcherOf(flags.exclude ?? []);
   for (const pattern of flags.exclude ?? [])
@@ -92,11 +92,11 @@ export async function exportTo(folder: string, flags: ExportFlags, session: Mana
     [...actual.bootFiles].find(([one, stored]) => stored.size > 0 && isExcluded(bootPathOf(one))) ?? [];
   if (owner !== undefined)
     session.warn(
-      `the boot files of ${printable(owner)} are exported all the same; only --exclude cloud-init leaves boot files out`,
+      `the boot files of ${printable(owner)} are exported even though their path is excluded; to omit boot files, pass --exclude cloud-init`,
     );
   const text = [
     `Wrote ${plural(files.size, 'file')} to ${printable(folder)}, from version ${version}.`,
-    'They may hold secrets, so only you can read them. Check them before you commit; --exclude leaves paths out.',
+    'The files may contain secrets, so they are readable only by your user. Check them before you commit; --exclude leaves paths out.',
   ];
   session.show(
     { version, files: files.size },
@@ -143,7 +143,7 @@ function expectKnownFields({ hosts, profiles, ranges, networks }: ActualState): 
       const [field] = unknownFields(kind, Object.keys(item));
       if (field !== undefined)
         throw new CommandError(
-          `the ${kind} ${name} has the setting ${field}, which this metadctl would lose; upgrade it`,
+          `the ${kind} ${name} has the setting ${field}, which this release of metadctl cannot export; upgrade metadctl`,
         );
     }
 }
@@ -191,7 +191,7 @@ function protectLineEnds(folder: string, files: FolderContent, { warn }: ManageS
   if (found === undefined) writeDurably(file, `${line}\n`);
   else if ([...files.keys()].some((name) => name.startsWith(CLOUD_INIT)))
     if (!found.isFile() || !readUserText(file).includes(line))
-      warn(`add the line "${line}" to ${file}, or Git may change the line ends of boot files`);
+      warn(`add the line "${line}" to ${file}, or Git may change the line endings of boot files`);
 }
 
 function removeWithEmptyFolders(folder: string, name: string): void {

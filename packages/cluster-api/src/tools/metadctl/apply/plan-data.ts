@@ -198,7 +198,7 @@ function findAbove(
 function branchInTheWay({ locations }: DesiredState, path: string, isRemovable: boolean): CommandError {
   const advice = isRemovable
     ? `delete them, or use metadctl apply with --prune ${path}`
-    : 'some of them are excluded';
+    : '--prune cannot remove them, because some are excluded or belong to an enrolled host';
   return new CommandError(
     locations.locate(path, `${path} has values below it, so it can't have a value itself; ${advice}`),
     EXIT.conflict,

@@ -108,7 +108,10 @@ export class HostPlanner {
       }
     for (const name of this.#desired.mustExist)
       if (!this.#actual.hosts.has(name))
-        this.#refuse(name, `there is no host ${name}, and a table without addresses adds none`);
+        this.#refuse(
+          name,
+          `there is no host ${name}, and a table without an address column cannot create hosts; correct the name, or add an address column`,
+        );
     for (const [name, host] of hosts) {
       const step = this.#isUnchanged(name, host) ? null : this.#planHost(name, host);
       this.#checkTenant(name, host);
@@ -140,7 +143,7 @@ export class HostPlanner {
       const owner = this.#desiredOwners.has(address) ? undefined : this.#actualOwners.get(address);
       if (owner !== undefined && this.#isReleased(address, owner))
         this.#refusals.push(
-          `${where}: this row is left out, so ${owner.name} would lose ${address}; correct or remove it`,
+          `${where}: this row is skipped, so ${owner.name} would lose ${address}; correct or remove the row`,
         );
     }
   }
@@ -314,7 +317,7 @@ export class HostPlanner {
     if (tenant && settings?.tenant !== undefined && settings.tenant !== tenant)
       this.#refuse(
         name,
-        `${name} belongs to the tenant ${tenant}; choose another name, or add --take-over to hand it over`,
+        `${name} belongs to the tenant ${tenant}; choose another name, or add --take-over to change the tenant of that host`,
       );
   }
 
@@ -339,7 +342,7 @@ export class HostPlanner {
     const actual =
       this.#actual.hosts.get(name)?.addresses.filter((one) => !this.#desired.sharedAddresses.has(one)) ?? [];
     if (actual.length === 0 || actual.some((one) => addresses.includes(one))) return;
-    const text = `${name} exists with ${actual[0]}, and keeps none of its addresses; if this row is another machine, it would read that host's data, so give it its own name`;
+    const text = `${name} exists with ${actual[0]}, and this row replaces all its addresses; if the row is a different machine, rename it, or it will be able to read the existing host's data`;
     this.warnings.push(this.#desired.locations.locate(`hosts/${name}`, text));
   }
 
@@ -355,7 +358,7 @@ export class HostPlanner {
     if (record !== null && !this.#options.takesOver)
       this.#refuse(
         record.name,
-        `${record.name} exists in the network ${networks.join(', ')}; choose another name, or add --take-over to give that host to ${network}, if it is the same machine`,
+        `${record.name} exists in the network ${networks.join(', ')}; choose another name, or add --take-over to move that host to ${network}, if it is the same machine`,
       );
     // `networks` lists where a DHCP hook may later give the host an address. That is not needed if the file gives the
     // addresses, or if the host is new and has a MAC address, by which a gateway finds it.

@@ -64,7 +64,7 @@ export function planProfiles(
       );
       if (leaving.length < (before?.hosts ?? 0))
         refusals.push(
-          `--prune would remove the profile ${name}, which hosts still have; add it to the files`,
+          `--prune would remove the profile ${name}, which hosts still use; add the profile to the files`,
         );
       steps.push({ ...stepOf(PHASE.unused, planProfile(present, null)), removedProfile: name });
     }
@@ -75,7 +75,7 @@ export function planProfiles(
       if (seen.has(name)) continue;
       seen.add(name);
       const reason = actual.profiles.has(name)
-        ? `--prune would remove the profile ${name} of ${user}; add it to the files`
+        ? `--prune would remove the profile ${name}, which ${user} uses; add the profile to the files`
         : describeMissing(name, existing);
       refusals.push(desired.locations.locate(subject, reason));
     }

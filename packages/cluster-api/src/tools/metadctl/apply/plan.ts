@@ -173,7 +173,11 @@ export async function makePlan(
     warnings: [
       ...planner.warnings,
       ...(await warningsOfUnreached(toReach, session)),
-      ...(await warningsOfEmptyBoot(bare, 'name the files in a column, with --cloud-init-column', session)),
+      ...(await warningsOfEmptyBoot(
+        bare,
+        'list the boot files in a column, and select it with --cloud-init-column',
+        session,
+      )),
     ],
   };
 }

@@ -147,7 +147,9 @@ class PreviewRunner {
       if (status === 409 && !isFirst)
         return {
           preview: null,
-          warnings: [`a later write is refused, unless an earlier one changes this: ${text}`],
+          warnings: [
+            `a later write of this plan will be refused, unless an earlier write resolves this conflict: ${text}`,
+          ],
         };
       if (status === 409) this.exitCode = EXIT.conflict;
       this.refusals.add(text);

@@ -53,7 +53,10 @@ export async function writeParts(
       if (wasSentEarly && next?.status !== 'fulfilled') continue;
       const plan = ++attempts < MAX_ATTEMPTS ? await replan() : null;
       if (plan === null || !hasOnlyApprovedChanges(plan, approved))
-        throw new CommandError('somebody else has changed a part of the plan meanwhile', EXIT.conflict);
+        throw new CommandError(
+          'somebody else has changed data that this plan affects in the meantime',
+          EXIT.conflict,
+        );
       [version, remaining] = [plan.version, plan.parts];
     }
     return results;
@@ -90,7 +93,7 @@ export function explainFailure(
   isInterrupted: boolean,
 ): unknown {
   if (!(error instanceof Error)) return error;
-  const done = `${plural(results.length, 'write')} got through, up to version ${results.at(-1)?.version}; run the command again for the rest`;
+  const done = `${plural(results.length, 'write')} succeeded, up to version ${results.at(-1)?.version}; run the command again for the rest`;
   // The write that was under way can still take effect.
   if (isInterrupted && results.length > 0) process.stderr.write(`metadctl: at least ${done}\n`);
   if (isInterrupted) return error;

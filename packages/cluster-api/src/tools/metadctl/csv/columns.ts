@@ -204,7 +204,7 @@ class ColumnChooser {
     const invalidKey = data.map((at) => keys[at]).find((key) => canonicalPath(`/${key}`) !== `/${key}`);
     if (invalidKey !== undefined)
       this.#fail(
-        `the column ${JSON.stringify(invalidKey)} can't be a path; use names such as zone or disk/size`,
+        `the column ${JSON.stringify(invalidKey)} can't be used as a data path; use headings such as zone or disk/size`,
       );
     this.#checkMetaKeys(meta);
     const others = (address_column ?? data_column) ? [] : candidatesIn(this.#headings, {}).addresses;
@@ -274,7 +274,7 @@ class ColumnChooser {
     const [first = nameOrGuestColumn ?? this.#onlyNameHeading()] = candidates;
     if (candidates.every((other) => this.#isSameMachine(first, other))) return first;
     return this.#fail(
-      `${this.#list(candidates)} could each name the hosts; choose one with --name-column HEADING`,
+      `${this.#list(candidates)} could each contain the host names; choose one with --name-column HEADING`,
     );
   }
 
@@ -319,12 +319,12 @@ class ColumnChooser {
     const usable = byHeading.filter((at) => this.#hasAddresses(at) || !this.#isFilled(at));
     if (byHeading.length === 0) {
       const found = this.#all.filter((at) => this.#hasAddresses(at));
-      const hint = found.length === 0 ? '' : `, although there are some in ${this.#list(found)}`;
+      const hint = found.length === 0 ? '' : `, although there are addresses in ${this.#list(found)}`;
       const mac = suggestedFor('mac_column', this.#headings);
       if (found.length === 0 && mac === undefined && needsNoAddresses(this.#headings, this.#flags)) return [];
       const other = mac === undefined ? '' : `, or ${flagFor('mac_column', this.#headings, mac)}`;
       this.#fail(
-        `found no heading for addresses among ${this.#list(this.#all)}${hint}; choose with --address-column HEADING${other}`,
+        `found no address column among the headings ${this.#list(this.#all)}${hint}; choose with --address-column HEADING${other}`,
       );
     }
     if (!usable.some((at) => this.#isFilled(at))) return byHeading;

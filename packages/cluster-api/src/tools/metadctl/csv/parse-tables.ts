@@ -48,7 +48,7 @@ export function parseTables(text: string, flags: ColumnFlags, file: string): Tab
       const swallowedAt = isFirstLineRow || line === header.line ? areLaterLinesRows.indexOf(true) : -1;
       if (swallowedAt >= 0)
         throw new FileError(
-          `${file}:${line}: a quote makes the row in line ${line + swallowedAt + 1} part of a cell; remove the quote, or write the value instead of a ditto mark`,
+          `${file}:${line}: a quote opens a cell that continues into the row in line ${line + swallowedAt + 1}; remove the quote, or write the value instead of a ditto mark`,
         );
     }
     if (line > header.line) tables.add({ line, cells });
@@ -60,7 +60,7 @@ export function parseTables(text: string, flags: ColumnFlags, file: string): Tab
   } catch (error) {
     if (!(error instanceof CsvError)) throw error;
     throw new FileError(
-      `${file}:${line}: a quote is not closed, or text follows it; write a quote in a cell as "", and a value instead of a ditto mark`,
+      `${file}:${line}: a quote is not closed, or text follows a closing quote; write a quote inside a cell as "", and replace any ditto mark (") with the value`,
     );
   }
   return tables.all;
@@ -175,7 +175,7 @@ class TableSplitter {
   #startsTable(cells: readonly string[]): boolean {
     const { addresses, macs } = this.#candidates;
     if (addresses.some((at) => hasAddress(cells[at])) || macs.some((at) => hasMac(cells[at]))) return false;
-    // An address cell is missing, or has text that is no address, such as a heading.
+    // An address cell is missing, or has text that is not an address, such as a heading.
     const hasOddAddressCell = [...addresses, ...macs].some(
       (at) => at >= cells.length || addressTexts(cells[at]).length > 0,
     );
@@ -187,7 +187,9 @@ class TableSplitter {
 
   #begin(header: Row): void {
     if (header.cells.length > MAX_COLUMNS || this.all.length === MAX_TABLES)
-      throw new FileError(`${this.#file}:${header.line}: a file can have 1,000 columns and 1,000 headers`);
+      throw new FileError(
+        `${this.#file}:${header.line}: a file can have at most 1,000 columns and 1,000 headers`,
+      );
     this.#headings = header.cells;
     this.#candidates = candidatesIn(header.cells, this.#flags);
     this.#rows = [];

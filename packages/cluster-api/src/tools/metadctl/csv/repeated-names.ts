@@ -22,7 +22,7 @@ const INTERFACE = /^(?:interface|nic|niclabel)(?:name)?$/;
 const OF_INTERFACE = /^(?:vrf|assigned|mac(?:address)?)$/;
 
 const TWO_MACHINES =
-  'so these look like two machines; give each its own name, as with --name-prefix-column HEADING';
+  'so these look like two machines; give each its own name, for example with --name-prefix-column HEADING';
 const MAX_LISTED = 5;
 
 /**
@@ -158,7 +158,7 @@ function compare(group: readonly NamedRow[], headingsOf: (row: NamedRow) => Head
         dataConflict ??= {
           type: 'conflict',
           line,
-          cause: `${name} has another ${printable(key)} in an earlier row; it starts in line ${first.line}; if these are two machines, give each its own name; if they are one, choose other columns with --data-column or --name-column`,
+          cause: `${name} has a different ${printable(key)} in an earlier row (its first row is in line ${first.line}); if these are two machines, give each its own name; if they are one, choose other columns with --data-column or --name-column`,
         };
     }
   }
@@ -179,7 +179,7 @@ function describeMerge({ name, line }: NamedRow, count: number, differing: reado
   const more = keys.length > MAX_LISTED ? ` and ${keys.length - MAX_LISTED} more` : '';
   const how =
     keys.length === 0 ? '' : `, although they differ in ${keys.slice(0, MAX_LISTED).join(', ')}${more}`;
-  return `${count} rows from line ${line} on become the one host ${name}${how}; if they are different machines, give each its own name`;
+  return `${count} rows starting at line ${line} are merged into the host ${name}${how}; if they are different machines, give each its own name`;
 }
 
 function quoted(text: string): string {

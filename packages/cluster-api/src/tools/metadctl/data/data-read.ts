@@ -58,7 +58,7 @@ export function listCommand(options: ProgramOptions): Command {
  * not show.
  */
 export function findCommand(options: ProgramOptions): Command {
-  return manageCommand('find', 'Find a text in names and values, in upper or lower case.')
+  return manageCommand('find', 'Search key names and values for a text, ignoring case.')
     .argument('<text>', 'Text to find, such as 10.0.0.9')
     .argument('[path]', 'Search only below this path', '/')
     .action((text: string, path: string, _flags: unknown, command: Command) =>

@@ -28,7 +28,7 @@ The value is stored as text, exactly as typed. If it looks like an option, write
 A script or a plain text, such as a certificate, becomes one value without its
 last line break. --raw stores any text file whole.
 
-* in a path matches any part of a name. This changes all places together:
+* in a path matches any part of a name. This example changes all matching paths in one write:
   metadctl put '/nodes/*/ntp' 10.0.0.9 --where role=db`;
 
 /** `put`: stores one value, or a document. */
@@ -118,7 +118,7 @@ function dataWriteCommand(name: string, description: string): Command {
     .argument('<path>', 'Path in the data; * matches any part of a name', parsePath)
     .option(
       '--where <key=value>',
-      'Only where * matches a branch with this value (repeatable)',
+      'Limit * to the branches in which KEY has this VALUE (repeatable)',
       collectFilters,
     );
 }

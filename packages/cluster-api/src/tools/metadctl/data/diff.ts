@@ -101,7 +101,7 @@ function formatComparison({ changes, records, truncated }: Comparison): string {
   const differences = differencesIn(changes, records);
   if (differences.length === 0) return 'There are no differences.';
   const text = formatDifferences(differences, MAX_SHOWN);
-  return truncated ? `${text}\nThere are more differences. To see others, name a path.` : text;
+  return truncated ? `${text}\nThere are more differences. To see others, pass a more specific path.` : text;
 }
 
 interface DataSource {

@@ -60,7 +60,10 @@ async function withDraft(
     isSaved = await save(isUnchanged ? asParsed(content, path) : readDraft(file, isValue));
   } finally {
     const keepsDraft = !isSaved && existsSync(file) && readFileSync(file, 'utf8') !== original;
-    if (keepsDraft) process.stderr.write(`Your text is in ${file}. ${adviceFor(path, file, isValue)}\n`);
+    if (keepsDraft)
+      process.stderr.write(
+        `Your edits were not stored, but are kept in ${file}. ${adviceFor(path, file, isValue)}\n`,
+      );
     else rmSync(dirname(file), { recursive: true });
   }
 }
@@ -75,7 +78,7 @@ function readDraft(file: string, isValue: boolean): Parsed {
 
 function adviceFor(path: string, file: string, isValue: boolean): string {
   const source = isValue ? `"$(cat ${file})"` : `-f ${file} --replace`;
-  return `To save it, run metadctl put ${path} ${source}; add --dry-run to see the differences first.`;
+  return `To store them, run metadctl put ${path} ${source}; add --dry-run to see the differences first.`;
 }
 
 async function openEditor(file: string): Promise<void> {

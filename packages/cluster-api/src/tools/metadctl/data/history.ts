@@ -64,7 +64,7 @@ function bodyOf(entry: HistoryEntry): string {
   const differences = differencesIn(changed, entry.records);
   const [erased, ...more] = entry.erased ?? [];
   if (erased === undefined && changed.length === 0 && !entry.records?.length)
-    return '  no value changed; all guests read again';
+    return '  no value changed, but all watching guests were made to read their data again';
   if (erased === undefined) return indent(formatDifferences(differences, MAX_SHOWN));
   const others = more.length === 0 ? '' : ` and ${more.length} more`;
   const line = `erased: the old value of ${printable(erased.path)}${others}`;
@@ -86,10 +86,13 @@ interface UndoFlags {
 export function undoCommand(options: ProgramOptions): Command {
   return manageCommand('undo', 'Restore everything that a version removed or replaced.')
     .argument('<version>', 'The version to undo, from metadctl history', parseVersion)
-    .option('--yes', 'Undo it without a question')
+    .option('--yes', 'Do not ask for confirmation')
     .option('--dry_run', 'Show what would be restored, and change nothing')
-    .option('--overwrite', 'Undo it even if the same paths have changed since')
-    .option('--expose', 'Undo it even if newer rules or mappings show the restored content to more clients')
+    .option('--overwrite', 'Undo the version even if the same paths have changed since')
+    .option(
+      '--expose',
+      'Undo the version even if newer rules or mappings show the restored content to more clients',
+    )
     .action((version: number, flags: UndoFlags, command: Command) =>
       withClient(command, options, (session) => undo(version, flags, session)),
     );
@@ -135,7 +138,7 @@ async function undo(version: number, flags: UndoFlags, session: ManageSession): 
 
 const FLAGS: RemedyTexts = {
   overwrite: 'add --overwrite to undo it anyway',
-  expose: 'check them, then add --expose',
+  expose: 'review them, then add --expose to undo it anyway',
 };
 
 /** Turns the advice in a refusal into a flag of this command. */
@@ -148,7 +151,7 @@ async function withAdvice<T>(undoing: Promise<T>): Promise<T> {
   }
 }
 
-/** `partial` is set if the credential may not read all data, so that the entry may lack changes. */
+/** `partial` is set if the credential may not read all data, so that the entry may be missing changes. */
 type FoundEntry = HistoryEntry & { readonly partial?: true };
 
 /**
@@ -170,7 +173,7 @@ async function findEntry(
   if (fullPage === null && entry?.version !== version) return null;
   if (entry?.version !== version)
     throw new CommandError(
-      `the history has no version ${version}; metadctl history lists them. Changes of credentials, gateways, session settings and signing keys can't be undone`,
+      `the history has no version ${version}; metadctl history lists the available versions. Changes of credentials, gateways, session settings and signing keys can't be undone`,
       EXIT.notFound,
     );
   if (entry.undo) return fullPage === null ? { ...entry, partial: true } : entry;
@@ -182,7 +185,7 @@ async function findEntry(
 
 /** `changes` is null if they are too many to list. */
 function describeUndo(version: number, entry: FoundEntry | null, changes: string | null): string {
-  if (entry === null) return `This credential can read no change of version ${version}.`;
+  if (entry === null) return `This credential is not allowed to read the changes of version ${version}.`;
   const body =
     changes === null ? `too many values to list${describeChangedBranches(entry)}` : changes || 'nothing';
   const limit = entry.partial ? ', as far as this credential can read' : '';
@@ -190,7 +193,7 @@ function describeUndo(version: number, entry: FoundEntry | null, changes: string
 }
 
 export function treeOption(): Option {
-  return new Option('--tree <name>', 'The tree that the path belongs to').choices([
+  return new Option('--tree <name>', 'Kind of object that the path refers to').choices([
     'data',
     'mapping',
     'rule',

@@ -67,12 +67,12 @@ async function awaitEnd(
   await sleep(POLL_MS);
   const counted = signals();
   if (tree.find().length === 0) return;
-  process.stderr.write(`metadctl: waiting for ${program} to end; a second signal kills it\n`);
+  process.stderr.write(`metadctl: waiting for ${program} to exit; a second signal kills it\n`);
   while (tree.find().length > 0 && signals() === counted && performance.now() < killAt) await sleep(POLL_MS);
   const givenUpAt = performance.now() + KILL_WAIT_MS;
   while (tree.signal('SIGKILL') > 0 && performance.now() < givenUpAt) await sleep(POLL_MS);
   const left = tree.find();
-  if (left.length > 0) warn(`cannot end these processes of ${program}: ${left.join(' ')}`);
+  if (left.length > 0) warn(`cannot terminate these processes of ${program}: ${left.join(' ')}`);
 }
 
 /**

@@ -22,7 +22,7 @@ branch as JSON. METAD_PATH, METAD_VERSION and METAD_FOUND (true or false) descri
 it. Changes while COMMAND runs lead to one more run.
 
 SIGINT, SIGTERM and SIGHUP end the watch, and are passed on to COMMAND and its
-children. These are killed after 5 seconds, or at a second signal.
+children. Any that still run are killed after 5 seconds, or at a second signal.
 
 Example: metadctl watch /roles/web -- ./reload.sh --quiet`;
 
@@ -84,7 +84,9 @@ function runner(
       throw new CommandError(`cannot run ${program}: ${reasonOf(error)}`);
     });
     if (end !== 0 && end !== null)
-      process.stderr.write(`metadctl: ${program} ended with ${end} for version ${state.version}\n`);
+      process.stderr.write(
+        `metadctl: ${program} failed with exit status ${end} while handling version ${state.version}\n`,
+      );
   };
 }
 

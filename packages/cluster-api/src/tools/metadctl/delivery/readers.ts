@@ -32,7 +32,8 @@ export function readersCommand(options: ProgramOptions): Command {
           cursor = page.cursor as string | null;
         } while (cursor !== null && left > 0 && !session.isOutputClosed());
         listing.end(`Nobody can see a value at or below ${printable(path)}.`);
-        if (cursor !== null && left === 0) warn('the list ends at --limit; there may be more readers');
+        if (cursor !== null && left === 0)
+          warn('the list was truncated at --limit; there may be more readers');
       }),
     );
 }

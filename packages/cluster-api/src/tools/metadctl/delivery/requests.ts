@@ -28,7 +28,10 @@ const LIMITS = { standard: 50, max: 500 };
 export function requestsCommand(options: ProgramOptions): Command {
   return manageCommand('requests', 'Show the latest request for each address and path, on all nodes.')
     .argument('[host]', 'Name, address or id')
-    .option('--unknown', 'Only the addresses that belong to nobody, each with its last request')
+    .option(
+      '--unknown',
+      'Show only addresses that have no host, mapping, rules or range, each with its last request',
+    )
     .option('--limit <number>', 'Maximum number of requests', limitUpTo(LIMITS.max), LIMITS.standard)
     .action((text: string | undefined, flags: RequestFlags, command: Command) => {
       if (text !== undefined && flags.unknown)
@@ -45,7 +48,8 @@ export function requestsCommand(options: ProgramOptions): Command {
           table: () => [formatRequests(requests), ...notesOn(found), ...suggestions].join('\n'),
           value: () => [...new Set(requests.map(({ address }) => address))].join('\n'),
         });
-        if (truncated && session.output === 'value') session.warn('there are older requests than these');
+        if (truncated && session.output === 'value')
+          session.warn('the list is truncated, so older requests are not shown');
       });
     });
 }
@@ -89,17 +93,18 @@ async function readRequests(
 
 /**
  * Warns of the nodes whose requests are missing from a result. The node that metadctl asks collects the requests from
- * all other nodes, and lists those that don't answer as `silent`.
+ * all other nodes, and lists those that don't respond as `silent`.
  */
 export function warnOfUnreachable(
   unreachable: readonly SilentNode[],
   { warn }: Pick<ManageSession, 'warn'>,
 ): void {
-  for (const { node, reason } of unreachable) warn(`node ${node} has not answered: ${reason}`);
+  for (const { node, reason } of unreachable)
+    warn(`node ${node} did not respond, so the requests that it served are missing: ${reason}`);
 }
 
 function formatRequests(requests: readonly GuestRequest[]): string {
-  if (requests.length === 0) return 'No request is known.';
+  if (requests.length === 0) return 'No requests are recorded.';
   const hasVms = requests.some(({ gateway }) => gateway !== undefined);
   const rows = requests.map((one) => [
     ago(one.time),
@@ -145,9 +150,13 @@ function formatClaim(claim: Claim): string {
 function notesOn({ truncated, gaps }: GuestRequests): string[] {
   const notes = gaps.map(({ node, cause, time }) => {
     if (cause === 'restart')
-      return `Node ${node} restarted ${ago(time)}, and has forgotten earlier requests.`;
-    if (cause === 'limit') return `Node ${node} had no room for a new address ${ago(time)}.`;
+      return `Node ${node} restarted ${ago(time)}, so the requests that it served before then are missing.`;
+    if (cause === 'limit')
+      return `The request log of node ${node} reached its address limit ${ago(time)}, so some requests may be missing from this list.`;
     return 'A node was removed or demoted, so the requests to it may be missing.';
   });
-  return [...(truncated ? ['There are older requests than these.'] : []), ...new Set(notes)];
+  return [
+    ...(truncated ? ['The list is truncated, so older requests are not shown.'] : []),
+    ...new Set(notes),
+  ];
 }

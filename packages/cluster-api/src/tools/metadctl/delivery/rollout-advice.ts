@@ -14,23 +14,23 @@ export function adviceOn(rollout: GateResult, flags: GateFlags): string[] {
   const lines = [...adviceOnFailures(rollout, flags), ...adviceOnClaims(rollout, flags)];
   if (supersedingVersion)
     lines.push(
-      `Version ${supersedingVersion} has replaced this one. Follow it with metadctl rollout ${supersedingVersion}${flags.applied ? ' --applied' : ''}, or make the change again.`,
+      `Version ${supersedingVersion} has overwritten changes of this version. Track the newer version with metadctl rollout ${supersedingVersion}${flags.applied ? ' --applied' : ''}, or make the change again.`,
     );
   else if (counts.behind > 0 && flags.wait)
     lines.push(
-      'metadctl requests HOST shows how a host asks. --active TIME leaves out those that have stopped asking earlier.',
+      'To see the requests of a host that is behind, run metadctl requests HOST. To ignore hosts without recent requests, add --active TIME.',
     );
   if (counts.unknown > 0) lines.push(...unreachable.map((node) => adviceOnUnreachable(node, flags)));
   if (counts.unknown > 0 && unreachable.length === 0 && !supersedingVersion)
     lines.push(
-      'A host that never asks stays unknown. --active TIME counts only recent requests and restarts, but a stuck host then passes as idle.',
+      'A host that sends no requests stays in the state unknown. To ignore older requests and node restarts, add --active TIME; however, a stuck host is then reported as idle and does not fail the rollout.',
     );
   if (exact) return lines;
   return [
     ...lines,
     unkept === version
-      ? 'The changes of this version are not kept, so it counts as a change of everything.'
-      : `The changes of the later version ${unkept} are not kept, and may have replaced these. Follow that version too.`,
+      ? 'The history does not record what this version changed, so this report assumes that it affects every host.'
+      : `The history does not record what the later version ${unkept} changed, so it may have overwritten these changes. Also run metadctl rollout ${unkept}.`,
   ];
 }
 
@@ -40,14 +40,14 @@ function adviceOnFailures(rollout: GateResult, flags: GateFlags): string[] {
   const blamed = hosts.filter(({ state, failingSince }) => state === 'failed' && !failingSince);
   const lines: string[] = [];
   if (blamed.length > 0 && blamed.every(({ lockedOut }) => lockedOut))
-    lines.push(`Give the hosts their access back, or run metadctl undo ${version}.`);
+    lines.push(`The failed hosts are locked out. Restore their access, or run metadctl undo ${version}.`);
   else if ((counts.failed ?? 0) > failingBefore)
     lines.push(
-      `The log of a failed host has the cause. Correct it there or in the data, or run metadctl undo ${version}.`,
+      `Check the log on each failed host for the cause. Fix it on the host or in the data, or run metadctl undo ${version}.`,
     );
   if (failingBefore > 0 && !flags.ignore_failing)
     lines.push(
-      'A host that was failing before this version needs a repair of its own: see its log. --ignore_failing leaves it out.',
+      'A host that was failing before this version must be fixed separately: check its log. To ignore such hosts, add --ignore_failing.',
     );
   return lines;
 }
@@ -59,18 +59,18 @@ function adviceOnClaims(rollout: GateResult, flags: GateFlags): string[] {
   const lines: string[] = [];
   if (counts.delivered > 0)
     lines.push(
-      'A delivered host has not said that it has applied the version. Check its metad-agent, or add applied=VERSION to its requests.',
-      'Without --applied, it passes. --active TIME leaves out hosts that have stopped asking earlier.',
+      'A host in the state delivered was sent the version, but has not confirmed applying it. Check its metad-agent, or add applied=VERSION to its requests.',
+      'Without --applied, delivery alone is enough. To ignore hosts without recent requests, add --active TIME.',
     );
   if (counts.idle > 0 && (counts.applied ?? 0) < minApplied)
     lines.push(
-      'An idle host has not asked for a changed value. --state idle lists them: check their metad-agent.',
+      'An idle host has not requested any of the changed values. List such hosts with --state idle, and check their metad-agent.',
     );
   if (countHosts(rollout, flags) < minApplied)
     lines.push(
       counts.failed
-        ? 'Too few hosts are left without those that were failing before. They fail with this version too: see their logs.'
-        : 'The version concerns too few hosts. Check the path of the write: metadctl readers PATH lists who can see it.',
+        ? 'Too few hosts remain for --min_applied after ignoring those that were already failing. The ignored hosts fail with this version too: see their logs.'
+        : 'The version affects fewer hosts than --min_applied requires. Check the path of the write: metadctl readers PATH lists who can see it.',
     );
   return lines;
 }
@@ -81,20 +81,26 @@ export function warningsOn(rollout: GateResult, flags: GateFlags): string[] {
   const warnings: string[] = [];
   const exitsWithZero = outcome === 'passed' || !(flags.wait || flags.min_applied);
   if (exitsWithZero && counts.applied === 0)
-    warnings.push(`no host has applied version ${version}; --min_applied 1 makes that a failure`);
+    warnings.push(
+      `no host has applied version ${version}; to make the command fail in this case, add --min_applied 1`,
+    );
   if (flags.ignore_failing && failingBefore)
     warnings.push(
-      `left out ${plural(failingBefore, 'host that was', 'hosts that were')} failing before version ${version}`,
+      `ignored ${plural(failingBefore, 'host that was', 'hosts that were')} failing before version ${version}`,
     );
   if (flags.ignore_failing && counts.failed && failingBefore === undefined)
-    warnings.push("this node can't tell which hosts were failing before; upgrade it, or ask another voter");
+    warnings.push(
+      "this node can't tell which hosts were failing before this version, so --ignore_failing has no effect; upgrade the node, or pass another voter to --endpoints",
+    );
   return warnings;
 }
 
 function adviceOnUnreachable({ node, awaySince }: SilentNode, { active }: GateFlags): string {
   const remedy = `start or repair it, or run metadctl member remove ${node} and use --active TIME`;
-  if (awaySince === undefined) return `Node ${node} may have requests that count: ${remedy}.`;
+  if (awaySince === undefined)
+    return `Node ${node} did not respond, and may have served some of the unknown hosts: ${remedy}.`;
   const awayMs = Math.max(1, Math.floor((Date.now() - Date.parse(awaySince)) / 1000)) * 1000;
-  const shorter = active === undefined || active >= awayMs ? 'with an --active time below that' : 'again';
-  return `Node ${node} has been away for ${formatMs(awayMs)}. Run this ${shorter} to leave it out, or start it.`;
+  const shorter =
+    active === undefined || active >= awayMs ? 'with an --active time shorter than that' : 'again';
+  return `Node ${node} has been unreachable for ${formatMs(awayMs)}. Start the node, or ignore it by running this command ${shorter}.`;
 }

@@ -44,20 +44,21 @@ const LAST_READ_MS = 20_000;
 const NOTES = `
 A host is delivered if it was sent the changed values, behind if it asks for
 them and was not sent them, and idle if it has never asked for them. It is
-unknown if a restart, a limit or a silent node hides its requests.
+unknown if its requests may be missing from the request log, because a node has
+restarted, has reached a limit of that log, or does not respond.
 
 With --wait, the exit code is 0 when no host is behind or unknown, and 1 if
 some still are after the time limit. It is 1 at once if a later version has
 replaced a change before a host was sent it.
 
 With --applied, a host must also say in its requests that it has applied the
-version, as metad-agent does. One that is only delivered does not pass. With
+version, as metad-agent does. Delivery alone is not enough. With
 --wait, the exit code is 1 at once if a host has failed or is locked out.
 
-Idle hosts pass, even if their agent never started. --min_applied demands
-evidence: with it, the exit code is 1 unless the rollout passes and so many
-hosts have applied the version. A percentage is of all hosts that the version
-concerns, idle ones too, and is at least one host.
+Idle hosts pass, even if their agent never started. To detect that, use
+--min_applied: the exit code is then 1 unless the rollout passes and at least
+that many hosts have applied the version. A percentage refers to all hosts that
+the version affects, including idle ones, and always requires at least one host.
 
 With -o json, "outcome" is "passed", "failed", "superseded" or "timed out".
 Without --wait, it is "pending" instead of "timed out".`;
@@ -70,11 +71,11 @@ export function rolloutCommand(options: ProgramOptions): Command {
   )
     .argument('<version>', 'The version of a write', parseVersion)
     .option('--wait', 'Wait until no host is behind or unknown')
-    .option('--applied', 'Require that the hosts say they have applied the version')
+    .option('--applied', 'Require that the hosts confirm that they have applied the version')
     .addOption(
       new Option(
         '--min_applied <hosts>',
-        'Fail if fewer hosts have applied it, such as 3 or 90%; implies --applied',
+        'Fail if fewer hosts have applied the version, such as 3 or 90%; implies --applied',
       )
         .argParser(parseMinimum)
         .implies({ applied: true }),
@@ -93,7 +94,7 @@ export function rolloutCommand(options: ProgramOptions): Command {
     )
     .option(
       '--active <time>',
-      'Count only open requests, and those since this time before the command began',
+      'Consider only requests that are still open, or were made at most this long before the command began',
       flagParser(duration(ACTIVE_MS)),
     )
     .option('--state <states>', 'List the hosts in these states instead of behind,unknown', parseStates)
@@ -129,7 +130,7 @@ async function warnOfGateways(session: ManageSession): Promise<void> {
   const names =
     lost.slice(0, MAX_NAMED_GATEWAYS).join(', ') + (lost.length > MAX_NAMED_GATEWAYS ? ', …' : '');
   session.warn(
-    `hosts behind ${plural(lost.length, 'gateway')} may pass as idle without this version: ${names}; see metadctl gateway list`,
+    `hosts behind ${plural(lost.length, 'gateway')} may be unable to reach the cluster, so they may be reported as idle without having received this version: ${names}; see metadctl gateway list`,
   );
 }
 
@@ -156,7 +157,10 @@ function failedHostsOf({ version, counts: { failed = 0 }, failingBefore = 0, hos
     .slice(0, MAX_NAMED_FAILURES)
     .map((one) => printable(`${nameOf(one)} ${causeOf(one)}`));
   const more = (isOld ? failed : failed - failingBefore) - named.length;
-  const all = [...named, ...(more > 0 ? [`${plural(more, 'host')} that --state failed lists`] : [])];
+  const all = [
+    ...named,
+    ...(more > 0 ? [`${plural(more, 'host')} not named here (see --state failed)`] : []),
+  ];
   return isOld
     ? `version ${version} is not applied on hosts that were failing before it: ${all.join(', and ')}`
     : `version ${version} has failed on ${all.join(', and on ')}`;
@@ -254,6 +258,6 @@ function formatRollout(rollout: GateResult, flags: RolloutFlags): string {
     ...adviceOn(rollout, flags),
     STATES.some((state) => counts[state])
       ? summaryOf(rollout)
-      : `Version ${rollout.version} concerns no host.`,
+      : `Version ${rollout.version} affects no host.`,
   ].join('\n');
 }

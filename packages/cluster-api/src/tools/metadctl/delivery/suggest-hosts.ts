@@ -8,7 +8,8 @@ import { printable, shellWord } from '../../shared/text.ts';
 import type { ManageSession } from '../framework/manage-command.ts';
 import { readCondition } from '../hosts/find-host.ts';
 
-const REBOOT = 'Then reboot a VM that has stopped waiting for its boot files, as Debian 12 does.';
+const REBOOT =
+  'Then reboot any VM that has already timed out waiting for its boot files (Debian 12 guests time out, for example).';
 
 /** Returns the lines that show how to give the unknown NICs their hosts. */
 export async function suggestHosts(
@@ -17,7 +18,7 @@ export async function suggestHosts(
 ): Promise<string[]> {
   // An invited learner may report any text as an address. Valid names and addresses need no quotes in a shell.
   const nics = requests.filter(({ address }) => canonicalClient(address) === address && isMacClient(address));
-  // A host from `host add` would lack the network's profiles, or be the VM's second. A NIC has a row for each reason.
+  // A host from `host add` would not have the network's profiles, or be the VM's second. A NIC has a row for each reason.
   const enrolling = new Set(nics.filter(enrollmentAdvice).map(({ address }) => address));
   const others = nics.filter(({ address }) => !enrolling.has(address));
   return [...(await suggestRemedies(nics, session)), ...(await suggestNew(others, session))];
@@ -28,7 +29,7 @@ async function suggestRemedies(nics: readonly GuestRequest[], session: ManageSes
     notEnrolled?.cause === 'notAsked' ? `  metadctl host enroll ${address}` : [],
   );
   const lines =
-    commands.length === 0 ? [] : ['', "To give a VM a host with its network's profiles:", ...commands];
+    commands.length === 0 ? [] : ['', "To register a VM as a host with its network's profiles:", ...commands];
   for (const host of new Set(nics.flatMap(({ notEnrolled }) => notEnrolled?.host ?? []))) {
     const condition = await readCondition(host, session, 'local');
     if (condition?.remedy) lines.push('', ...conditionLines(host, condition));
@@ -68,5 +69,5 @@ async function suggestNew(
   }
   if (lines.length === 0) return [];
   const reboot = nics.some(({ path }) => isBootFile(path)) ? [REBOOT] : [];
-  return ['', 'To make a VM a host, which may then read /nodes/NAME:', ...lines, ...reboot];
+  return ['', 'To register a VM as a host, which may then read /nodes/NAME:', ...lines, ...reboot];
 }

@@ -95,7 +95,7 @@ export class DesiredState {
   readonly unread = new Map<string, string>();
 
   /**
-   * Guards a removal by `--prune`. Throws a CommandError if the files may lack `statePath` (a key as in `unread`) only
+   * Guards a removal by `--prune`. Throws a CommandError if the files may omit `statePath` (a key as in `unread`) only
    * because its file is empty or was skipped. `label` names the removed thing in the message.
    */
   expectSafeToPrune(statePath: string, label: string): void {
@@ -103,7 +103,7 @@ export class DesiredState {
       if (this.unread.has(up))
         throw new CommandError(
           printable(
-            `${this.unread.get(up)}, so --prune would remove ${label}; correct that, or move it away if the removal is meant`,
+            `${this.unread.get(up)}, so --prune would remove ${label}; fix that file or folder, or move it away if you intend the removal`,
           ),
           EXIT.conflict,
         );

@@ -90,7 +90,10 @@ function addBootFiles(
     const kind = profile === null ? 'host' : 'profile';
     const item = desired[`${kind}s`].get(profile ?? owner);
     if (item === undefined) throw new FileError(`${where}: the files define no such ${kind}`);
-    if (item.cloudInit?.size) throw new FileError(`${where}: the ${kind} also has cloudInit; keep one`);
+    if (item.cloudInit?.size)
+      throw new FileError(
+        `${where}: the ${kind} also has cloudInit in its definition; remove either that key or this folder`,
+      );
     desired[`${kind}s`].set(profile ?? owner, { ...item, cloudInit: files });
   }
 }
@@ -138,6 +141,6 @@ function addFile(
     addItem(desired, section, keys[0] ?? '', parsed);
   else
     throw new FileError(
-      `${file}: only data/ can have folders, and only data/, hosts/, profiles/ and networks/ files`,
+      `${file}: only data/ can have subfolders, and only data/, hosts/, profiles/ and networks/ can contain files`,
     );
 }

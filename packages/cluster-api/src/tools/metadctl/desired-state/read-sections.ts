@@ -78,7 +78,7 @@ const RULES = listOf<AccessRule>(RULE, 200_000);
 /** What a key of a mapping leads to: a path of the data, or several paths that are merged as layers. */
 const MAPPING_TARGET = z.union(
   [PATH, z.array(PATH).min(1).max(16)],
-  'expected a path that starts with "/", or a list of 1 to 16',
+  'expected a path that starts with "/", or a list of 1 to 16 such paths',
 );
 const EXCLUDE = listOf(z.union([z.literal(CLOUD_INIT), PATH], `expected a path, or ${CLOUD_INIT}`), 1000);
 
@@ -192,7 +192,11 @@ function readMapping(part: Parsed): Mapping {
   if (!isTreeMap(part.tree)) fail(part, 'mapping: expected lines such as "node: /nodes/web-1"');
   for (const key of Object.keys(part.tree)) {
     const entry = partOf(part, key);
-    if (/^\.{0,2}$|\//.test(key)) fail(entry, `the mapping key ${JSON.stringify(key)} must be one name`);
+    if (/^\.{0,2}$|\//.test(key))
+      fail(
+        entry,
+        `the mapping key ${JSON.stringify(key)} must be a single path segment: not empty, "." or "..", and without "/"`,
+      );
     if (isTreeMap(entry.tree)) readMapping(entry);
     else check(MAPPING_TARGET, entry);
   }

@@ -143,16 +143,16 @@ class RowReader {
     this.#desired.columnNotes.push(`${where}: ${describeColumns(cells, columns)}`);
     for (const { at, flag } of settingLike)
       this.#desired.warnings.push(
-        `${where}: the column ${listOf(cells, [at])} is only data; to make it a setting of the hosts, add ${flagFor(flag, cells, at)}`,
+        `${where}: the column ${listOf(cells, [at])} is stored as plain data; to use it as a host setting, add ${flagFor(flag, cells, at)}`,
       );
     // These columns look like addresses, but will be stored as plain values: the hosts don't get those addresses.
     if (addressLike.length > 0)
       this.#desired.warnings.push(
-        `${where}: the addresses in ${listOf(cells, addressLike)} are only data; choose with --address-column HEADING`,
+        `${where}: the addresses in ${listOf(cells, addressLike)} are stored as plain data; to assign them to the hosts, select each address column with --address-column HEADING`,
       );
     if (secretLike.length > 0)
       this.#desired.warnings.push(
-        `${where}: ${listOf(cells, secretLike)} may hold secrets, and each guest can read its data; choose the columns to store with --data-column HEADING, or --data-column none`,
+        `${where}: ${listOf(cells, secretLike)} may hold secrets, which would be stored as host data that the guest can read; choose the columns to store with --data-column HEADING, or --data-column none`,
       );
   }
 
@@ -205,7 +205,7 @@ class RowReader {
     }
   }
 
-  /** Returns the host with this row added, or null for a row that is no host. Changes nothing but the warnings. */
+  /** Returns the host with this row added, or null for a row that is not a host. Changes nothing but the warnings. */
   #check(row: NamedRow, texts: readonly AddressText[]): ListedHost | null {
     const { line, cells, name, columns } = row;
     const where = locationOf(this.#file, line);
@@ -223,8 +223,8 @@ class RowReader {
       const cause =
         name === ''
           ? 'has no name'
-          : `has no address, and ${JSON.stringify(name.slice(0, 80))} is no host name`;
-      this.#warn('are no hosts', `${where()}: left out this row, which ${cause}`);
+          : `has no address, and ${JSON.stringify(name.slice(0, 80))} is not a valid host name`;
+      this.#warn('do not describe a host', `${where()}: left out this row, which ${cause}`);
       return null;
     }
     this.#parseName(row);
@@ -235,7 +235,7 @@ class RowReader {
     if (repetition?.type === 'conflict') {
       if (!this.#flags.skip_invalid || line === repetition.line)
         this.#fail(repetition.line, repetition.cause);
-      this.#fail(line, `${name} has rows that conflict, as in line ${repetition.line}`);
+      this.#fail(line, `${name} has conflicting rows, for example in line ${repetition.line}`);
     }
     const earlier = this.#hosts.get(name);
     const { tenant, bootFiles, profiles, meta } = this.#settings.read(row, where);
@@ -248,7 +248,7 @@ class RowReader {
     );
     const addresses = [...new Set([...(earlier?.addresses ?? []), ...addressesOfRow])];
     if (addresses.length > MAX_HOST_ADDRESSES)
-      this.#fail(line, `a host can have ${MAX_HOST_ADDRESSES} addresses`);
+      this.#fail(line, `a host can have at most ${MAX_HOST_ADDRESSES} addresses`);
     return {
       line: earlier?.line ?? line,
       addresses,
@@ -281,7 +281,7 @@ class RowReader {
       this.#firstRows.set(address, first);
       if (first.name === name || sharedAddresses.has(address)) continue;
       const cause = `the address ${address} is also in line ${first.line}`;
-      const advice = adviceOnNetworks(row) ?? 'to give such addresses to no host, add --skip-invalid';
+      const advice = adviceOnNetworks(row) ?? 'to leave duplicate addresses unassigned, add --skip-invalid';
       if (!this.#flags.skip_invalid) this.#fail(line, `${cause}; keep one; ${advice}`);
       sharedAddresses.add(address);
       this.#warn('share an address', `${this.#file}:${line}: ${cause}; no host gets it`);
@@ -314,11 +314,12 @@ class RowReader {
       if (DITTO.test(value))
         this.#warn(
           'have a ditto mark',
-          `${this.#file}:${line}: ${value} is stored as it is, not as the value above`,
+          `${this.#file}:${line}: ${value} is stored literally, although it looks like a ditto mark; to repeat the value of the row above, write that value`,
         );
     }
     locations.noteValues(ROOT, locationOf(this.#file, line));
-    if (data.values.size > MAX_VALUES) this.#fail(line, 'a table can have 2,000,000 values; split it');
+    if (data.values.size > MAX_VALUES)
+      this.#fail(line, 'a table can have at most 2,000,000 values; split it');
   }
 
   /**
@@ -374,7 +375,7 @@ class RowReader {
       this.#bootBytes += length;
     }
     if (this.#bootBytes > MAX_BOOT_BYTES)
-      this.#fail(line, 'the hosts of a table can have 1 GiB of boot files; split it');
+      this.#fail(line, 'the hosts of a table can have at most 1 GiB of boot files in total; split the table');
   }
 
   /** A meta-data file may have an instance id and a host name, which are meant for a single machine. */
@@ -389,13 +390,13 @@ class RowReader {
     if (sameId !== null)
       this.#fail(
         line,
-        `the meta-data of ${source} gives ${name} the instance-id of ${sameId}; remove that line`,
+        `the meta-data of ${source} gives ${name} the instance-id of ${sameId}; remove the instance-id line from that file`,
       );
     const sameName = otherUserOf('name', hostNameIn(content));
     if (sameName !== null)
       this.#warn(
         'share a host name',
-        `${this.#file}:${line}: the meta-data of ${source} gives the guests ${sameName} and ${name} one host name; without it, each gets the name of its host`,
+        `${this.#file}:${line}: the meta-data of ${source} gives the guests ${sameName} and ${name} the same hostname; remove the hostname from that file, so that each guest is named after its host`,
       );
   }
 
@@ -406,7 +407,7 @@ class RowReader {
     if (first !== tenant)
       this.#warn(
         'spell a tenant differently',
-        `${this.#file}:${line}: ${JSON.stringify(tenant)} and ${JSON.stringify(first)} are two tenants; if they are one, spell it one way`,
+        `${this.#file}:${line}: ${JSON.stringify(tenant)} and ${JSON.stringify(first)} are treated as two tenants; if they are the same tenant, use the same spelling`,
       );
   }
 

@@ -80,7 +80,7 @@ export class RowSettingsReader {
     this.networks.set(network, first);
     if (first.written !== written)
       throw new InvalidArgumentError(
-        `It would be the network ${network}, like ${JSON.stringify(first.written)} in ${first.where}; rename one.`,
+        `It would get the same network name, ${network}, as ${JSON.stringify(first.written)} in ${first.where}; rename one.`,
       );
   }
 
@@ -111,7 +111,7 @@ export class RowSettingsReader {
     }
     if (!join(real, sep).startsWith(join(realpathSync(this.#folder), sep)))
       throw new InvalidArgumentError(
-        `Expected a file or a folder in that of the table, ${resolve(this.#folder)}.`,
+        `Expected a file or a folder inside the folder that contains the table, ${resolve(this.#folder)}.`,
       );
   }
 }
@@ -124,5 +124,5 @@ function parseMetaValue(text: string): string {
 function parseTenant(text: string): string {
   if (DITTO.test(text)) throw new InvalidArgumentError('Write the tenant instead of a ditto mark.');
   if (HOST_SETTINGS.tenant.safeParse(text).success) return text;
-  throw new InvalidArgumentError('A tenant has up to 255 printable characters.');
+  throw new InvalidArgumentError('A tenant name has up to 255 printable characters.');
 }

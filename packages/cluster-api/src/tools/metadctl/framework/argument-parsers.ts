@@ -27,7 +27,7 @@ export function parseListedHostName(text: string): string {
 export function parseProfileName(text: string): string {
   if (PROFILE_NAME.test(text)) return text;
   throw new InvalidArgumentError(
-    'A profile has up to 63 letters, digits, ".", "_" and "-", and starts with a letter or a digit.',
+    'A profile name has up to 63 letters, digits, ".", "_" and "-", and starts with a letter or a digit.',
   );
 }
 
@@ -54,7 +54,7 @@ export function parseAddress(text: string): string {
 
 export function parseNetwork(text: string): string {
   if (NETWORK_NAME.test(text)) return text;
-  throw new InvalidArgumentError('A network has up to 63 lower-case letters, digits, ".", "_" and "-".');
+  throw new InvalidArgumentError('A network name has up to 63 lower-case letters, digits, ".", "_" and "-".');
 }
 
 export function parseRange(text: string): string {

@@ -32,7 +32,7 @@ export function readFlaggedBootFiles(sources: readonly string[] = []): BootFiles
   for (const [name, [first, second]] of Map.groupBy(singles, ({ content }) => [...content.keys()][0]))
     if (second !== undefined)
       throw new CommandError(
-        `--cloud-init: ${first?.source} and ${second.source} would both be the ${name}; keep one`,
+        `--cloud-init: ${first?.source} and ${second.source} would both be stored as ${name}; pass only one of them`,
         EXIT.usage,
       );
   const used = folder === undefined ? singles : [folder, ...singles];

@@ -9,7 +9,7 @@ export function hasTerminal(): boolean {
 export async function confirm(question: string, signal: AbortSignal): Promise<void> {
   if (!hasTerminal()) {
     throw new CommandError(
-      `no terminal to ask "${question}"; check it with --dry-run, then pass --yes`,
+      `no terminal to ask "${question}"; review the changes with --dry-run, then pass --yes to confirm them`,
       EXIT.usage,
     );
   }

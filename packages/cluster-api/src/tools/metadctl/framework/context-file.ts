@@ -54,7 +54,7 @@ export class ContextFile {
     const context = this.contexts.get(name);
     if (context !== undefined) return context;
     const known = [...this.contexts.keys()].join(', ');
-    const advice = known === '' ? 'make one with metadctl context add' : `it has ${known}`;
+    const advice = known === '' ? 'create one with metadctl context add' : `the saved contexts are ${known}`;
     throw new CommandError(`${this.path} has no context ${JSON.stringify(name)}; ${advice}`, EXIT.notFound);
   }
 

@@ -16,7 +16,7 @@ export interface FormatFlags {
 
 export function formatOptions(): Option[] {
   return [
-    new Option('--raw', 'Take the whole file as one value').conflicts('format'),
+    new Option('--raw', 'Treat the whole file as one value').conflicts('format'),
     new Option('--format <format>', 'Read the file in this format, without guessing').choices([
       'json',
       'yaml',
@@ -36,7 +36,9 @@ export function readDocument(file: string, { raw, format }: FormatFlags = {}): P
   if (format !== undefined) return parseDocument(text, name, format);
   if (text.startsWith('#!')) return asParsed(withoutLastBreak(text), name);
   if (BOOT_FILE.test(text))
-    throw new FileError(`${name}:1: this is a file for cloud-init; ${RAW}, or --format yaml for its keys`);
+    throw new FileError(
+      `${name}:1: this is a file for cloud-init; ${RAW}, or --format yaml to store each YAML key separately`,
+    );
   if (/\.[ct]sv$/i.test(file))
     throw new FileError(`${name} is a table; to add hosts, run metadctl apply ${name}; ${RAW}`);
   const hasJsonOrYamlName = /\.(?:json|ya?ml)$/i.test(file);

@@ -85,7 +85,7 @@ const ONE_ATTEMPT = { firstBackoffMs: 86_400_000, maxBackoffMs: 86_400_000 };
 export const COMMON_OPTIONS = 'Common options:';
 const DEFAULT_ENDPOINTS = 'http://127.0.0.1:9611';
 const NO_CLUSTER_CHOSEN =
-  'That is the default address. Run metadctl where you ran init or setup, and as the same user, or see metadctl context add.';
+  'That is the default address, because no context or --endpoints is set. Run metadctl on the machine where you ran init or setup, and as the same user, or see metadctl context add.';
 
 /** Makes a command that uses the manage port. Its options can also be given as METADCTL_ variables. */
 export function manageCommand(name: string, description: string): Command {
@@ -102,14 +102,14 @@ export function addConnectionOptions(command: Command): Command {
       ),
     )
     .addOption(option('--token_file <path>', 'File with the manage token, or with the token of a credential'))
-    .addOption(option('--ca <path>', 'Authorities that sign the certificates of https:// endpoints (PEM)'))
+    .addOption(option('--ca <path>', 'CA certificates for verifying https:// endpoints (PEM)'))
     .addOption(option('--cert <path>', 'Certificate of this client, instead of a token (PEM)'))
     .addOption(option('--key <path>', 'Private key of --cert (PEM)'))
     .addOption(option('--insecure', 'Send the token without encryption to other machines'));
 }
 
 export function outputOption(): Option {
-  return option('-o, --output <form>', 'Form of the output')
+  return option('-o, --output <form>', 'Output format')
     .choices([...OUTPUT_FORMS])
     .default('table');
 }
@@ -226,7 +226,7 @@ export function connectionOf(flags: ConnectionFlags): ConstructorParameters<type
       EXIT.usage,
     );
   if ((flags.cert === undefined) !== (flags.key === undefined))
-    throw new CommandError('--cert and --key: set both', EXIT.usage);
+    throw new CommandError('--cert and --key must be used together', EXIT.usage);
   if (flags.cert !== undefined && endpoints.every(({ protocol }) => protocol === 'http:'))
     throw new CommandError(
       '--cert: a certificate needs TLS; write --endpoints https://HOST:PORT',

@@ -27,7 +27,7 @@ export function withMetaValues(host: string, file: Uint8Array, values: MetaValue
   const fieldsOf = (bytes: Buffer) => {
     const read = readMetaData(bytes);
     if (read.type === 'ok') return read.value.fields;
-    throw new CommandError(`cannot set values for ${host}: its ${read.problem.message}`);
+    throw new CommandError(`cannot set meta-data values for ${host}: its ${read.problem.message}`);
   };
   let bytes = Buffer.from(file);
   for (const [key, value] of values) {
@@ -38,7 +38,9 @@ export function withMetaValues(host: string, file: Uint8Array, values: MetaValue
     bytes = Buffer.from(withValue(bytes.toString(), key, value));
     // Anchors, merge keys and other rare forms can give an edit another meaning.
     if (!isDeepStrictEqual(new Map(fieldsOf(bytes)), wanted))
-      throw new CommandError(`cannot change only ${key} in the meta-data of ${host}; replace that file`);
+      throw new CommandError(
+        `cannot change only ${key} in the meta-data of ${host} without affecting other keys; replace the whole file with --cloud-init`,
+      );
   }
   return bytes;
 }

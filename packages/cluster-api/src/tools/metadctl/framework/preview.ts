@@ -8,7 +8,7 @@ export interface PreviewResult {
   readonly warnings: readonly string[];
 }
 
-const UNKNOWN = "so this dry run lacks the cluster's own warnings and refusals";
+const UNKNOWN = 'so this dry run does not show the warnings and errors that the cluster would return';
 
 /**
  * Awaits the node's preview of a write, and throws the error that the write would throw. In a dry run, a 403 becomes a

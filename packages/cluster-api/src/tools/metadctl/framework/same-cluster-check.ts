@@ -46,7 +46,7 @@ export interface ClusterSplit {
 }
 
 const REMEDY =
-  'name the nodes of one cluster in --endpoints. If a backup was restored on several nodes, keep one of them: stop the ' +
+  'list only the nodes of one cluster in --endpoints. If a backup was restored on several nodes, keep one of them: stop the ' +
   'others, move their data directories aside, start them with --standby, and run metadctl member add for each';
 
 /** What one endpoint says of itself. */
@@ -75,7 +75,7 @@ async function askStatus(
   return { host: new URL(endpoint).host, status: answer.status === 'fulfilled' ? answer.value : null };
 }
 
-/** Compares the cluster ids of all endpoints. An endpoint without an answer or without a cluster does not count. */
+/** Compares the cluster ids of all endpoints. An endpoint without a response or without a cluster is ignored. */
 export function findSplit(endpoints: readonly EndpointStatus[]): ClusterSplit | null {
   const known = endpoints.flatMap(({ host, status }) =>
     status?.cluster ? [{ host, cluster: status.cluster }] : [],

@@ -66,13 +66,13 @@ const MAX_REMOVED_UNASKED = 100;
 const MAX_ATTEMPTS = 100;
 const PAUSE_MS = { first: 10, longest: 500 };
 const CHANGED_MEANWHILE =
-  'somebody else has changed this meanwhile, so nothing was written; run the command again';
+  'somebody else has changed the same data in the meantime, so nothing was written; run the command again';
 
 /** Creates a command for the manage port that has `--dry-run` and `--yes`. */
 export function writeCommand(name: string, description: string): Command {
   return manageCommand(name, description)
-    .option('--dry_run', 'Show the changes, and make none')
-    .option('--yes', 'Make many changes without a question');
+    .option('--dry_run', 'Show the changes without applying them')
+    .option('--yes', 'Do not ask for confirmation');
 }
 
 /** Shows the changes, asks the user if the plan needs consent, and makes the changes in one write. */
@@ -246,12 +246,13 @@ export function joinWarnings(previewed: readonly string[], results: readonly Wri
   return [...new Set([...previewed, ...written.filter((one) => !wasPreviewed(one))])];
 }
 
-export const NO_UNDO = 'this write could not be undone';
+export const NO_UNDO = 'if you make this write, metadctl undo will not be able to reverse it';
 
 export function undoAdvice({ version, isFinal, isUndoBlocked }: WriteResult): string {
-  if (isUndoBlocked) return "Below feature level 4, an undo can't give the address back.";
+  if (isUndoBlocked)
+    return "This can't be undone yet: returning an address to its previous owner needs feature level 4.";
   return isFinal
-    ? "This can't be undone, because there was no room to keep the removed content."
+    ? "This can't be undone, because the history did not have enough space to keep the removed content."
     : `To reverse this, run metadctl undo ${version}.`;
 }
 

@@ -91,7 +91,7 @@ async function segmentsOf(
 }
 
 export function describeCreated(network: string): string {
-  return `created the network ${network}, in which a VM waits until it has a host`;
+  return `created the network ${network}, in which a VM waits at boot until it is registered as a host`;
 }
 
 /** Returns the networks that were unused, and have got settings. `done` begins the message of a failure. */
@@ -103,8 +103,8 @@ export async function createNetworks(
   const createdNetworks: string[] = [];
   for (const network of networks) {
     const isCreated = await maybeCreateNetwork(network, session).catch((error: unknown) => {
-      const advice = `if it is new, run metadctl network set ${network} --hold_unregistered true`;
-      const message = `${done}, but the network ${network} got no settings: ${reasonOf(error)}; ${advice}`;
+      const advice = `if the network is new, run metadctl network set ${network} --hold_unregistered true`;
+      const message = `${done}, but the settings of the network ${network} could not be created: ${reasonOf(error)}; ${advice}`;
       throw new CommandError(printable(message));
     });
     if (isCreated) createdNetworks.push(network);
@@ -173,7 +173,10 @@ function readPublicKey({ file, name }: GatewayPlan): string {
     return createPublicKey(key).export({ type: 'spki', format: 'pem' }).toString();
   } catch {
     // The reason could quote the private key.
-    throw new CommandError(`${file} is not the file of the gateway ${name}; move it away`, EXIT.conflict);
+    throw new CommandError(
+      `${file} is not the configuration file of the gateway ${name}; move it away`,
+      EXIT.conflict,
+    );
   }
 }
 

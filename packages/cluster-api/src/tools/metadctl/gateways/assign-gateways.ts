@@ -18,7 +18,8 @@ export async function assignGateways(
   for (const warning of warnings) if (!shown.includes(warning)) session.warn(printable(warning));
   for (const [reason, group] of Map.groupBy(skipped, (one) => one.reason))
     session.warn(`skipped ${listNames(group)}: ${printable(reason)}`);
-  if (gateways.length === 0) throw conflict('no gateway got the change; see metadctl gateway assign --help');
+  if (gateways.length === 0)
+    throw conflict('the change was not stored for any gateway; see metadctl gateway assign --help');
   if (change.dryRun)
     return session.show(result, {
       table: () => 'this was a dry run; nothing was changed',
@@ -50,7 +51,7 @@ async function confirmDisruption(
       if (statusOf(error) !== 400) throw error;
       // A node of release 0.8.0 has no dry run. If the change itself is invalid, the write fails with the same error.
       const warnings = [
-        'the node cannot preview this change, which may move a VLAN to another tenant or leave VMs unserved',
+        'the node cannot preview this change, which may move a VLAN to another tenant or leave VMs without metadata',
       ];
       return { disruptive: Boolean(change.force || change.accept || change.remove), warnings };
     });
@@ -66,7 +67,8 @@ async function waitForGateways(
   { client, signal, warn }: ManageSession,
 ): Promise<string> {
   const { off, refused } = await client.gateways.waitUntilApplied(result, { signal, timeoutMs });
-  if (off.length > 0) warn(`not waiting for those that are off: ${listNames(off.map((name) => ({ name })))}`);
+  if (off.length > 0)
+    warn(`not waiting for gateways that are marked as off: ${listNames(off.map((name) => ({ name })))}`);
   for (const [reason, group] of Map.groupBy(refused, (one) => one.reason))
     warn(`${listNames(group)} ${printable(reason)}`);
   if (refused.length > 0)

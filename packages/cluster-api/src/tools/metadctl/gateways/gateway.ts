@@ -78,29 +78,35 @@ To change the key or the file's own networks, add the gateway again and install 
 metadctl gateway remove hv1 --keep_newest.`;
 
 function addCommand(options: ProgramOptions): Command {
-  return manageCommand('add', 'Make the file for a hypervisor, with a new key. Earlier keys stay valid.')
+  return manageCommand(
+    'add',
+    'Create the gateway configuration file for a hypervisor, with a new key. Earlier keys stay valid.',
+  )
     .argument(...NAME)
     .option(
       '--network <network>',
-      'A network that it may ask for: NETWORK, NETWORK=BRIDGE or NETWORK=BRIDGE:VLAN. Can be repeated',
+      'A network that the gateway may serve: NETWORK, NETWORK=BRIDGE or NETWORK=BRIDGE:VLAN. Can be repeated',
       addNetwork,
     )
     .option(
       '--managed_bridges <patterns>',
-      "Bridges on which gateway assign may give it networks, such as 'vmbr1,tn-*'",
+      "Bridges on which metadctl gateway assign may add networks later, such as 'vmbr1,tn-*'",
       parsePatterns,
     )
     .option('--out <path>', 'File to write. Default: NAME.gateway.yaml', parseFile)
     .option(
       '--nodes <urls>',
-      'Manage ports from which it learns the members, separated by commas. Default: --endpoints',
+      'Manage ports from which the gateway discovers the cluster members, separated by commas. Default: --endpoints',
     )
     .option(
       '--prefer <urls>',
-      "Manage ports to use first, such as that of its site's learner. An invited learner belongs only here",
+      'Manage ports to use first, such as a learner at the same site. List an invited learner here, not in --nodes',
     )
-    .option('--fixed_nodes', 'Learn no members: use only the nodes in the file')
-    .option('--expires <when>', 'A date such as 2027-01-31, or a time from now such as 90d. Default: never')
+    .option('--fixed_nodes', 'Do not discover cluster members: use only the nodes in the file')
+    .option(
+      '--expires <when>',
+      'When the key expires: a date such as 2027-01-31, or a time from now such as 90d. Default: never',
+    )
     .addHelpText('after', ADD_EXAMPLE)
     .action((name: string, flags: AddFlags, command: Command) =>
       withClient(command, options, async (session) => {
@@ -123,11 +129,11 @@ function addCommand(options: ProgramOptions): Command {
         const isAlone = flags.fixed_nodes && new Set([...plan.nodes, ...plan.prefer]).size === 1;
         if (flags.nodes === undefined && nodes.every(isOnThisMachine))
           session.warn(
-            'the file names only loopback addresses, so it works only on this machine; see --nodes',
+            'the gateway file lists only loopback addresses, so it works only on this machine; specify other addresses with --nodes',
           );
         else if (flags.nodes === undefined && isAlone && (await hasSeveralVoters(session)))
           session.warn(
-            'the file names only one node, so the gateway has no fail-over; add the others to its "nodes"',
+            'the gateway file lists only one node, so the gateway has no failover; add the other nodes to "nodes" in that file',
           );
         const added = await addGateway(plan, session);
         session.show(added, { table: () => describeAdded(added), value: () => added.file });
@@ -145,7 +151,7 @@ async function warnOfLosses(
   const dropped = previous?.managedBridges?.filter((one) => !managedBridges?.includes(one)) ?? [];
   if (dropped.length > 0)
     warn(
-      `the previous key has --managed_bridges ${shellWord(dropped.join())}; the new file serves assigned networks only on the bridges that it names itself`,
+      `the previous key has --managed_bridges ${shellWord(dropped.join())}, which the new key does not inherit; with the new file, the gateway serves assigned networks only on the managed bridges listed in that file`,
     );
   for (const warning of warnings) warn(printable(warning));
 }
@@ -153,7 +159,7 @@ async function warnOfLosses(
 const WAIT_MS = { min: 1000, max: 3_600_000, standard: 60_000 };
 
 const ASSIGN_EXAMPLE = `
-A gateway takes networks only on the bridges of its metadctl gateway add --managed_bridges. For example:
+A gateway accepts networks only on the bridges that were passed to metadctl gateway add --managed_bridges. For example:
 
   metadctl gateway assign --all --network red=vmbr1:20 --wait
   metadctl gateway assign hv9 --like hv1
@@ -164,20 +170,23 @@ function assignCommand(options: ProgramOptions): Command {
     .argument('[names...]', 'Names of the gateways')
     .option('--all', 'All gateways that exist now')
     .option('--network <network>', 'Add NETWORK=BRIDGE or NETWORK=BRIDGE:VLAN. Can be repeated', addAssigned)
-    .option('--like <name>', 'Add all networks that are assigned to this gateway', parseName)
+    .option('--like <name>', 'Copy all assigned networks from the gateway with this name', parseName)
     .option(
       '--withdraw <network>',
-      'Take away NETWORK, or only NETWORK=BRIDGE or NETWORK=BRIDGE:VLAN. Can be repeated',
+      'Remove NETWORK, or only NETWORK=BRIDGE or NETWORK=BRIDGE:VLAN. Can be repeated',
       (text, earlier: BridgedNetwork[] = []) => [...earlier, parseBridged(text)],
     )
     .option('--prefer <urls>', 'Manage ports to use first, separated by commas, or "none"')
     .option(
       '--force',
-      'Take a bridge or VLAN from its old network, on all gateways, without their confirmation',
+      'Reassign a bridge or VLAN on all gateways, without waiting for them to release its old network',
     )
     .option('--accept', "After a restore: replace the gateways' assignments with the cluster's")
     .option('--dry_run', 'Show the warnings, and change nothing')
-    .option('--yes', 'Do not ask before moving a VLAN to another tenant, or leaving running VMs unserved')
+    .option(
+      '--yes',
+      'Do not ask before moving a VLAN to another tenant, or leaving running VMs without metadata',
+    )
     .option('--wait', 'Wait until the gateways have applied their assignments')
     .addOption(
       new Option('--timeout <time>', 'How long to wait, such as 90s or 10m; implies --wait')
@@ -212,13 +221,13 @@ function readPreferred(list: string): string[] {
 }
 
 function listCommand(options: ProgramOptions): Command {
-  return manageCommand('list', 'List the gateways and their condition, with a line for each key.').action(
+  return manageCommand('list', 'List the gateways and their status, with a line for each key.').action(
     (_: unknown, command: Command) => withClient(command, options, listGateways),
   );
 }
 
 function showCommand(options: ProgramOptions): Command {
-  return manageCommand('show', 'Show the condition of a gateway, and each of its NICs.')
+  return manageCommand('show', 'Show the status of a gateway, and each of its NICs.')
     .argument(...NAME)
     .action((name: string, _: unknown, command: Command) =>
       withClient(command, options, async (session) => {
@@ -234,15 +243,15 @@ function showCommand(options: ProgramOptions): Command {
 function markCommand(word: 'off' | 'on', options: ProgramOptions): Command {
   const off = word === 'off';
   const help = off
-    ? 'Mark a gateway as off on purpose, so that its silence is no problem.'
-    : 'Remove that mark.';
+    ? 'Mark a gateway as intentionally off, so that health checks do not warn that it is unreachable.'
+    : 'Clear the mark set by gateway off, so that health checks cover the gateway again.';
   const mark = manageCommand(word, help);
   return mark.argument(...NAME).action((name: string, _: unknown, command: Command) =>
     withClient(command, options, async (session) => {
       await unlessOldNode(session.client.gateways.setOff(name, off, { signal: session.signal }), session);
       const text = off
-        ? `marked the gateway ${name} as off; this does not stop it. The mark ends with metadctl gateway on ${name}, at its next start, or when it is heard more than an hour from now`
-        : `the gateway ${name} is not marked as off; health warns if it is silent`;
+        ? `marked the gateway ${name} as off; this does not stop it. The mark is cleared by metadctl gateway on ${name}, when the gateway next starts, or when it contacts the cluster more than an hour from now`
+        : `the gateway ${name} is not marked as off; metadctl check health shows a warning if it stops reporting`;
       session.show({ name, off }, { table: () => text, value: () => name });
     }),
   );
@@ -259,10 +268,10 @@ async function unlessOldNode<T>(asking: Promise<T>, session: ManageSession): Pro
 }
 
 function removeCommand(options: ProgramOptions): Command {
-  return manageCommand('remove', 'Revoke all keys of a gateway, and end its open requests.')
+  return manageCommand('remove', 'Revoke all keys of a gateway, and close its open requests.')
     .argument(...NAME)
     .option('--keep_newest', 'Revoke only the older keys')
-    .option('--yes', 'Do not ask before leaving running VMs unserved')
+    .option('--yes', 'Do not ask before leaving running VMs without metadata')
     .action(
       (name: string, { keep_newest: keeps, yes }: { keep_newest?: true; yes?: true }, command: Command) =>
         withClient(command, options, async (session) => {
@@ -344,7 +353,7 @@ function addNetwork(text: string, earlier: readonly BridgedNetwork[] = []): Brid
   throw new InvalidArgumentError(
     bridge === undefined
       ? 'With several networks, name the bridge of each, as in lan=br0.'
-      : `These NICs are already in the network ${same.network}.`,
+      : `This bridge or VLAN is already assigned to the network ${same.network}.`,
   );
 }
 
@@ -353,8 +362,8 @@ function readNodes(list: string): URL[] {
     const url = URL.parse(written.trim());
     if (url?.protocol === 'https:') return url;
     throw new CommandError(
-      `${printable(written)}: a gateway reaches only a manage port with TLS, as https://HOST:PORT; ` +
-        'give the nodes certificates (metadctl cert), and use such --endpoints, --nodes or --prefer',
+      `${printable(written)}: a gateway can connect only to a manage port with TLS, as https://HOST:PORT; ` +
+        'give the nodes certificates (metadctl cert), and pass https:// URLs to --endpoints, --nodes or --prefer',
       EXIT.usage,
     );
   });
@@ -389,20 +398,24 @@ function describeAdded({
   return [
     `added the gateway ${name} for ${[...networks, ...assigned].join(', ')}${end}`,
     ...createdNetworks.map(describeCreated),
-    `wrote ${printable(file)}, which has its private key`,
+    `wrote ${printable(file)}, which contains the gateway's private key`,
     '',
     'Copy the file to the hypervisor, and run there as root:',
     `  metad-gateway setup ${shellWord(basename(file))}`,
     ...(managedBridges
       ? [
           '',
-          'To give it a network, or all those of another gateway, run here:',
+          'To assign a network to the gateway, or copy the networks of another gateway, run on this machine:',
           `  metadctl gateway assign ${name} --network NETWORK=BRIDGE:VLAN`,
           `  metadctl gateway assign ${name} --like GATEWAY`,
         ]
       : []),
     ...(createdNetworks.length > 0
-      ? ['', 'To give each new VM a host, run here:', ...enrollmentSteps(createdNetworks)]
+      ? [
+          '',
+          'To register each new VM as a host automatically, run on this machine:',
+          ...enrollmentSteps(createdNetworks),
+        ]
       : []),
   ].join('\n');
 }

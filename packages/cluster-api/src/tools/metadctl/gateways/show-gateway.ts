@@ -33,7 +33,9 @@ export async function requireStatuses({ client, signal }: ManageSession): Promis
     return (await client.gateways.status({ signal })).gateways;
   } catch (error) {
     if (statusOf(error) !== 404) throw error;
-    throw new CommandError('this node does not know the condition of gateways; upgrade all nodes');
+    throw new CommandError(
+      'this node runs a release that does not report the status of gateways; upgrade all nodes',
+    );
   }
 }
 
@@ -48,7 +50,7 @@ export async function readStatuses({
   } catch (error) {
     if (!(error instanceof MetadError)) throw error;
     if (!isStatusUnavailable(error))
-      warn(`the condition of the gateways could not be read: ${printable(error.message)}`);
+      warn(`the status of the gateways could not be read: ${printable(error.message)}`);
     return new Map();
   }
 }
@@ -131,7 +133,7 @@ export function formatGateway(gateway: GatewayDetails): string {
     nics.length === 0
       ? ''
       : formatTable([['VM', 'MAC', 'NETWORK', 'HOST', 'STATE', 'TAP', 'REASON'], ...nics]),
-    [...warnings, ...gateway.warnings.map((note) => `it reports: ${printable(note)}`)].join('\n'),
+    [...warnings, ...gateway.warnings.map((note) => `the gateway reports: ${printable(note)}`)].join('\n'),
   ]
     .filter((part) => part !== '')
     .join('\n\n');

@@ -113,7 +113,7 @@ function readable(data: MetadataValue, path: string, access: Access): MetadataVa
   return children.length === 0 ? null : Object.fromEntries(children);
 }
 
-/** Merges two layers as a node does: only branches merge, and a list is no branch. */
+/** Merges two layers as a node does: only branches merge, and a list is not a branch. */
 function merge(earlier: MetadataValue | undefined, later: MetadataValue): MetadataValue {
   if (!isBranch(earlier) || !isBranch(later)) return later;
   const merged = Object.entries(later).map(([name, one]) => [name, merge(earlier[name], one)]);

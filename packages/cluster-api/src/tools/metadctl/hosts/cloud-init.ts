@@ -109,7 +109,7 @@ interface BootEdits {
 
 /**
  * Returns the warnings of the given boot files. A folder replaces all stored files, so it also warns if the folder
- * lacks a stored file that is listed in `matter`. For a host with profiles, `meta-data` holds its own values, and so
+ * is missing a stored file that is listed in `matter`. For a host with profiles, `meta-data` holds its own values, and so
  * matters too, unless `--meta` sets new ones.
  */
 export function warningsOfFiles(
@@ -123,7 +123,7 @@ export function warningsOfFiles(
     ...warnings,
     ...lost.map(
       (file) =>
-        `${source} has no ${file}, so the ${owner} loses its own; to keep the other boot files, name a file instead of its folder`,
+        `${source} has no ${file}, so the ${owner} loses its existing ${file}; to keep the other boot files, pass a single file instead of a folder`,
     ),
   ];
 }
@@ -171,7 +171,7 @@ export function planBootFiles(
   };
 }
 
-/** A meta-data that is sent again would bring back its old instance id, and the guest would then set itself up anew. */
+/** A meta-data that is sent again would bring back its old instance id, and the guest would then set itself up again. */
 function keepInstanceId({ name, instanceId }: ManagedHost, kept: StoredFiles): BatchPatch[] {
   if ((instanceIdIn(kept) ?? instanceId) === instanceId) return [];
   return [{ patch: targetOf('/v1/hosts', `/${name}`), value: { instanceId } }];

@@ -30,7 +30,10 @@ import { filesWithOrigins } from './profiles.ts';
 
 /** `explain`: what a host sees, and why. */
 export function explainCommand(options: ProgramOptions): Command {
-  return manageCommand('explain', 'Show what a host sees, and which rule or layer decided.')
+  return manageCommand(
+    'explain',
+    'Show what a host can read, and which access rule or mapping layer is responsible.',
+  )
     .argument(...HOST_ARGUMENT)
     .argument('[path]', 'Path that the host reads. Default: everything that it may see')
     .action((name: string, path: string | undefined, _flags: unknown, command: Command) =>
@@ -51,14 +54,14 @@ export function explainCommand(options: ProgramOptions): Command {
 }
 
 /**
- * Resolves the argument of `get --as` to an address. Warns if the host needs a session token to get the answer that the
+ * Resolves the argument of `get --as` to an address. Warns if the host needs a session token to get the response that the
  * command shows.
  */
 export async function addressToAsk(text: string, session: ManageSession): Promise<string | undefined> {
   const { client, signal, warn } = session;
   const ip = await findAddress(text, session);
   if (ip === undefined) return undefined;
-  // This path shows no data, so the answer is cheap. Only its refusals are needed.
+  // This path shows no data, so the response is cheap. Only its refusals are needed.
   const { refusals = [] } = await client.explain({ ip, path: '/favicon.ico', limit: 1 }, { signal });
   for (const refusal of refusals)
     if (refusal.status === 401) warn(`${ip}: ${describeClientRefusal(refusal)}`);
@@ -72,7 +75,7 @@ async function findAddress(text: string, session: ManageSession): Promise<string
   // A host with a MAC address asks through a gateway, and only that client is shown its NICs.
   const first = (addressGrants.find((one) => isMacClient(one.address)) ?? addressGrants[0])?.address;
   if (grantsDiffer(addressGrants))
-    session.warn(`the addresses of ${text} differ; this is what ${first} sees`);
+    session.warn(`the addresses of ${text} have different mappings or rules; this is what ${first} sees`);
   return first;
 }
 
@@ -160,7 +163,7 @@ function formatView(view: ClientView): string {
     branches.some(({ leaves }) => leaves.length > 0),
   );
   if (lacksBootFiles && !hasValues) return [...refusals, adviseBootFiles(view)].join('\n');
-  const heading = refusals.length === 0 ? [] : ['A request that is not refused gets this:'];
+  const heading = refusals.length === 0 ? [] : ['Requests that are not refused see the following:'];
   return [...refusals, ...heading, formatContent(view)].join('\n');
 }
 
@@ -190,7 +193,7 @@ function formatContent({
     const advice =
       (name ?? range) === null
         ? `To add it, run metadctl host add NAME ${address}.`
-        : `To show it a path, run metadctl ${remedy} --path KEY=PATH.`;
+        : `To let it read a path, run metadctl ${remedy} --path KEY=PATH.`;
     return `${title} sees nothing: it has neither a mapping nor rules.\n${advice}`;
   }
   const rows = explanations.flatMap(({ branches }) => rowsIn(branches));
@@ -213,7 +216,10 @@ function colour(line: string, verdict: string | undefined): string {
 function notesOf({ ip, path, answer, truncated }: Explanation): string[] {
   if (typeof answer.document === 'string') return [`The value is ${printable(answer.document) || '""'}`];
   if (answer.status === 413)
-    return [`It gets 413 for ${path} as a whole, because the response is too large.`, ...cutNote(ip, path)];
+    return [
+      `A request for all of ${path} fails with HTTP 413, because the response is too large.`,
+      ...cutNote(ip, path),
+    ];
   return truncated ? cutNote(ip, path) : [];
 }
 

@@ -16,7 +16,7 @@ export function addGrantOptions(command: Command): Command {
   return command
     .option(
       '--path <key=path>',
-      'Show a path as /self/KEY; KEY=/A,/B merges layers, and KEY= removes the key (repeatable)',
+      'Map a data path to /self/KEY; KEY=/A,/B merges several paths, and KEY= removes the key (repeatable)',
       collectKeys,
     )
     .option('--allow <path>', 'Allow reading a path (repeatable)', collectPaths)

@@ -35,7 +35,7 @@ interface Addition {
 export function addCommand(options: ProgramOptions): Command {
   const add = writeCommand(
     'add',
-    'Let a host read its own data, at /nodes/NAME and as /self/node, or give it further addresses.',
+    'Register a host, or add addresses to one. A new host can read /nodes/NAME, also as /self/node.',
   )
     .argument('<name>', 'Name of the host, such as web-3', parseHostName)
     .argument(
@@ -46,7 +46,10 @@ export function addCommand(options: ProgramOptions): Command {
   return addHostOptions(add).action(
     (name: string, addresses: readonly string[], flags: HostFlags, command: Command) => {
       if (addresses.length === 0 && flags.network === undefined)
-        throw new CommandError('give an address, or --network if a DHCP hook binds one later', EXIT.usage);
+        throw new CommandError(
+          'specify an address for the host, or pass --network if a DHCP hook will bind the address later',
+          EXIT.usage,
+        );
       const files = readFlaggedBootFiles(flags.cloud_init);
       const addition = { name, addresses, flags, files };
       return withClient(command, options, (session) =>
@@ -103,13 +106,13 @@ async function planAddition(
   const warnings = [
     ...(plan.warnings ?? []),
     ...(await warningsOfUnreached(addressesToReach(newAddresses, all), session)),
-    ...(await warningsOfEmptyBoot(bare, 'pass --cloud-init already to host add', session)),
+    ...(await warningsOfEmptyBoot(bare, 'to avoid this, pass --cloud-init when you run host add', session)),
   ];
   const label = before.record === null && !before.isLegacyCluster && (await describeLabel(name, session));
   if (label) warnings.push(`${name} is a new host, although ${label}`);
   if (grantsDiffer(addressGrants))
     warnings.push(
-      `the addresses of ${name} differ, and a new one sees only what all others in its network see; see metadctl host show ${name}`,
+      `the addresses of ${name} have different mappings or rules, so a new address can read only what all the host's other addresses in that network can read; see metadctl host show ${name}`,
     );
   return { ...plan, warnings };
 }
@@ -122,7 +125,7 @@ function expectSameTenant({ tenant }: HostFlags, { record }: Host): void {
   if (tenant === undefined || record?.tenant === undefined || record.tenant === tenant) return;
   const name = printable(record.name);
   throw new CommandError(
-    `${name} belongs to the tenant ${printable(record.tenant)}; choose another name, or hand the host over with metadctl host edit ${name} --tenant`,
+    `${name} belongs to the tenant ${printable(record.tenant)}; choose another name, or change the tenant of that host with metadctl host edit ${name} --tenant`,
     EXIT.conflict,
   );
 }

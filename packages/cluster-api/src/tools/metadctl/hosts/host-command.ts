@@ -64,13 +64,13 @@ function addressCommand(name: string, description: string): Command {
   return manageCommand(name, description)
     .argument('<host>', 'Name of the host')
     .argument('<address>', 'IP or MAC address, as ADDRESS or ADDRESS@NETWORK', parseAddress)
-    .option('--dry_run', 'Show the changes, and make none');
+    .option('--dry_run', 'Show the changes without applying them');
 }
 
 function bindCommand(options: ProgramOptions): Command {
   return addressCommand(
     'bind',
-    'Give a host an address, as a DHCP hook does. The scope "addresses" is enough.',
+    'Give a host an address, as a DHCP hook does. Needs only a credential with the scope "addresses".',
   )
     .option(...TAKE_OVER)
     .action((name: string, address: string, flags: AddressFlags, command: Command) =>
@@ -97,19 +97,21 @@ function bindCommand(options: ProgramOptions): Command {
 }
 
 function releaseCommand(options: ProgramOptions): Command {
-  return addressCommand('release', 'Take an address from a host, if it still has it. The host stays.').action(
-    (name: string, address: string, flags: AddressFlags, command: Command) =>
-      withClient(command, options, (session) => {
-        if (flags.dry_run)
-          return dryRun({ command: 'host release', name }, { delete: targetFor(name, address) }, session);
-        const release = session.client.hosts.release(name, address, { signal: session.signal });
-        return report(
-          { command: 'host release', name },
-          release,
-          `${printable(name)} does not have ${address} now.`,
-          session,
-        );
-      }),
+  return addressCommand(
+    'release',
+    'Remove an address from a host, if the host still has it. The host is not removed.',
+  ).action((name: string, address: string, flags: AddressFlags, command: Command) =>
+    withClient(command, options, (session) => {
+      if (flags.dry_run)
+        return dryRun({ command: 'host release', name }, { delete: targetFor(name, address) }, session);
+      const release = session.client.hosts.release(name, address, { signal: session.signal });
+      return report(
+        { command: 'host release', name },
+        release,
+        `${printable(name)} does not have ${address} now.`,
+        session,
+      );
+    }),
   );
 }
 
@@ -133,7 +135,8 @@ async function dryRun(call: Call, operation: BatchOperation, session: ManageSess
       ...(warnings.length > 0 && { warnings }),
     },
     {
-      table: () => listed || (preview === null ? '' : 'No change that this credential can read.'),
+      table: () =>
+        listed || (preview === null ? '' : 'Nothing would change in the data that this credential can read.'),
       value: () => '',
     },
   );
@@ -158,7 +161,7 @@ function withAdvice<T>({ command, name }: Call, asking: Promise<T>, session: Man
   return asking.catch(async (error: unknown) => {
     const status = statusOf(error);
     if (!(error instanceof Error) || (status !== 404 && status !== 409)) throw error;
-    // A cluster below feature level 3 answers with the same statuses, so that cause is checked first.
+    // A cluster below feature level 3 responds with the same statuses, so that cause is checked first.
     await expectLevel(command, session).catch((other: unknown) => {
       if (statusOf(other) !== 403) throw other;
     });

@@ -46,7 +46,7 @@ interface Edit {
 }
 
 const EDIT_NOTES = `
-Up to 1,000 hosts change in one write, after a question.
+Up to 1,000 hosts change in one write, after a confirmation prompt.
 
   metadctl host edit web-1 web-2 --path role=/roles/web
   metadctl host edit --prefix web- --cloud-init web.yaml`;
@@ -61,11 +61,14 @@ export function editCommand(options: ProgramOptions): Command {
     .option(...REMOVE_RULE)
     .option(...REMOVE_FILE_OPTION)
     .addOption(
-      new Option('--remove_identity', 'Give it no more identity tokens').conflicts(['audience', 'claim']),
+      new Option('--remove_identity', 'Stop issuing identity tokens to the host').conflicts([
+        'audience',
+        'claim',
+      ]),
     )
     .option(
       '--address <address>',
-      'New IP or MAC address of the host, in place of the one of that kind',
+      'New IP or MAC address of the host; replaces its current address of the same kind',
       parseAddress,
     )
     .option('--like <address>', 'Copy the mapping and the rules from this address of the host', parseAddress)
@@ -139,7 +142,9 @@ async function planEdit(
   const warnings = [...(plan.warnings ?? []), ...(await warningsOfUnreached(toReach, session))];
   const name = printable(before.name ?? '');
   if (grantsDiffer(addressGrants))
-    warnings.push(`the addresses of ${name} differ; see metadctl host show ${name}`);
+    warnings.push(
+      `the addresses of ${name} have different mappings or rules; see metadctl host show ${name}`,
+    );
   const warned = { ...plan, warnings };
   if (!addValues || !before.record) return warned;
   // If the addresses differ, the first selected one stands for the host.
@@ -168,7 +173,7 @@ function newAddress({ host, addressGrants }: SelectedHost, address: string | und
   if (address === undefined) return null;
   if (addressGrants.length > 1)
     throw new CommandError(
-      `--address: ${printable(host.name ?? '')} has several addresses; name one of them instead`,
+      `--address: ${printable(host.name ?? '')} has several addresses; pass the address to replace instead of the host name`,
       EXIT.usage,
     );
   if (address === addressGrants[0]?.address) return null;

@@ -35,17 +35,20 @@ export interface HostFlags extends WriteFlags, GrantFlags {
   readonly take_over?: true;
 }
 
-export const TAKE_OVER = ['--take_over', 'Take an address from its present owner'] as const;
+export const TAKE_OVER = [
+  '--take_over',
+  'Reassign the address even if another host or client has it',
+] as const;
 
 export const CLOUD_INIT_OPTION = [
   '--cloud_init <file|folder>',
-  'Its user-data or another boot file, or a folder that replaces them all; - is standard input (repeatable)',
+  'A cloud-init file such as user-data, or a folder that replaces all boot files; - is standard input (repeatable)',
   collect(String),
 ] as const;
 
 export const REMOVE_FILE_OPTION = [
   '--remove_file <name>',
-  'Remove one of its own boot files, such as user-data (repeatable)',
+  'Remove a stored boot file, such as user-data (repeatable)',
   collect(parseBootFile),
 ] as const;
 
@@ -60,7 +63,10 @@ export function sessionOption(flag: string, help: string): Option {
 }
 
 export function noMergeOption(): Option {
-  return new Option('--no_merge', 'Replace those files again, which is the default').implies({
+  return new Option(
+    '--no_merge',
+    'Turn off --merge: replace the user-data and vendor-data of earlier profiles (default)',
+  ).implies({
     merge: false,
   });
 }
@@ -80,12 +86,12 @@ export function addHostOptions(command: Command): Command {
     .option(...CLOUD_INIT_OPTION)
     .option(
       '--profile <list>',
-      'Its profiles, such as base,web; later ones win; empty for none',
+      'Profiles of the host, such as base,web; later ones take precedence; empty for none',
       parseProfiles,
     )
     .option(
       '--meta <key=value>',
-      'Set a key of its own meta-data; an empty value removes it (repeatable)',
+      'Set a key in the meta-data of the host; an empty value removes it (repeatable)',
       collectMeta,
     );
   for (const [, { type, flag, argument, help }] of HOST_MEMBERS)
@@ -98,17 +104,17 @@ export function addHostOptions(command: Command): Command {
     .addOption(noMergeOption())
     .option(
       '--network <network>',
-      'Network in which a DHCP hook may bind an address to it (repeatable)',
+      'Network in which a DHCP hook may bind an address to the host (repeatable)',
       collect(parseNetwork),
     )
     .option(
       '--audience <audience>',
-      'Audience for which it may get identity tokens (repeatable; replaces the list)',
+      'Audience for which the host may get identity tokens (repeatable; replaces the list)',
       collect(String),
     )
     .option(
       '--claim <name=value>',
-      'Further claim of its identity tokens (repeatable; replaces the list)',
+      'Additional JWT claim in the identity tokens of the host (repeatable; replaces the list)',
       collect(parseTokenClaim),
     )
     .option(...TAKE_OVER);
@@ -186,7 +192,7 @@ export function expectUsable(flags: HostFlags, { name, isLegacyCluster, addressG
   if (name !== null || unusable === undefined) return;
   const address = addressGrants[0]?.address;
   throw new CommandError(
-    `--${unusable}: ${address} belongs to no host; make one with metadctl host add NAME ${address} --take-over`,
+    `--${unusable}: ${address} belongs to no host; create one with metadctl host add NAME ${address} --take-over`,
     EXIT.usage,
   );
 }
@@ -209,7 +215,7 @@ export async function readOwners(
 }
 
 function addressTakenError(address: string, { name, isLegacyCluster }: Host): CommandError {
-  const state = name === null ? 'already has a mapping or rules' : `is already ${printable(name)}`;
+  const state = name === null ? 'already has a mapping or rules' : `already belongs to ${printable(name)}`;
   const takeOver = isLegacyCluster ? '' : ', take it with --take-over';
   return new CommandError(
     `${address} ${state}; change it with metadctl host edit ${address}${takeOver}, or remove it with metadctl host remove ${address}`,

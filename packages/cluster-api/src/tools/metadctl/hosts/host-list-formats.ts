@@ -75,14 +75,14 @@ async function readCells(columns: readonly string[], { client, signal }: ManageS
 function csvPrinter(columns: readonly string[], cells: Cells, { print, warn }: ManageSession): HostPrinter {
   for (const column of columns) {
     if (['name', 'address'].includes(keyOf(column)))
-      warn(`apply refuses a table with a second column ${column}`);
+      warn(`the column ${column} occurs twice, so metadctl apply will refuse this table`);
     else if (column !== keyOf(column))
-      warn(`apply would store the column ${column} as another key, ${keyOf(column)}`);
+      warn(`metadctl apply would store the column ${column} under a different key, ${keyOf(column)}`);
     const survivesReimport = (value = '') => cellText(escapeFormula(value)) === value;
     const [name] = [...cells].find(([, values]) => !survivesReimport(values.get(column))) ?? [];
     if (name !== undefined)
       warn(
-        `the ${column} of ${name} has white space that apply drops if it writes the value; metadctl export keeps it`,
+        `the ${column} of ${name} has white space that would be lost if metadctl apply wrote it from this table; to keep the exact value, use metadctl export`,
       );
   }
   const printRows = (rows: string[][]): void => {
@@ -126,7 +126,7 @@ function identifiersOf(
         while (taken.has(name)) name += '_';
         taken.add(name);
         warn(
-          `several names would become ${prefix}${simpleName}, so ${JSON.stringify(text)} is ${prefix}${name}`,
+          `several names would become ${prefix}${simpleName}, so ${JSON.stringify(text)} is written as ${prefix}${name}`,
         );
       }
       names.set(text, prefix + name);
@@ -159,7 +159,7 @@ function sshPrinter({ print, warn }: ManageSession): HostPrinter {
       const target = addresses.find((one) => !isMacClient(one))?.split('@')[0] ?? guestName ?? name;
       const options = guestName === undefined ? [] : sshOptionsOf(name);
       if (isHostName(name)) print([`Host ${name}`, `HostName=${target}`, ...options].join('\n  '));
-      else warn(`left out ${JSON.stringify(name)}: ssh could take this name for a pattern`);
+      else warn(`left out ${JSON.stringify(name)}: ssh could mistake this name for a pattern`);
     }
   };
   return { add, end: () => undefined };
@@ -182,7 +182,7 @@ function inventoryPrinter(
       const lines = hosts.flatMap(({ name, guestName, addresses: [first, ...others] }) => {
         if (first === undefined) return [];
         if (!isHostName(name)) {
-          warn(`left out ${JSON.stringify(name)}: Ansible could take this name for a pattern`);
+          warn(`left out ${JSON.stringify(name)}: Ansible could mistake this name for a pattern`);
           return [];
         }
         for (const group of [first, ...others].map(networkNameOf))

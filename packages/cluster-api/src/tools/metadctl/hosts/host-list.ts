@@ -64,7 +64,7 @@ export function listCommand(options: ProgramOptions): Command {
     .option('--prefix <text>', 'Only hosts whose name starts with this')
     .option(
       '--search <text>',
-      'Only hosts with this in their name, an address, or the name of their enrolled VM',
+      'Only hosts with this text in their name, an address, or the name of their enrolled VM',
     )
     .option('--network <network>', 'Only hosts and addresses in this network', parseNetwork)
     .option('--instance_id <id>', 'Only hosts with this instance-id')
@@ -80,11 +80,11 @@ export function listCommand(options: ProgramOptions): Command {
       ).choices(REBOOT_STATES),
     )
     .option('--limit <number>', 'Maximum number of hosts', parseLimit)
-    .option('--cursor <cursor>', 'Continue a list that --limit has ended', parsePosition)
+    .option('--cursor <cursor>', 'Continue a list that was truncated by --limit', parsePosition)
     .addOption(
       new Option(
         '--format <format>',
-        'Print a table for spreadsheets and apply, an inventory, or an ssh_config',
+        'Print CSV for spreadsheets and metadctl apply, an Ansible inventory, or an ssh_config',
       ).choices(['csv', 'ansible', 'ssh']),
     )
     .option(
@@ -102,7 +102,7 @@ async function listHosts(flags: ListFlags, session: ManageSession): Promise<void
   if (flags.column !== undefined && flags.format === undefined)
     throw new CommandError('--column needs --format', EXIT.usage);
   if (flags.column !== undefined && flags.format === 'ssh')
-    throw new CommandError('--format ssh has no columns', EXIT.usage);
+    throw new CommandError('--column cannot be used with --format ssh', EXIT.usage);
   let printer: Awaited<ReturnType<typeof printerFor>> | undefined;
   let left = flags.limit ?? Number.POSITIVE_INFINITY;
   let position: ListPosition | null = flags.cursor ?? { list: 'hosts', cursor: null };
@@ -124,7 +124,7 @@ async function listHosts(flags: ListFlags, session: ManageSession): Promise<void
  * while no gateway reports, or on a node of release 0.6.0.
  */
 async function warnOfUnknown(flags: ListFlags, session: ManageSession): Promise<void> {
-  // The node lacks some of the filters, so the hosts are counted here, up to about a page. The list has already warned of
+  // The node does not support some of the filters, so the hosts are counted here, up to about a page. The list has already warned of
   // unresponsive nodes.
   const quiet = { ...session, warn: () => undefined };
   let count = 0;
@@ -135,7 +135,10 @@ async function warnOfUnknown(flags: ListFlags, session: ManageSession): Promise<
     position = page.next;
   }
   const hosts = `${position === null ? '' : 'at least '}${plural(count, 'more host')}`;
-  if (count > 0) session.warn(`the risk of ${hosts} is unknown; see --reboot unknown`);
+  if (count > 0)
+    session.warn(
+      `it is unknown whether ${hosts} can reboot without the cluster; list them with --reboot unknown`,
+    );
 }
 
 /** Whether the list gets a column for the names of enrolled VMs. Its headings are printed with the first page. */
@@ -256,7 +259,7 @@ async function readPageWithStates(
     signal,
   });
   if (state !== undefined && cursor === null && page.silent.length > 0)
-    warn('some nodes have not answered, so the state of their guests may be wrong; see metadctl status');
+    warn('some nodes did not respond, so the state of their guests may be wrong; see metadctl status');
   return {
     hosts: page.hosts
       .filter((host) => host.name.startsWith(prefix) && (instanceId ?? host.instanceId) === host.instanceId)

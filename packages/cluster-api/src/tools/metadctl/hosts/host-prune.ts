@@ -21,7 +21,7 @@ const MAX_PRUNED = 999;
 export function pruneCommand(options: ProgramOptions): Command {
   return writeCommand(
     'prune',
-    'Remove the enrolled hosts whose VM no hypervisor has any more, and their data.',
+    'Remove the enrolled hosts whose VM no longer exists on any hypervisor, and their data.',
   )
     .option('--network <name>', 'Only the hosts that were enrolled in this network', parseNetwork)
     .action((flags: PruneFlags, command: Command) =>
@@ -43,18 +43,21 @@ async function prune(flags: PruneFlags, session: ManageSession): Promise<void> {
       printable(vm),
     ]);
     if (rows.length > 0) session.print(`${formatTable([['NAME', 'NETWORK', 'UUID', 'VM'], ...rows])}\n`);
-    if (doubtful.length > 0) session.print(`Doubtful hosts, which stay: ${doubtful.length}.`);
+    if (doubtful.length > 0)
+      session.print(`Hosts that are kept because their VM may still exist: ${doubtful.length}.`);
     for (const { name, condition } of doubtful) session.print(conditionLines(name, condition).join('\n'));
   }
   const warnings =
-    left > 0 ? [`one write removes ${MAX_PRUNED} hosts; run this again for the other ${left}`] : [];
+    left > 0 ? [`one write removes at most ${MAX_PRUNED} hosts; run this again for the other ${left}`] : [];
   if (hosts.length > 0 && uuidsOnly.length > 0)
     warnings.push(
-      `the gateway ${uuidsOnly[0]} lists only UUIDs, so a stopped VM there looks gone if it is transient or has another UUID; upgrade it, or check the list`,
+      `the gateway ${uuidsOnly[0]} reports only the UUIDs of its VMs, so a stopped VM that is transient or has a new UUID appears to be deleted; upgrade the gateway, or check the list of hosts to remove`,
     );
   if (session.output !== 'table')
     warnings.push(
-      ...doubtful.map(({ name, condition }) => `${name} is doubtful, and stays: ${condition.message}`),
+      ...doubtful.map(
+        ({ name, condition }) => `${name} is kept because its VM may still exist: ${condition.message}`,
+      ),
     );
   const plan: PlannedWrite = {
     ...planPruning(hosts, list.version),
@@ -66,7 +69,7 @@ async function prune(flags: PruneFlags, session: ManageSession): Promise<void> {
       const ids = new Set((await askGateways(flags, session)).hosts.map(({ id }) => id));
       const back = hosts.find(({ id }) => !ids.has(id));
       if (back === undefined) return;
-      const message = `${back.name} has its VM again, or is gone, so nothing was written; run the command again`;
+      const message = `${back.name} was removed in the meantime, or its VM has reappeared, so nothing was written; run the command again`;
       throw new CommandError(message, EXIT.conflict);
     },
   };

@@ -19,7 +19,7 @@ import { HOST_ARGUMENT, readCondition, readOwner, selectExistingHost } from './f
 // The commands that give a running VM a host: a new one, or the one that it had.
 
 export function enrollCommand(options: ProgramOptions): Command {
-  return manageCommand('enroll', 'Enroll a running VM that has no host, as after a restore.')
+  return manageCommand('enroll', 'Create a host for a running VM that has none, for example after a restore.')
     .argument('<nic>', 'A NIC of the VM, as MAC@NETWORK', parseNic)
     .action((nic: string, _flags: unknown, command: Command) =>
       withClient(command, options, async (session) => {
@@ -34,7 +34,7 @@ export function enrollCommand(options: ProgramOptions): Command {
           });
         warnings.forEach(session.warn);
         const { name = '', profiles = [] } = (await readOwner(nic, session)).record ?? {};
-        const text = `${nic} has the host ${name}, with the profiles: ${profiles.join(', ') || 'none'}.`;
+        const text = `${nic} is enrolled as the host ${name}, with the profiles: ${profiles.join(', ') || 'none'}.`;
         session.show(
           { version, name, profiles },
           { table: () => printable(text), value: () => printable(name) },
@@ -44,10 +44,17 @@ export function enrollCommand(options: ProgramOptions): Command {
 }
 
 export function reattachCommand(options: ProgramOptions): Command {
-  return writeCommand('reattach', 'Give a VM with a new NIC or UUID its enrolled host back.')
+  return writeCommand(
+    'reattach',
+    'Reconnect an enrolled host to its VM after the NIC or UUID of the VM has changed.',
+  )
     .argument(...HOST_ARGUMENT)
-    .argument('<uuid>', 'The present UUID of the VM', parseUuid)
-    .argument('<nics...>', "Its NICs, as MAC@NETWORK. They replace the host's", collect(parseNic))
+    .argument('<uuid>', 'The current UUID of the VM', parseUuid)
+    .argument(
+      '<nics...>',
+      "NICs of the VM, as MAC@NETWORK. They replace the host's MAC addresses",
+      collect(parseNic),
+    )
     .action((text: string, uuid: string, nics: string[], flags: WriteFlags, command: Command) =>
       withClient(command, options, (session) =>
         writeRetrying(() => planReattach(text, { uuid, nics }, session), flags, session),
@@ -63,7 +70,10 @@ async function planReattach(
   await expectFeatures([{ feature: 'host reattach', level: REATTACH_LEVEL }], session);
   const { record, conditions } = (await selectExistingHost(text, session)).host;
   if (!record?.enrolled)
-    throw new CommandError(`${printable(text)} is not enrolled; use metadctl host bind`, EXIT.conflict);
+    throw new CommandError(
+      `${printable(text)} is not enrolled, so it cannot be reattached; to give it a new address, use metadctl host bind`,
+      EXIT.conflict,
+    );
   const { name, enrolled, macs = [], instanceId } = record;
   const found = (await readCondition(name, session))?.vm;
   const vm = found?.uuid === uuid && nics.every((nic) => found.nics.includes(nic)) ? found : null;
@@ -76,13 +86,13 @@ async function planReattach(
   const isDriveUnknown = vm === null || vm.drive === 'unknown';
   if (uuid !== enrolled.uuid && uuid !== instanceId && !hasDrive)
     warnings.push(
-      `the instance id stays, so the guest is not set up again. ${isDriveUnknown ? 'Unless it boots from a cloud-init drive, its' : 'Its'} reboots need the cluster until you follow docs/operations/reboots.md#protect-existing-vms`,
+      `the instance id does not change, so cloud-init does not set the guest up again. ${isDriveUnknown ? 'Unless it boots from a cloud-init drive, its' : 'Its'} reboots depend on the cluster being reachable until you follow docs/operations/reboots.md#protect-existing-vms`,
     );
   const macOf = (nic: string) => nic.split('@')[0];
   const hasNewMac = nics.some((nic) => !macs.map(macOf).includes(macOf(nic)));
   if (hasNewMac && (vm?.drive === 'snippet' || isDriveUnknown))
     warnings.push(
-      `with Proxmox's cloud-init drive, a new MAC address causes a first boot. If the guest reports its boot, run metadctl host reset-report ${name}. If cloud-init status --wait shows an error in the guest, also run cloud-init clean --reboot there, because a reboot alone does not fetch its boot files; see docs/operations/drives.md#a-new-mac-address-or-uuid`,
+      `with Proxmox's cloud-init drive, a new MAC address makes cloud-init set the guest up again, as at a first boot. If the guest reports its boot, run metadctl host reset-report ${name}. If cloud-init status --wait shows an error in the guest, also run cloud-init clean --reboot there, because a reboot alone does not fetch its boot files; see docs/operations/drives.md#a-new-mac-address-or-uuid`,
     );
   return {
     warnings,

@@ -20,7 +20,10 @@ const MAX_NAMED_READERS = 5;
 
 /** `host remove`: removes a host, or takes one of several addresses from it. */
 export function removeCommand(options: ProgramOptions): Command {
-  return writeCommand('remove', 'Remove a host. With one of several addresses, remove only this address.')
+  return writeCommand(
+    'remove',
+    'Remove a host. If you pass one of its several addresses, remove only that address.',
+  )
     .argument(...HOST_ARGUMENT)
     .option('--data', 'Remove its data at /nodes/NAME, too')
     .action((text: string, flags: RemoveFlags, command: Command) =>
@@ -44,7 +47,10 @@ async function planOf(
   const plan = addressGrants.length === 0 ? planRemoval(host) : planChange({ before: host, addressGrants });
   if (!data) return plan;
   if (host.name === null)
-    throw new CommandError('--data: this client has no data at /nodes/NAME', EXIT.usage);
+    throw new CommandError(
+      '--data: this address belongs to no host, so it has no data at /nodes/NAME; omit --data',
+      EXIT.usage,
+    );
   await expectNoReaders(host.name, selected, session);
   const path = dataPathOf(host.name);
   const state = await session.client.data.get(path, { signal: session.signal });
@@ -75,5 +81,8 @@ async function expectNoReaders(
   const others = readers.filter((address) => !addressGrants.some((one) => one.address === address));
   if (others.length === 0) return;
   const list = others.slice(0, MAX_NAMED_READERS).join(', ');
-  throw new CommandError(`--data: ${list} still reads the data of ${printable(name)}`, EXIT.conflict);
+  throw new CommandError(
+    `--data: ${list} still reads the data of ${printable(name)}; omit --data, or remove those addresses first`,
+    EXIT.conflict,
+  );
 }

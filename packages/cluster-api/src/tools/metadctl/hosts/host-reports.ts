@@ -77,7 +77,10 @@ async function awaitName(text: string, patienceMs: number, session: ManageSessio
 }
 
 function reportCommand(options: ProgramOptions): Command {
-  return manageCommand('report', 'Show what a host has reported.')
+  return manageCommand(
+    'report',
+    'Show the boot report of a host, such as its hostname and SSH host key types.',
+  )
     .argument(...HOST_ARGUMENT)
     .action((text: string, _flags: unknown, command: Command) =>
       withClient(command, options, async (session) =>
@@ -103,7 +106,7 @@ function passwordCommand(options: ProgramOptions): Command {
 function resetCommand(options: ProgramOptions): Command {
   return manageCommand(
     'reset-report',
-    'Remove the report of a host, so that it can report again. This has no undo.',
+    'Remove the report of a host, so that it can report again. This cannot be undone.',
   )
     .argument(...HOST_ARGUMENT)
     .action((text: string, _flags: unknown, command: Command) =>
@@ -187,7 +190,7 @@ function reportsOff({ name, ...host }: HostReport): CommandError {
   const [first = ''] = allAddressesOf(host);
   const network = first === '' ? 'NETWORK' : networkNameOf(first);
   return new CommandError(
-    `no network of ${printable(name)} allows reports; run metadctl network set ${network} --reports true`,
+    `no network of ${printable(name)} allows guests to post boot reports; run metadctl network set ${network} --reports true`,
   );
 }
 

@@ -123,7 +123,7 @@ function formatHost(host: Host, seen: Seen): string {
   // gets no more access than that.
   const next = [...releasedGrantsOf(host.record)].flatMap(([network, grant]) => [
     '',
-    `the next address in ${network}, at most`,
+    `the next address in ${network} gets at most this access:`,
     ...formatGrant(grant),
   ]);
   if (!grantsDiffer(addressGrants))
@@ -134,7 +134,7 @@ function formatHost(host: Host, seen: Seen): string {
     ...addressGrants.flatMap((one) => ['', one.address, ...linesOf(one)]),
     ...next,
     '',
-    `The addresses differ. To make them equal, run metadctl host edit ${name} --like ADDRESS.`,
+    `The addresses have different mappings or rules. To make them equal, run metadctl host edit ${name} --like ADDRESS.`,
   ].join('\n');
 }
 

@@ -30,10 +30,13 @@ export function expectShareable(
 ): void {
   const flag = (['address', 'like', 'instance_id'] as const).find((one) => flags[one] !== undefined);
   if (flag !== undefined)
-    throw new CommandError(`--${flag.replace('_', '-')} is for a single host`, EXIT.usage);
+    throw new CommandError(
+      `--${flag.replace('_', '-')} can be used only when you edit a single host`,
+      EXIT.usage,
+    );
   if (files !== null && instanceIdIn(files.content) !== null)
     throw new CommandError(
-      `the meta-data of ${files.source} would give all hosts one instance-id; remove that line`,
+      `the meta-data of ${files.source} would give all hosts the same instance-id; remove the instance-id line from that file`,
       EXIT.usage,
     );
 }
@@ -57,7 +60,7 @@ export async function selectSeveral(
     const name = one.host.name ?? one.host.addressGrants[0]?.address ?? text;
     if (selected.has(name))
       throw new CommandError(
-        `${printable(text)} names ${printable(name)} a second time; keep one`,
+        `${printable(text)} selects ${printable(name)} a second time; list each host only once`,
         EXIT.usage,
       );
     selected.set(name, one);
@@ -92,7 +95,7 @@ export function adviseOnSize(error: unknown): never {
 }
 
 function tooMany(): CommandError {
-  return new CommandError(`one write can change ${MAX_EDITED_HOSTS} hosts; ${ADVICE}`, EXIT.usage);
+  return new CommandError(`one write can change at most ${MAX_EDITED_HOSTS} hosts; ${ADVICE}`, EXIT.usage);
 }
 
 /** Plans each host, and joins the plans. The write needs the user's consent, and fails if one of its hosts has changed. */
@@ -105,7 +108,7 @@ export async function planTogether(
   const warnings = new Set<string>();
   if (files !== null && hosts.length > 1 && hostNameIn(files.content) !== null)
     warnings.add(
-      `the meta-data of ${files.source} gives all these guests one host name; without it, each gets the name of its host`,
+      `the meta-data of ${files.source} gives all these guests the same hostname; remove the hostname from that file, so that each guest is named after its host`,
     );
   let [operations, bytes] = [0, 0];
   for (const host of hosts) {

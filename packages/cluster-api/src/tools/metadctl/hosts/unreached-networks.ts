@@ -34,8 +34,8 @@ export async function warningsOfUnreached(
     warnings.push(
       printable(
         isMacClient(ip)
-          ? `no gateway serves the network ${network}, so ${ip} gets nothing yet; ${adviceFor(network)}`
-          : `nothing leads to the network ${network}, so ${ip} gets nothing yet; check the name, or give the network a proxy or a listener`,
+          ? `no gateway serves the network ${network}, so ${ip} gets no metadata yet; ${adviceFor(network)}`
+          : `no proxy or listener serves the network ${network}, so ${ip} gets no metadata yet; check the name, or give the network a proxy or a listener`,
       ),
     );
   }
@@ -53,7 +53,7 @@ function adviceFor(network: string): string {
 }
 
 async function isUnreached(ip: string, { client, signal }: ManageSession): Promise<boolean> {
-  // This path shows no data, so the answer is cheap.
+  // This path shows no data, so the response is cheap.
   const asking = client.explain({ ip, path: '/favicon.ico', limit: 1 }, { signal });
   const { refusals = [] } = await unlessMacsAreUnknown(ip, asking);
   return refusals.some(({ cause, certain }) => cause === 'network' && certain);

@@ -28,7 +28,7 @@ const UNIT_SECONDS = { d: 86_400, h: 3600, m: 60, s: 1 } as const;
  * The cluster is their OpenID issuer, and each voter signs with keys of its own.
  */
 export function identityCommand(options: ProgramOptions): Command {
-  const identity = new Command('identity').description('Manage the signed identity of hosts.');
+  const identity = new Command('identity').description('Manage the signed identity tokens (JWTs) of hosts.');
   const commands = [setupCommand, showCommand, keysCommand, rotateCommand, withdrawCommand];
   for (const make of [...commands, exportCommand, verifyCommand, offCommand])
     identity.addCommand(make(options));
@@ -36,15 +36,22 @@ export function identityCommand(options: ProgramOptions): Command {
 }
 
 function setupCommand(options: ProgramOptions): Command {
-  return manageCommand('setup', 'Turn identity on, or change some of its settings. The others stay.')
+  return manageCommand(
+    'setup',
+    'Enable identity tokens, or change their settings. Omitted settings are kept.',
+  )
     .option('--issuer <url>', 'URL at which verifiers reach a manage port, or the exported files')
     .option(
       '--algorithms <names>',
-      'RS256, ES256 or both, the default first. Initially RS256',
+      'Signing algorithms: RS256, ES256 or both; the first is the default. Initially RS256',
       parseAlgorithms,
     )
     .option('--lifetime <duration>', 'How long a token is valid, up to 1h. Initially 5m', parseSeconds)
-    .option('--rotation <duration>', 'How long a key signs. Initially 30d', parseSeconds)
+    .option(
+      '--rotation <duration>',
+      'How long a key is used for signing before it is replaced. Initially 30d',
+      parseSeconds,
+    )
     .action((flags: Partial<Settings>, command: Command) =>
       withClient(command, options, async (session) => {
         const { client, signal } = session;
@@ -55,7 +62,11 @@ function setupCommand(options: ProgramOptions): Command {
           lifetime = before?.lifetime,
           rotation = before?.rotation,
         } = flags;
-        if (issuer === undefined) throw new CommandError('--issuer: the first setup needs it', EXIT.usage);
+        if (issuer === undefined)
+          throw new CommandError(
+            '--issuer is required the first time that you run identity setup',
+            EXIT.usage,
+          );
         const { warnings = [] } = await client.identity.put(
           { issuer, algorithms, lifetime, rotation },
           { signal },
@@ -103,8 +114,12 @@ function cellsOf({ id, node, algorithm, state, published, signsUntil, expires }:
 }
 
 function rotateCommand(options: ProgramOptions): Command {
-  return manageCommand('rotate', 'Replace all keys. Their tokens stay valid.')
-    .option('--after <duration>', 'How long the present keys may still sign. Default: 1m', parseSeconds)
+  return manageCommand('rotate', 'Replace all signing keys. Tokens that were already issued stay valid.')
+    .option(
+      '--after <duration>',
+      'How long the current keys may still sign tokens. Default: 1m',
+      parseSeconds,
+    )
     .action(({ after = 60 }: { readonly after?: number }, command: Command) =>
       withClient(command, options, async (session) => {
         const { settings, keys } = await readEnabled(session);
@@ -115,7 +130,7 @@ function rotateCommand(options: ProgramOptions): Command {
           await waitForKeys(session, keys);
         showDone(
           version,
-          `The voters make new keys, which sign in ${formatSeconds(after)} at the latest.`,
+          `The voters generate new keys, and start signing with them in ${formatSeconds(after)} at the latest.`,
           session,
         );
       }),
@@ -125,7 +140,7 @@ function rotateCommand(options: ProgramOptions): Command {
 function withdrawCommand(options: ProgramOptions): Command {
   return writeCommand(
     'withdraw',
-    'Remove a key at once. Its tokens become invalid, and its node makes a new key.',
+    'Revoke a signing key immediately. Its tokens become invalid, and its node generates a new key.',
   )
     .argument('<id>', 'Id of the key, or "all"')
     .action((id: string, flags: WriteFlags, command: Command) =>
@@ -143,7 +158,11 @@ function withdrawCommand(options: ProgramOptions): Command {
           session,
           all.filter((key) => keys.some((withdrawn) => isNoReplacement(key, withdrawn))),
         );
-        showDone(version, 'Withdrawn. Verifiers notice that when they fetch the key set again.', session);
+        showDone(
+          version,
+          'Withdrawn. Verifiers may accept the affected tokens until they fetch the key set again.',
+          session,
+        );
       }),
     );
 }
@@ -161,13 +180,15 @@ function isNoReplacement(key: ManagedKey, withdrawn: ManagedKey): boolean {
 }
 
 function offCommand(options: ProgramOptions): Command {
-  return writeCommand('off', 'Turn identity off, and withdraw all keys. Hosts keep their audiences.').action(
-    (flags: WriteFlags, command: Command) =>
-      withClient(command, options, async (session) => {
-        if (!(await mayWithdraw((await readState(session)).keys, flags, session))) return;
-        const { version } = await session.client.identity.delete({ signal: session.signal });
-        showDone(version, 'Identity is off.', session);
-      }),
+  return writeCommand(
+    'off',
+    'Disable identity tokens, and revoke all signing keys. Hosts keep their audiences.',
+  ).action((flags: WriteFlags, command: Command) =>
+    withClient(command, options, async (session) => {
+      if (!(await mayWithdraw((await readState(session)).keys, flags, session))) return;
+      const { version } = await session.client.identity.delete({ signal: session.signal });
+      showDone(version, 'Identity is off.', session);
+    }),
   );
 }
 
@@ -181,7 +202,7 @@ async function mayWithdraw(
   if (flags.dry_run) session.show(keys, { table, value: () => keys.map(({ id }) => id).join('\n') });
   else if (!flags.yes && keys.length > 0) {
     process.stderr.write(`${table()}\n`);
-    await confirm('Make all tokens of these keys invalid?', session.signal);
+    await confirm('Invalidate all tokens that were signed with these keys?', session.signal);
   }
   return !flags.dry_run;
 }

@@ -23,7 +23,7 @@ const TIME_CLAIMS = ['iat', 'nbf', 'exp'];
 /** `identity export`: the files for a public web server. */
 export function exportCommand(options: ProgramOptions): Command {
   return manageCommand('export', 'Write the OpenID configuration and the key set as files for a web server.')
-    .argument('<folder>', "The folder that the server shows at the issuer's URL")
+    .argument('<folder>', "The folder that the web server serves at the issuer's URL")
     .action((folder: string, _flags: unknown, command: Command) =>
       withClient(command, options, async (session) => {
         const keyFile = join(folder, KEY_SET_PATH);
@@ -56,7 +56,7 @@ function publish(file: string, document: object): string {
 export function verifyCommand(options: ProgramOptions): Command {
   return manageCommand(
     'verify',
-    'Check the signature, the issuer and the times of a token, and show its claims.',
+    'Check the signature, the issuer and the validity period of a token, and show its claims.',
   )
     .argument('<file>', 'File with the token, or - for standard input')
     .option('--audience <audience>', 'The token must be for this audience')
@@ -108,9 +108,7 @@ function describeTokenClaim(
 ): string {
   if (claim === 'iss') return `its issuer is ${payload.iss}, not ${expected.issuer}`;
   if (claim === 'aud') return `its audience is ${payload.aud}, not ${expected.audience}`;
-  return claim === 'nbf'
-    ? "it is from the future; check this machine's clock"
-    : `its claim ${claim} is wrong`;
+  return claim === 'nbf' ? "it is not valid yet; check this machine's clock" : `its claim ${claim} is wrong`;
 }
 
 function enabled(discovery: Discovery | null): Discovery {

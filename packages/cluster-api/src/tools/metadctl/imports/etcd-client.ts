@@ -80,11 +80,12 @@ export class EtcdClient {
         const text = key.toString();
         if (skipped !== undefined && text.startsWith(`${skipped}/`)) continue;
         this.#keys += 1;
-        if (lease !== undefined) buffer.note(`${text} has a lease; here it never expires`);
+        if (lease !== undefined)
+          buffer.note(`${text} has a lease in etcd, but the imported value never expires`);
         if (isUtf8(key)) yield [text, value];
         else buffer.leaveOut(text, 'the key is not UTF-8 text');
       }
-      showProgress(`read ${this.#keys.toLocaleString('en')} keys of etcd`);
+      showProgress(`read ${this.#keys.toLocaleString('en')} keys from etcd`);
       const last = kvs.at(-1)?.key;
       if (last !== undefined && last.compare(start) < 0) throw unexpected('etcd', 'the next keys');
       // The next page starts at the last key plus a zero byte, which is the smallest greater key.
@@ -128,7 +129,7 @@ export class EtcdClient {
       { ...range, ...more },
       {
         [CODE.invalid]: 'log in with --source-user and --source-password-file',
-        [CODE.denied]: `this user may not read ${name}; grant that, or choose a --prefix that it may read`,
+        [CODE.denied]: `this user may not read ${name}; grant it read access, or choose a --prefix that it may read`,
         [CODE.outOfRange]: `etcd was compacted while the import read revision ${this.#revision}; nothing was written, so run the command again`,
         [CODE.unauthenticated]:
           "the login has expired; run the command again, or raise the lifetime of etcd's tokens",

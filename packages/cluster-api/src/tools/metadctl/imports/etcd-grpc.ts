@@ -125,13 +125,13 @@ function decode(message: Buffer | bigint | undefined): Fields {
       value |= BigInt(byte & 0x7f) << shift;
       if (byte < 0x80) return value;
     }
-    throw unexpected('etcd', 'a whole message');
+    throw unexpected('etcd', 'a complete gRPC message');
   };
   while (at < bytes.length) {
     const [tag, value] = [Number(next()), next()];
     const end = tag % 8 === BYTES ? at + Number(value) : at;
     if (end > bytes.length || (tag % 8 !== VARINT && tag % 8 !== BYTES))
-      throw unexpected('etcd', 'a whole message');
+      throw unexpected('etcd', 'a complete gRPC message');
     const values = fields.get(tag >> 3) ?? [];
     values.push(tag % 8 === BYTES ? bytes.subarray(at, end) : value);
     fields.set(tag >> 3, values);

@@ -18,7 +18,7 @@ export function readConsul(file: string, buffer: ImportBuffer): void {
   for (const [at, entry] of entries.entries()) {
     const { key, value, flags } = ENTRY.safeParse(entry).data ?? fail([at]);
     const path = key.startsWith('/') ? key : `/${key}`;
-    if (flags !== '0') buffer.leaveOut(`the flags ${flags} of ${path}`, 'values have no flags here');
+    if (flags !== '0') buffer.leaveOut(`the flags ${flags} of ${path}`, 'metad does not store Consul flags');
     // Consul's interface marks a folder with an empty key. Here a branch exists while it has values.
     if (!key.endsWith('/') || value !== '') buffer.addValue(path, Buffer.from(value, 'base64'));
     else if (!String(Object(entries[at + 1]).key).startsWith(key))

@@ -50,13 +50,13 @@ export async function readEtcd(
   // etcd does not record which prefix a group was started with.
   if (prefix !== ROOT && groups.size === 0 && seen.size > 1)
     buffer.note(
-      `the groups ${[...seen.keys()].join(', ')} all read the data of ${prefix}; if some had another prefix, choose with --group`,
+      `the groups ${[...seen.keys()].join(', ')} all read the data of ${prefix}; if some of them used another prefix in the original Metad, select the groups to import with --group`,
     );
   const others = await etcd.countUnread();
   if (others !== 0)
     buffer.leaveOut(
       others === null ? 'any other keys' : plural(others, 'other key'),
-      `only keys below ${prefix === ROOT ? '/' : `${prefix}/`} are data`,
+      `only keys below ${prefix === ROOT ? '/' : `${prefix}/`} are imported as data`,
     );
 }
 
@@ -86,7 +86,7 @@ async function readGroups(
     if (!(error instanceof AccessDenied) || groups.size + seen.size > 0) throw error;
     buffer.leaveOut(
       'any mappings and rules of the original Metad',
-      `this user of etcd may not read ${METAD_PREFIX}/`,
+      `this etcd user may not read ${METAD_PREFIX}/`,
     );
   }
   return seen;

@@ -18,7 +18,7 @@ export async function readMetad(download: Downloader, buffer: ImportBuffer, netw
   for (const [address, list] of Object.entries(rules)) buffer.addRules(network, address, list);
   if (Object.keys(rules).length > 0)
     buffer.note(
-      'the manage port does not show rules with mode -1; if you have some, use metadctl import etcd',
+      'the manage port of the original Metad does not show rules with mode -1, so they are not imported; if you have such rules, use metadctl import etcd',
     );
 }
 
@@ -33,7 +33,7 @@ function* leavesIn(tree: object): Iterable<readonly [path: string, value: string
       for (const [name, child] of Object.entries(part)) queue.push([`${path}/${name}`, child]);
     else
       throw new CommandError(
-        `the original Metad has only text, but ${path} is something else; between two of these clusters, use metadctl export`,
+        `the original Metad stores only strings, but ${path} is not a string; to copy from another cluster of this metad, use metadctl export`,
       );
   }
 }

@@ -29,7 +29,7 @@ const MAX_RESPONSE_BYTES = 256 * 1024 * 1024;
 const MAX_PEM_BYTES = 1024 * 1024;
 const TIMEOUT_MS = 120_000;
 
-/** The source has answered with an error. */
+/** The source has responded with an error. */
 export class SourceRefusal extends CommandError {
   /** Null for gRPC. */
   readonly httpStatus: number | null;
@@ -73,7 +73,7 @@ export function downloaderFor(source: URL, flags: SourceTlsFlags, signal: AbortS
 
 export function tlsOptionsOf(source: URL, flags: SourceTlsFlags) {
   if ((flags.source_cert === undefined) !== (flags.source_key === undefined))
-    throw new CommandError('--source-cert and --source-key: set both', EXIT.usage);
+    throw new CommandError('--source-cert and --source-key must be used together', EXIT.usage);
   if (source.protocol !== 'https:' && (flags.source_ca ?? flags.source_cert) !== undefined)
     throw new CommandError(`certificates need TLS; write https://${source.host}`, EXIT.usage);
   const [ca, cert, key] = [flags.source_ca, flags.source_cert, flags.source_key].map((file) =>
@@ -102,7 +102,7 @@ export async function withTimeout<Result>(
 function explain(error: unknown): string {
   const code = String(Object(error).code);
   if (/^UNABLE_TO_(?:VERIFY|GET_ISSUER)|SELF_SIGNED/.test(code))
-    return 'its certificate is from an unknown authority; name that with --source-ca';
+    return 'its certificate is from an unknown authority; pass the CA certificate with --source-ca';
   if (/^ERR_SSL_.*ALERT_(?:CERTIFICATE_REQUIRED|BAD_CERTIFICATE|UNKNOWN_CA)$/.test(code))
     return 'it needs a client certificate that it trusts; give one with --source-cert and --source-key';
   if (code === 'ERR_OSSL_X509_KEY_VALUES_MISMATCH') return '--source-key is not the key of --source-cert';

@@ -58,7 +58,8 @@ export class ImportBuffer {
     this.#count(path.length + value.length);
     const problem = findPathProblem(path) ?? this.#findValueProblem(value);
     if (problem !== null) this.leaveOut(path, problem);
-    else if (this.#values.has(path)) this.leaveOut(path, 'the key occurs twice; the first value counts');
+    else if (this.#values.has(path))
+      this.leaveOut(path, 'the key occurs twice; only the first value is imported');
     else this.#values.set(path, value.toString());
   }
 
@@ -89,7 +90,8 @@ export class ImportBuffer {
     else {
       // Invalid rules become an empty list, which allows nothing. Without any list, the client would read all that its
       // mapping shows.
-      if (rules === null) this.leaveOut(`the rules of ${client}`, 'they are invalid, so it may read nothing');
+      if (rules === null)
+        this.leaveOut(`the rules of ${client}`, 'they are invalid, so this client is denied all access');
       this.#rules.set(client, rules ?? []);
     }
   }
@@ -105,9 +107,13 @@ export class ImportBuffer {
       const rules = this.#rules.get(client) ?? null;
       addresses.set(client, { mapping, rules });
       if (rules === null && [...mapping.values()].some((target) => segmentsOf(target).includes('*')))
-        this.note(`${client} has * in a target and no rules; here the * allows nothing, so give it rules`);
+        this.note(
+          `${client} has * in a mapping target, but no access rules; in metad, the * grants no access, so add rules for this client`,
+        );
       if (mapping.has('/cloud-init'))
-        this.note(`${client} has the key cloud-init; here its target can serve /latest and /openstack`);
+        this.note(
+          `${client} has the mapping key cloud-init, which is special in metad: the data that it points to can be served at /latest and /openstack`,
+        );
     }
     return this.#desired;
   }
@@ -124,7 +130,7 @@ export class ImportBuffer {
     if (typeof value === 'string' ? !value.isWellFormed() : !isUtf8(value))
       return 'the value is not UTF-8 text; store it as base64';
     if (Buffer.byteLength(value) <= this.#maxValueBytes) return null;
-    return `the value has more than ${this.#maxValueBytes} bytes; raise --max_value_size here and on the nodes`;
+    return `the value has more than ${this.#maxValueBytes} bytes; raise --max_value_size for this command and on the nodes`;
   }
 
   #count(bytes: number): void {
@@ -134,7 +140,7 @@ export class ImportBuffer {
   }
 }
 
-const NO_ADDRESS = 'that is not an IP address as a client would have it';
+const NO_ADDRESS = 'the address is not an IP address in canonical form, so it matches no client';
 
 /**
  * Returns the client for an address in a network (`ADDRESS@NETWORK`, or `ADDRESS` in the default network), or null
@@ -149,14 +155,14 @@ function clientIn(network: string, address: string): string | null {
 function findPathProblem(path: string): string | null {
   const { maxPathBytes, maxPathDepth } = DEFAULT_METAD_SETTINGS;
   if (path === ROOT || canonicalPath(path) !== path || !path.isWellFormed())
-    return 'a name in it is empty, "." or ".."';
+    return 'a segment of the path is empty, "." or ".."';
   const isLong = Buffer.byteLength(path) > maxPathBytes || segmentsOf(path).length > maxPathDepth;
-  return isLong ? `a path can have ${maxPathBytes} bytes and ${maxPathDepth} names` : null;
+  return isLong ? `a path can have at most ${maxPathBytes} bytes and ${maxPathDepth} segments` : null;
 }
 
 /**
  * Converts the original Metad's rules into rules that decide the same here. Returns null if a path is invalid. In the
- * original, the last rule for a path counts. Its mode -1 forbids, unless rules below it exist: then it inherits.
+ * original, the last rule for a path applies. Its mode -1 forbids, unless rules below it exist: then it inherits.
  */
 function convertRules(
   given: readonly { readonly path: string; readonly mode: -1 | 0 | 1 }[],

@@ -18,15 +18,19 @@ export function importCommand(options: ProgramOptions): Command {
     'metad',
     'Copy data, mappings and rules from the manage port of the original Metad.',
   )
-    .option('--network <network>', 'Network for its mappings and rules', parseNetwork)
+    .option('--network <network>', 'Network for the imported mappings and rules', parseNetwork)
     .action((url: URL, flags: ImportFlags, command: Command) => run({ type: 'metad', url }, flags, command));
   const etcd = serverCommand('etcd', "Copy keys from etcd. The original Metad's groups become networks.")
     .option('--prefix <path>', 'Only the data below this path, which becomes the root', (path) =>
       canonicalPath(path),
     )
-    .option('--group <group[=network]>', 'Only this group (repeatable)', addGroup)
-    .option('--source_user <name>', 'User of etcd')
-    .option('--source_password_file <path>', 'File with the password of that user')
+    .option(
+      '--group <group[=network]>',
+      'Import only this group of the original Metad (repeatable)',
+      addGroup,
+    )
+    .option('--source_user <name>', 'User name for etcd authentication')
+    .option('--source_password_file <path>', 'File with the password of the etcd user')
     .action((url: URL, flags: ImportFlags, command: Command) => run({ type: 'etcd', url }, flags, command));
   const consul = sourceCommand('consul', 'Copy the keys from the output of consul kv export.')
     .argument('<file>', 'The export; - is standard input')
@@ -43,7 +47,7 @@ export function importCommand(options: ProgramOptions): Command {
 function sourceCommand(name: string, description: string): Command {
   return planCommand(name, description).option(
     '--max_value_size <size>',
-    "The nodes' limit, if it is not the default. Larger values are left out",
+    "The nodes' max_value_size, if it is not the default. Larger values are left out",
     (text) => flagParser(size({ min: 1, max: MAX_FILE_BYTES }))(text),
   );
 }
@@ -51,7 +55,7 @@ function sourceCommand(name: string, description: string): Command {
 function serverCommand(name: string, description: string): Command {
   return sourceCommand(name, description)
     .argument('<url>', 'HOST:PORT or http(s)://HOST:PORT', parseUrl)
-    .option('--source_ca <path>', 'Authorities that sign the certificate of the source (PEM)')
+    .option('--source_ca <path>', 'CA certificates for verifying the source (PEM)')
     .option('--source_cert <path>', 'Client certificate for the source (PEM)')
     .option('--source_key <path>', 'Private key of --source_cert (PEM)');
 }
@@ -66,6 +70,8 @@ function addGroup(text: string, others: ReadonlyMap<string, string> = new Map())
   const [, group = text, written = text] = /^(.+)=([^=]*)$/s.exec(text) ?? [];
   const network = parseNetwork(written);
   if (others.has(group) || [...others.values()].includes(network))
-    throw new InvalidArgumentError('Each group needs one network of its own.');
+    throw new InvalidArgumentError(
+      'Each group may be listed only once, and two groups cannot share a network.',
+    );
   return new Map([...others, [group, network]]);
 }

@@ -64,7 +64,7 @@ async function load(
   if (source.type === 'metad') return readMetad(download, buffer, flags.network ?? 'default');
   const { prefix = '/', group: groups = new Map(), source_user: name, source_password_file: file } = flags;
   if ((name === undefined) !== (file === undefined))
-    throw new CommandError('--source-user and --source-password-file: set both', EXIT.usage);
+    throw new CommandError('--source-user and --source-password-file must be used together', EXIT.usage);
   const login =
     name === undefined || file === undefined
       ? null

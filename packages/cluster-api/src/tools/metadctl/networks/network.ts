@@ -31,7 +31,7 @@ import { editProxies, type ProxyFlags, proxyOptions } from './proxies.ts';
 
 const NETWORK = [
   '<network>',
-  'Name of the network; "default" is that of bare addresses',
+  'Name of the network; "default" is the network of addresses without @NETWORK',
   parseNetwork,
 ] as const;
 /** The list of proxies can be long, so it comes last. */
@@ -52,7 +52,9 @@ export function networkCommand(options: ProgramOptions): Command {
 }
 
 function setCommand(options: ProgramOptions): Command {
-  const set = writeCommand('set', 'Change some settings of a network. The others stay.').argument(...NETWORK);
+  const set = writeCommand('set', 'Change the settings of a network. Omitted settings are kept.').argument(
+    ...NETWORK,
+  );
   for (const [, setting] of NETWORK_SETTINGS) for (const option of optionsOf(setting)) set.addOption(option);
   return set.action((name: string, flags: SetFlags, command: Command) =>
     withClient(command, options, (session) =>
@@ -87,7 +89,7 @@ async function planSettings(name: string, flags: SetFlags, session: ManageSessio
   const needs = NETWORK_SETTINGS.flatMap(([setting, { since }]) =>
     since && since.level >= ENROLLMENT_LEVEL && setting in others ? since : [],
   );
-  // Otherwise the user would hear of a missing profile, or of an unknown key.
+  // Otherwise the user would be told of a missing profile, or of an unknown key.
   await expectFeatures(needs, session);
   const after = changedNetwork(before, { proxies, ...others });
   const onlyIf = before === null ? 'absent' : { version };
@@ -148,7 +150,9 @@ function listCommand(options: ProgramOptions): Command {
         const [headings = [], ...rows] = tableOf(sorted);
         const listing = new Listing(session, headings);
         listing.add(sorted.map((one, at) => ({ document: one, cells: rows[at] ?? [], value: one.name })));
-        listing.end('No network has settings or hosts. To give it settings, run metadctl network set NAME.');
+        listing.end(
+          'No network has settings or hosts. To configure a network, run metadctl network set NAME.',
+        );
       }),
     );
 }

@@ -16,7 +16,7 @@ export function proxyOptions(flag: string, help: string): Option[] {
   return [
     new Option(`${flag} <addresses>`, help).argParser(splitList),
     edit('--add_proxies <addresses>', 'Add these proxies, and keep the others'),
-    edit('--remove_proxies <addresses>', 'Take off these proxies, and keep the others'),
+    edit('--remove_proxies <addresses>', 'Remove these proxies, and keep the others'),
   ];
 }
 
@@ -29,11 +29,11 @@ export function editProxies(before: readonly string[], flags: ProxyFlags): reado
   if (proxies !== undefined) return proxies;
   const after = before.filter((one) => !isListed(one, removed));
   for (const one of removed) {
-    if (isListed(one, added)) throw new CommandError(`${one} can't be both added and taken off`, EXIT.usage);
+    if (isListed(one, added)) throw new CommandError(`${one} can't be both added and removed`, EXIT.usage);
     const kept = after.find((other) => isAmong(one, [other]) || isAmong(other, [one]));
     if (kept !== undefined)
       throw new CommandError(
-        `${one} overlaps the proxy ${kept}, which would stay; take that off too, and add the addresses that you still need`,
+        `${one} overlaps the proxy ${kept}, which would stay trusted; remove that proxy too, and add back the addresses that you still need`,
         EXIT.conflict,
       );
   }

@@ -41,11 +41,11 @@ export function rangeCommand(options: ProgramOptions): Command {
   const edit = addGrantOptions(writeCommand('edit', 'Change some keys or rules of a range.'));
   set.addHelpText(
     'after',
-    '\nUnlike network set, this drops what you leave out. To keep it, use metadctl range edit.',
+    '\nUnlike network set, this removes the mapping keys and rules that you omit. To keep them, use metadctl range edit.',
   );
   edit.addHelpText('after', '\nTo create a range, or to replace it whole, use metadctl range set.');
   return new Command('range')
-    .description('Manage the ranges that serve addresses without a host.')
+    .description('Manage IP ranges, which give a mapping and rules to addresses that have no host.')
     .addCommand(writing(set, (_, flags) => newGrant(flags)))
     .addCommand(listCommand(options))
     .addCommand(showCommand(options))
@@ -56,7 +56,10 @@ export function rangeCommand(options: ProgramOptions): Command {
 function newGrant(flags: GrantFlags): Grant {
   const grant = editGrant(NO_GRANT, flags);
   if (!isEmpty(grant)) return grant;
-  throw new CommandError('give --path KEY=PATH, or --forbid / for a range that shows nothing', EXIT.usage);
+  throw new CommandError(
+    'a range needs a mapping or a rule; pass --path KEY=PATH, or --forbid / to deny all access',
+    EXIT.usage,
+  );
 }
 
 async function readRange(range: string, session: ManageSession): Promise<Range> {

@@ -42,7 +42,7 @@ interface SetFlags
 const PROFILE = ['<profile>', 'Name of the profile, such as web', parseProfileName] as const;
 
 const SET_NOTES = `
-Boot files reach only first boots. Hosts read the data at /self/profile.
+Boot files take effect only at a VM's first boot. Hosts read the profile's data at /self/profile.
 
   metadctl profile set web --merge --cloud-init user-data
   metadctl host edit --prefix web- --profile base,web`;
@@ -55,14 +55,17 @@ export function profileCommand(options: ProgramOptions): Command {
 }
 
 function setCommand(options: ProgramOptions): Command {
-  return writeCommand('set', 'Create a profile, or change some of its parts. The others stay.')
+  return writeCommand('set', 'Create a profile, or change one. Omitted settings are kept.')
     .argument(...PROFILE)
     .option(...CLOUD_INIT_OPTION)
     .option(...REMOVE_FILE_OPTION)
     .option('--merge', 'Add its user-data and vendor-data to those of earlier profiles')
     .addOption(noMergeOption())
     .option('--data <file>', 'Replace /profiles/NAME with this JSON or YAML file; - is standard input')
-    .option('--tenant <name>', 'Its owner; giving it to a host of another one warns; empty for none')
+    .option(
+      '--tenant <name>',
+      'Tenant that owns the profile; using it for a host of another tenant causes a warning; empty for none',
+    )
     .addHelpText('after', SET_NOTES)
     .action((name: string, flags: SetFlags, command: Command) => {
       if (flags.data === '-' && flags.cloud_init?.includes('-'))
@@ -116,7 +119,7 @@ async function withData(
 }
 
 function removeCommand(options: ProgramOptions): Command {
-  return writeCommand('remove', 'Remove a profile that no host or network has, with its boot files.')
+  return writeCommand('remove', 'Remove a profile that no host or network uses, with its boot files.')
     .argument(...PROFILE)
     .option('--data', 'Remove its data at /profiles/NAME, too')
     .action((name: string, flags: WriteFlags & { readonly data?: true }, command: Command) =>
@@ -162,7 +165,7 @@ function showCommand(options: ProgramOptions): Command {
         const lines = [
           formatTable([HEADINGS, cellsOf(profile)]),
           `For its data, run metadctl get ${profilePathOf(name)}; for its hosts, metadctl host list --profile ${name}.`,
-          ...networks.map((one) => `The network ${one.name} enrolls VMs with it.`),
+          ...networks.map((one) => `The network ${one.name} enrolls VMs with this profile.`),
           ...(profile.warnings ?? []).map((one) => `warning: ${printable(one)}`),
         ];
         session.show(profile, { table: () => lines.join('\n'), value: () => name });
