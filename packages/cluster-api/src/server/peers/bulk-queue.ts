@@ -6,30 +6,40 @@
 export const SMALL_FRAME_BYTES = 8 * 1024;
 const MIN_FRAGMENT_BYTES = 2 * 1024;
 const MAX_FRAGMENT_BYTES = 128 * 1024;
-/** The window limits the unconfirmed bytes. Its minimum fits the buffer of a narrow line, where a lost packet would stall heartbeats. */
+/**
+ * The window limits the unconfirmed bytes. The minimum window fits into the buffer of a low-bandwidth link, where a
+ * lost packet would stall heartbeats.
+ */
 const MIN_WINDOW_BYTES = 2 * MIN_FRAGMENT_BYTES;
-/** After an idle time, a distant link keeps up to this much, because each step of its window's growth takes long. */
+/** After an idle period, a high-latency link keeps a window of up to this size, because its window grows slowly. */
 const DISTANT_WINDOW_BYTES = 128 * 1024;
 const MIN_BURST_BYTES = 16 * 1024;
 const MAX_WINDOW_BYTES = 16 * 1024 * 1024;
-/** The largest factor by which the window grows in one round trip. A distant link must keep ahead of TCP's slow start. */
+/**
+ * The largest factor by which the window grows in one round trip. A high-latency link must keep ahead of TCP's slow
+ * start.
+ */
 const MAX_GROWTH = 4;
 /** A burst raises the window only to this share of what the line seems to carry, because other links may be growing too. */
 const BURST_SHARE = 0.25;
 /** The window grows until it makes the round trip longer by this time, or by a quarter if that is more. */
 const TARGET_DELAY_MS = 50;
-/** A window that has been mostly unused for this long is reset, because the link may have become narrower. */
+/** A window that has been mostly unused for this long is reset, because the link's bandwidth may have dropped. */
 const IDLE_MS = 1000;
 /**
- * A longer round trip may mean a queue or a longer distance. To find out, a link that has seen one uses the smallest window
- * at the start of the next period. All links of a node do so at the same time, because they may share one line, and each
- * would take the queue of the others for distance.
+ * A longer round trip may be caused by queuing or by a longer network path. To find out which, a link that has seen a
+ * longer round trip uses the smallest window at the start of the next period. All links of a node do so at the same
+ * time, because they may share one bottleneck, and each would mistake the queuing that the others cause for path
+ * latency.
  */
 const PERIOD_MS = 5000;
 /** Each measurement leaves the line idle for two round trips. A link with a wide window is working well, and measures less often. */
 const WIDE_PERIOD_MS = 6 * PERIOD_MS;
 const WIDE_WINDOW_BYTES = 256 * 1024;
-/** A link with a wide window skips a measurement if a round trip without a queue has confirmed its distance this recently. */
+/**
+ * A link with a large window skips a measurement if a round trip without queuing has confirmed its base latency within
+ * this time.
+ */
 const BASE_VALID_MS = WIDE_PERIOD_MS / 2;
 
 export interface BulkQueueOptions {
@@ -95,7 +105,7 @@ export class BulkQueue {
     this.#send();
   }
 
-  /** Takes the peer's confirmation of the oldest fragment. Returns false if there is no such fragment. */
+  /** Handles the peer's confirmation of the oldest fragment. Returns false if there is no such fragment. */
   confirm(): boolean {
     const fragment = this.#unconfirmed.shift();
     if (fragment === undefined) return false;

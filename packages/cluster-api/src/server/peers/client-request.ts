@@ -5,7 +5,7 @@ import { connect, type WaysToConnect } from '../tls/connect.ts';
 // A small HTTP client for a node's cluster port, used for joining, for asking a member for its status, and by metadctl.
 // Unlike `fetch`, it can use a pre-shared key, and try several ways to connect.
 
-/** No answer began within `headersTimeoutMs`. */
+/** No response began within `headersTimeoutMs`. */
 export class HeadersTimeoutError extends Error {}
 
 const HTTPS_PORT = 443;
@@ -14,9 +14,9 @@ export interface RequestOptions {
   readonly method: 'GET' | 'HEAD' | 'POST';
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string;
-  /** Maximum time until the answer begins. */
+  /** Maximum time until the response begins. */
   readonly headersTimeoutMs: number;
-  /** Maximum pause within the answer. */
+  /** Maximum pause within the response. */
   readonly silenceTimeoutMs: number;
   readonly signal: AbortSignal;
   /** The TLS settings to try, in order; see `connect`. Default: a plain connection. */
@@ -24,8 +24,8 @@ export interface RequestOptions {
 }
 
 /**
- * Sends a request on a new connection. Resolves when the answer begins. The caller must read or destroy its body. Rejects
- * with a HeadersTimeoutError, an abort error, or the error of the connection.
+ * Sends a request on a new connection. Resolves when the response begins. The caller must read or destroy its body.
+ * Rejects with a HeadersTimeoutError, an abort error, or the error of the connection.
  */
 export async function sendRequest(url: URL, options: RequestOptions): Promise<IncomingMessage> {
   const { method, headers = {}, body, headersTimeoutMs, silenceTimeoutMs, signal, ways = [null] } = options;
@@ -69,7 +69,7 @@ function openConnection({ hostname, port }: URL, ways: WaysToConnect, signal: Ab
   });
 }
 
-/** Reads at most the first `maxBytes` of an answer. */
+/** Reads at most the first `maxBytes` of a response. */
 export async function readStart(body: AsyncIterable<Buffer>, maxBytes: number): Promise<string> {
   const chunks: Buffer[] = [];
   let bytes = 0;

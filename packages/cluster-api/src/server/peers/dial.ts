@@ -15,7 +15,7 @@ import { type PeerIdentity, type RefusedPeer, readIdentity } from './handshake/p
 import { chooseProtocol, type ProtocolRange } from './wire/protocol.ts';
 
 export type DialOutcome =
-  /** The connection is open. `head` holds the first bytes that followed the answer. The caller owns the socket. */
+  /** The connection is open. `head` holds the first bytes that followed the response. The caller owns the socket. */
   | {
       readonly type: 'opened';
       readonly peer: PeerIdentity;
@@ -26,9 +26,9 @@ export type DialOutcome =
     }
   /** The node was asked only for its identity, and has sent it. */
   | { readonly type: 'identified'; readonly peer: PeerIdentity }
-  /** A node answered and refused this one. */
+  /** A node responded and refused this one. */
   | RefusedPeer
-  /** No node answered, or it can't accept connections now. */
+  /** No node responded, or it can't accept connections now. */
   | { readonly type: 'failed'; readonly reason: string };
 
 export interface DialOptions {
@@ -46,8 +46,8 @@ export interface DialOptions {
 }
 
 /**
- * Runs the dialling end of the handshake (handshake/handshake.ts): sends an HTTP Upgrade request, and reads the answer.
- * With a cluster token, it first asks for a challenge on a separate connection.
+ * Runs the dialling end of the handshake (handshake/handshake.ts): sends an HTTP Upgrade request, and reads the
+ * response. With a cluster token, it first asks for a challenge on a separate connection.
  *
  * Calls `settle` once and asynchronously. The returned function cancels the dial and closes its connection; `settle` is
  * not called after that.
@@ -120,7 +120,7 @@ export function dial(options: DialOptions, settle: (outcome: DialOutcome) => voi
       [CHALLENGE]: ASK,
     });
     readChallenge(request, finish, (challenge) => {
-      // This needs a new connection: the server closes the first one after its answer.
+      // This needs a new connection: the server closes the first one after its response.
       open([first.way], (second) => {
         const signed = new SignedRequest(token, challenge, headers, second.binding);
         askForUpgrade(second, signed.headers, (answer) => signed.isAnsweredBy(answer));
@@ -173,11 +173,11 @@ function readUpgrade(
   return failed(
     peer
       ? 'the node has chosen a peer protocol that was not offered'
-      : 'the answer does not contain the identity of a node',
+      : 'the response does not contain the identity of a node',
   );
 }
 
-/** Reads an answer other than 101: an identity, or a refusal with its reason as text. */
+/** Reads a response other than 101: an identity, or a refusal with its reason as text. */
 function readAnswer(
   response: IncomingMessage,
   isProvenBy: ProofCheck,
@@ -189,7 +189,7 @@ function readAnswer(
     finish(isProvenBy(response.headers) ? { type: 'identified', peer } : UNPROVEN);
     return;
   }
-  // Believe the cause of a refusal only from a node that has proved the cluster token.
+  // Trust the cause of a refusal only from a node that has proved the cluster token.
   const cause = readRefusal(isProvenBy(response.headers) ? response.headers : {});
   let text = '';
   const conclude = (): void => {
@@ -208,7 +208,7 @@ function readAnswer(
 
 const UNPROVEN: DialOutcome = {
   type: 'refused',
-  reason: `the node that answers does not prove the cluster token: ${TOKEN_ADVICE}`,
+  reason: `the responding node did not prove that it has the cluster token: ${TOKEN_ADVICE}`,
   without: null,
 };
 

@@ -54,7 +54,7 @@ export class PeerDialer {
    * dial must soon show whether the peer has crashed.
    *
    * Even after a stable link there is a short pause. If this node has lost its network, its other links can close
-   * meanwhile. It then sees that it reaches no quorum, and does not take the failed dial for a crash of the leader.
+   * meanwhile. It then sees that it reaches no quorum, and does not mistake the failed dial for a crash of the leader.
    */
   linkLost(wasStable: boolean): void {
     if (this.#state.type !== 'linked') return;

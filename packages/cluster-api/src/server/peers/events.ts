@@ -38,7 +38,7 @@ export type PeerEvent =
       /** Set by the end that was dialled, if the two belong to different clusters. */
       readonly isOtherCluster?: true;
     }
-  /** No node answered in time. Reported once per attempt. */
+  /** No node responded in time. Reported once per attempt. */
   | { readonly type: 'dialFailed'; readonly node: NodeId; readonly remote: string; readonly reason: string }
   /** The peer sent an invalid frame. Its connection is closed. */
   | { readonly type: 'frameRejected'; readonly node: NodeId; readonly reason: string }

@@ -5,24 +5,24 @@ export interface PeerLimits {
   /** Maximum size of a frame from the other end, if that is less than `maxFrameBytes`. */
   readonly maxReceivedFrameBytes?: number;
   /**
-   * Maximum size of the data that waits to be sent on one connection. Beyond it messages are dropped and calls
-   * refused. Answers to the peer's calls may use the same amount again. An empty queue accepts a frame of any size.
+   * Maximum size of the data that waits to be sent on one connection. Beyond it messages are dropped and calls refused.
+   * Responses to the peer's calls may use the same amount again. An empty queue accepts a frame of any size.
    */
   readonly maxQueuedBytes: number;
-  /** Maximum number of open calls (requests that await an answer) on one connection, in each direction. */
+  /** Maximum number of open calls (requests that await a response) on one connection, in each direction. */
   readonly maxCallsPerLink: number;
-  /** Time limit for opening a connection, until the answer to the Upgrade. */
+  /** Time limit for opening a connection, until the response to the Upgrade. */
   readonly dialTimeoutMs: number;
-  /** First pause between two dials. It doubles after each failure … */
+  /** The first pause between two dials. The pause doubles after each failure. */
   readonly redialMinMs: number;
-  /** … up to this. After a refusal the pause has this length at once. */
+  /** The maximum pause between two dials. After a refusal, this pause applies immediately. */
   readonly redialMaxMs: number;
   /** Interval between pings. */
   readonly pingIntervalMs: number;
   /** Number of ping intervals without data from the peer after which its connection is closed. */
   readonly maxUnresponsiveIntervals: number;
   /**
-   * How long links stay open to a node that was removed from the membership. It may still need an answer or the entry
+   * How long links stay open to a node that was removed from the membership. It may still need a response or the entry
    * that removes it.
    */
   readonly unlistedLingerMs: number;

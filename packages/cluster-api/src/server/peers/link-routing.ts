@@ -18,7 +18,7 @@ import { signingUnavailable, type TokenOutcome } from './wire/token-call.ts';
 export interface LearnerAcceptor {
   start(): void;
   stop(): void;
-  /** Takes an Upgrade request of the cluster port. Returns false if it is not a learner's. Never throws. */
+  /** Handles an Upgrade request of the cluster port. Returns false if it is not a learner's. Never throws. */
   take(request: IncomingMessage, socket: Duplex): boolean;
   linkTo(node: NodeId): PeerLink | null;
   /** Sends the learners this node's hashes of its applied log entries, which nodes compare to find diverged data. */

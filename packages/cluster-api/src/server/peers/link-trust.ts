@@ -24,7 +24,8 @@ export class LinkTrust {
 
   /** Returns why a link may not stay open, or null. */
   check(proof: LinkProof, node: NodeId): string | null {
-    if (!this.#token.accepts(proof.token)) return 'the peer has not proved a current cluster token';
+    if (!this.#token.accepts(proof.token))
+      return 'the peer did not authenticate with a currently accepted cluster token';
     return this.#security.checkLink(proof, node);
   }
 

@@ -68,9 +68,9 @@ export class PeerLink {
   readonly #statusCalls = new OpenCalls<string | null>(() => null);
   readonly #peerQueries = new OpenCalls(unresponsive);
   readonly #closeSignal = new AbortController();
-  /** Number of the peer's calls that are being carried out. */
+  /** Number of the peer's calls that are being executed. */
   #callsBeingAnswered = 0;
-  /** Number of the peer's requests for identity tokens in progress. Counted apart, not to crowd out its writes. */
+  /** Number of the peer's identity token requests in progress. A separate count keeps them from crowding out writes. */
   #tokensBeingSigned = 0;
   /** Number of the peer's status calls and peer queries in progress. */
   #queriesBeingAnswered = 0;
@@ -106,7 +106,7 @@ export class PeerLink {
     }
     socket.on('error', (error) => this.#noteCloseReason(error.message));
     socket.on('close', () => this.#finish());
-    // The server's sockets stay half open. A peer that has ended its side is not answered any more.
+    // The server's sockets allow half-open connections, so close this side when the peer has closed its side.
     socket.on('end', () => this.end('the peer closed the connection'));
     this.ping();
     if (head.length > 0) this.#receive(head);
@@ -170,13 +170,15 @@ export class PeerLink {
       this.#tokenCalls.size < this.#options.limits.maxCallsPerLink &&
       this.#hasCapacity({ type: 'tokenCall', id: 0, request });
     if (!this.#canSend() || !hasCapacity || this.peer.levels.known < HOSTS_LEVEL)
-      return Promise.resolve(signingUnavailable(`node ${this.peer.node} can't be asked for a token`));
+      return Promise.resolve(
+        signingUnavailable(`node ${this.peer.node} is not available to sign an identity token`),
+      );
     const { id, outcome } = this.#tokenCalls.expect(timeoutMs);
     this.#frames.write({ type: 'tokenCall', id, request });
     return outcome;
   }
 
-  /** Asks an invited learner (an untrusted read replica) for its status. Null: it has not answered. */
+  /** Asks an invited learner (an untrusted read replica) for its status. Null: it has not responded. */
   askStatus(timeoutMs: number): Promise<string | null> {
     const { id, outcome } = this.#statusCalls.expect(timeoutMs);
     this.#sendOrDrop({ type: 'statusCall', id });
@@ -186,7 +188,7 @@ export class PeerLink {
   /** Sends a peer query (wire/peer-query-call.ts). A release that does not know such frames gets none. */
   queryPeer(question: string, timeoutMs: number): Promise<PeerQueryOutcome> {
     if (this.peer.levels.known < PEER_QUERY_LEVEL)
-      return Promise.resolve(unresponsive('its release records no requests'));
+      return Promise.resolve(unresponsive('its release has no request log'));
     const { id, outcome } = this.#peerQueries.expect(timeoutMs);
     this.#sendOrDrop({ type: 'peerQueryCall', id, question });
     return outcome;
@@ -219,7 +221,7 @@ export class PeerLink {
   }
 
   /**
-   * Ends a retired link without open calls. Only the dialling end does this: it switches to the new link after the
+   * Closes a retired link without open calls. Only the dialling end does this: it switches to the new link after the
    * accepting end, so only it knows that no more calls will come.
    */
   #endIfRetired(): void {
@@ -424,8 +426,8 @@ export class PeerLink {
   }
 
   /**
-   * Answers a call. Answers are not dropped when the queue is full: they may fill it to twice its limit. A peer
-   * that sends calls and never reads the answers loses its connection.
+   * Answers a call. Responses are not dropped when the queue is full: they may fill it to twice its limit. A peer that
+   * sends calls and never reads the responses loses its connection.
    */
   async #answer(id: number, call: Call): Promise<void> {
     const frame = this.#translate({ type: 'answer', id, outcome: await this.#outcomeOf(call) });
@@ -435,7 +437,7 @@ export class PeerLink {
     else this.#frames.write(frame);
   }
 
-  /** Answers a token call. The answer may be dropped: the peer then asks another voter. */
+  /** Answers a token call. The response may be dropped: the peer then asks another voter. */
   async #answerTokenCall(id: number, request: SigningRequest): Promise<void> {
     const { handlers, limits } = this.#options;
     this.#tokensBeingSigned += 1;
@@ -445,7 +447,7 @@ export class PeerLink {
     this.#sendOrDrop({
       type: 'tokenAnswer',
       id,
-      outcome: signed ?? signingUnavailable('this node signs no token now'),
+      outcome: signed ?? signingUnavailable('this node cannot sign an identity token now'),
     });
   }
 
@@ -470,7 +472,8 @@ export class PeerLink {
 const CALL_OVERHEAD_BYTES = 64;
 
 const REPLACED = 'a newer connection has replaced it';
-const NOT_UPGRADED = 'the leader runs release 0.1.0, which does not know this: upgrade all nodes first';
+const NOT_UPGRADED =
+  'the leader runs release 0.1.0, which does not support this request: upgrade all nodes first';
 
 function messagesOf(frame: PeerFrame): readonly Message[] {
   if (frame.type === 'messages') return frame.messages;

@@ -42,7 +42,7 @@ export interface AcceptedConnection {
  */
 export class PeerListener {
   readonly #options: ListenerOptions;
-  /** Sockets that are closing after an answer. */
+  /** Sockets that are closing after a response. */
   readonly #closingSockets = new Set<Duplex>();
   #isRunning = false;
   #refusalWhileStopped = NOT_RUNNING;
@@ -64,7 +64,7 @@ export class PeerListener {
   /** Answers every request. Never throws, whatever is wrong with the request or its connection. */
   handle(request: IncomingMessage, socket: Duplex, head: Buffer): void {
     const { handlers, onEvent, onOpened } = this.#options;
-    // A connection that breaks needs no answer. The 'close' event cleans up.
+    // A connection that breaks needs no response. The 'close' event cleans up.
     socket.on('error', () => socket.destroy());
     const remote = remoteOf(socket);
     const decision = this.#decide(request, socket);
@@ -128,7 +128,7 @@ export class PeerListener {
     return status === 426 ? { Upgrade: protocolOffer(this.#options.protocols) } : {};
   }
 
-  /** Sends a complete answer and closes the connection. After `closeTimeoutMs` it is destroyed. */
+  /** Sends a complete response and closes the connection. After `closeTimeoutMs` it is destroyed. */
   #answer(socket: Duplex, status: string, headers: Record<string, string>, text = ''): void {
     const body = text === '' ? '' : `${text}\n`;
     const head = answerHead(status, {
@@ -144,7 +144,7 @@ export class PeerListener {
       this.#closingSockets.delete(socket);
     });
     // Read and discard the rest of the request. Unread data would reset the connection before the client has read the
-    // answer.
+    // response.
     socket.on('end', () => socket.destroy());
     socket.resume();
     socket.end(head + body);
@@ -162,7 +162,7 @@ const STATUS: Readonly<Record<Refusal['status'], string>> = {
 const NOT_RUNNING: Refusal = {
   type: 'refused',
   status: 503,
-  reason: 'this node takes no part in the cluster now: try again later',
+  reason: 'this node is not accepting peer connections now: try again later',
   node: null,
 };
 

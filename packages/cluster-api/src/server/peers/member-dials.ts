@@ -24,10 +24,10 @@ export interface MemberDialsOptions {
   readonly timeoutMs: number;
 }
 
-/** Dials other nodes with the identity of this node, and checks the identity of the node that answers. */
+/** Dials other nodes with the identity of this node, and checks the identity of the node that responds. */
 export class MemberDials {
   readonly #options: MemberDialsOptions;
-  /** Each function ends one `identify` that has no answer yet. */
+  /** Each function ends one `identify` that has no response yet. */
   readonly #identifying = new Set<() => void>();
   #isStopped = false;
 
@@ -37,7 +37,7 @@ export class MemberDials {
 
   /**
    * Opens a connection to a member. Calls `settle` once and asynchronously, unless the returned function cancels the
-   * dial first. `member` is called again when a node has answered, as the membership may have changed by then.
+   * dial first. `member` is called again when a node has responded, as the membership may have changed by then.
    */
   dial(
     member: () => DialledMember,
@@ -77,7 +77,7 @@ export class MemberDials {
     });
   }
 
-  /** Ends each open `identify`. The caller of `dial` cancels its own dials. */
+  /** Cancels each pending `identify`. The caller of `dial` cancels its own dials. */
   stop(): void {
     this.#isStopped = true;
     for (const giveUp of this.#identifying) giveUp();
@@ -115,7 +115,7 @@ function toIdentifyOutcome(addr: string, outcome: DialOutcome): IdentifyOutcome 
       outcome.socket.destroy();
       return { type: 'failed', reason: `${addr} opened a connection instead of sending its identity` };
     case 'refused':
-      return { type: 'failed', reason: `${addr} refuses: ${outcome.reason}` };
+      return { type: 'failed', reason: `${addr} refused this node: ${outcome.reason}` };
     case 'failed':
       return { type: 'failed', reason: `${addr} can't be reached: ${outcome.reason}` };
   }

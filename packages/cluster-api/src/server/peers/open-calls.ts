@@ -3,13 +3,13 @@ interface OpenCall<Outcome> {
   readonly timer: NodeJS.Timeout;
 }
 
-/** The calls that were sent on one connection and have no answer yet. */
+/** The calls that were sent on one connection and have no response yet. */
 export class OpenCalls<Outcome> {
   readonly #open = new Map<number, OpenCall<Outcome>>();
   readonly #unanswered: (message: string) => Outcome;
   #nextId = 1;
 
-  /** `unanswered` makes the outcome of a call that gets no answer in time, or whose connection closes first. */
+  /** `unanswered` creates the outcome of a call that gets no response in time, or whose connection closes first. */
   constructor(unanswered: (message: string) => Outcome) {
     this.#unanswered = unanswered;
   }
@@ -32,7 +32,7 @@ export class OpenCalls<Outcome> {
     return { id, outcome };
   }
 
-  /** Resolves a call with its answer. Ignores an answer that arrives after the time limit. */
+  /** Resolves a call with its response. Ignores a response that arrives after the time limit. */
   settle(id: number, outcome: Outcome): void {
     const call = this.#open.get(id);
     if (!call) return;

@@ -44,11 +44,11 @@ export interface TcpTransportOptions {
 
 export interface TcpTransport extends PeerTransport {
   /**
-   * Takes an incoming connection, from the 'upgrade' event of the cluster port's server. Answers every request and
+   * Handles an incoming connection, from the 'upgrade' event of the cluster port's server. Answers every request and
    * never throws.
    */
   handleUpgrade(request: IncomingMessage, socket: Duplex, head: Buffer): void;
-  /** Starts to dial and to accept connections. `identify` works before. */
+  /** Starts to dial and to accept connections. `identify` also works before this call. */
   start(): void;
   /**
    * Call it when tokens or certificates have changed. Closes links that are no longer trusted, and renews outdated
@@ -339,8 +339,8 @@ class Transport extends LinkRouting implements TcpTransport {
       if (outcome.without !== null) this.#handlers.notMember(outcome.without);
       if (outcome.isOtherCluster) this.#handlers.otherCluster?.(node);
     }
-    // The peer counts as down only if no link is left and a new dial has failed. One closed link is no sign of a crash,
-    // because a proxy may carry only one of the two directions.
+    // The peer is considered down only if no link is left and a new dial has failed. One closed link is not a sign of a
+    // crash, because a proxy may carry only one of the two directions.
     if (openLinks(peer).length > 0) return;
     this.#reportUnreachable(node);
     this.#handlers.down?.(node);
@@ -353,7 +353,7 @@ class Transport extends LinkRouting implements TcpTransport {
     return duplicate ?? this.#handlers.admit(identity, 'accepted');
   }
 
-  /** Closes the accepted link if it comes from another process than the one that answers at the member's address. */
+  /** Closes the accepted link if it comes from a different process than the one that responds at the member's address. */
   #closeOtherRun({ links }: Peer, found: PeerIdentity): void {
     if (links.accepted && links.accepted.peer.run !== found.run)
       links.accepted.destroy('another process of this node runs at its address');

@@ -10,7 +10,7 @@ import type { SpeedReport } from './wire/speed-report.ts';
 import type { TokenOutcome } from './wire/token-call.ts';
 
 // The interfaces between a node and its peer connections. A link is an open, authenticated connection with one peer. It
-// carries frames: Raft messages, calls that expect an answer, snapshots, digests and pings. A digest is a hash of all
+// carries frames: Raft messages, calls that expect a response, snapshots, digests and pings. A digest is a hash of all
 // entries that a node has applied; nodes compare them to find diverged data.
 //
 // invited/voter-links.ts implements the transport of an invited learner: an untrusted read replica that joins by an
@@ -24,41 +24,39 @@ export interface PeerHandlers {
   identity(to?: NodeId): PeerIdentity;
   /**
    * Accepts or refuses a peer that has proved the cluster token, before any frame is read. Both ends of a connection do
-   * this. With `dialled`, the peer answered at the address of that member, so its identity is certain.
+   * this. With `dialled`, the peer responded at the address of that member, so its identity is certain.
    */
   admit(peer: PeerIdentity, direction: LinkDirection): Admission;
   /**
-   * Takes messages in the order in which the peer sent them, except that appends may be overtaken by other messages.
+   * Handles messages in the order in which the peer sent them, except that appends may be overtaken by other messages.
    * Returns why a correct node can't have sent one of them, which closes the link, or null.
    */
   receive(messages: readonly Message[], from: PeerIdentity): string | null;
-  /** Carries out a call that another node has forwarded. Never rejects. */
+  /** Executes a call that another node has forwarded. Never rejects. */
   call(call: Call, from: PeerIdentity): Promise<CallOutcome>;
   /** Signs an identity token (a JWT for a guest) at a peer's request. Never rejects. Default: refuses. */
   signToken?(request: SigningRequest): Promise<TokenOutcome>;
-  /**
-   * Returns this node's status as JSON. Only an invited learner has this handler. Never rejects. Default: no answer.
-   */
+  /** Returns this node's status as JSON. Only an invited learner has this handler. Never rejects. Default: no response. */
   status?(): Promise<string>;
   /**
    * Answers a peer query: a question about this node's request log, gateways or manage address. Never rejects. Default:
-   * no answer.
+   * no response.
    */
   answerPeerQuery?(question: string): Promise<PeerQueryOutcome>;
-  /** Takes a frame of a snapshot transfer. Answers go through `channel`. */
+  /** Handles a frame of a snapshot transfer. Responses go through `channel`. */
   snapshot(frame: SnapshotFrame, channel: SnapshotChannel): void;
-  /** Takes the digests of what a peer has applied. */
+  /** Handles the digests of what a peer has applied. */
   digests(marks: readonly DigestMark[], from: PeerIdentity): void;
-  /** Takes a frame of a comparison of rows, or of a repair. */
+  /** Handles a frame of a consistency check, or of a repair. */
   comparison?(frame: ComparisonFrame, from: PeerIdentity): void;
-  /** Takes a reading of a peer's clock. One arrives when a connection opens, and one after each ping. */
+  /** Handles a reading of a peer's clock. One arrives when a connection opens, and one after each ping. */
   clock(reading: ClockReading, from: PeerIdentity): void;
-  /** Takes a peer's report of its free disk space, as the bytes of writes that still fit. */
+  /** Handles a peer's report of its free disk space, as the bytes of writes that still fit. */
   disk(writableBytes: number, from: PeerIdentity): void;
   readonly speed?: SpeedHandlers;
   /** A member has refused this node, because the committed membership at `without` does not contain it. */
   notMember(without: LogId): void;
-  /** A node of another cluster has answered at the address of this member. */
+  /** A node of another cluster has responded at the address of this member. */
   otherCluster?(peer: NodeId): void;
   /** A connection broke or could not be opened, or messages were dropped. The peer may have missed some. */
   unreachable(peer: NodeId): void;
@@ -70,7 +68,7 @@ export interface PeerHandlers {
 export interface SpeedHandlers {
   /** Returns this node's report for a pong, if it has one. */
   report(): SpeedReport | undefined;
-  /** Takes the response to a ping that was sent at `sentAt` of this node's monotonic clock. */
+  /** Handles the response to a ping that was sent at `sentAt` of this node's monotonic clock. */
   pong(from: NodeId, sentAt: number, report: SpeedReport | undefined): void;
   /** Bulk data fills a link of this node, which makes its round trips longer. */
   backlog(): void;
@@ -91,13 +89,13 @@ export interface PeerTransport {
   send(messages: readonly Message[]): void;
   /** Sends digests to every peer. They may be lost, like messages. */
   sendDigests(marks: readonly DigestMark[]): void;
-  /** Sends a frame of a comparison or a repair to one peer. It may be lost, like messages. */
+  /** Sends a frame of a consistency check or a repair to one peer. It may be lost, like messages. */
   sendComparison(to: NodeId, frame: ComparisonFrame): void;
   /** Sends to every peer how many bytes of writes fit on this node's disk. It may be lost, like messages. */
   sendWritableBytes(bytes: number): void;
   /**
    * Sends a call to one peer. The outcome is `refused` if the call was never sent. It is `unknown` if the call was
-   * sent, and the link breaks or the time limit passes before the answer.
+   * sent, and the link breaks or the time limit passes before the response.
    */
   call(to: NodeId, call: Call, timeoutMs: number): Promise<CallOutcome>;
   /** Returns the identity that a connected peer presented when the link was opened. null: it is not connected. */
@@ -106,9 +104,7 @@ export interface PeerTransport {
   snapshotChannel(to: NodeId): SnapshotChannel | null;
   /** Asks the node at an address for its identity. The node need not be a member. */
   identify(addr: string, timeoutMs: number): Promise<IdentifyOutcome>;
-  /**
-   * Closes all connections. Open calls end as `unknown`. `reason` is the answer to peers that try to connect later.
-   */
+  /** Closes all connections. Open calls end as `unknown`. `reason` is the response to peers that try to connect later. */
   stop(reason?: string): Promise<void>;
 }
 

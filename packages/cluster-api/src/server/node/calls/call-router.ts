@@ -28,12 +28,12 @@ export interface CallRouterOptions extends ForwarderOptions {
  * Sends each call to the leader, whichever node that is. A call is a write or a membership change. It is repeated only
  * if it definitely has no effect: after an `unknown` outcome, a retry might apply a write twice.
  *
- * The way of a write:
+ * The path of a write:
  * 1. The HTTP thread, or `/write` on the cluster port, encodes the request as one command.
  * 2. This class gives it to `LeaderCalls`, directly or through `Forwarder` and the peer link.
  * 3. `LeaderCalls` checks the state's size limit and the disks, adds the cluster's time, and proposes the command.
  * 4. `Proposals` settles the call when the entry is applied.
- * 5. The node that the client has called answers after it has applied the entry too.
+ * 5. The node that the client has called responds after it has applied the entry too.
  */
 export class CallRouter {
   readonly #options: CallRouterOptions;
@@ -47,12 +47,12 @@ export class CallRouter {
     this.#forwarder = new Forwarder(options);
   }
 
-  /** Number of calls without an answer. */
+  /** Number of calls without a response. */
   get openCalls(): number {
     return this.#openCalls;
   }
 
-  /** Refuses new calls. Open calls go on. */
+  /** Refuses new calls. Calls in progress continue. */
   close(): void {
     this.#isClosed = true;
   }
@@ -67,7 +67,7 @@ export class CallRouter {
     const { node, leaderCalls, proposeTimeoutMs, tickMs } = this.#options;
     let hasOutcome = false;
     const timeout = async () => {
-      // One more tick, so that a refusal for lack of a leader comes first.
+      // Wait one extra tick, so that a "no leader" refusal arrives before this timeout.
       await node.until(() => hasOutcome, Math.ceil(proposeTimeoutMs / tickMs) + 1);
       while (!hasOutcome && node.defersTimeouts) await node.until(() => hasOutcome, 1);
     };
@@ -115,8 +115,8 @@ export class CallRouter {
       if (!mayRetry(outcome)) return outcome;
       const ticks = Math.floor((leaderDeadline - runtime.now()) / tickMs);
       if (ticks < 1) return outcome;
-      // Wait for a new leader. If this node still takes the refusing node for the leader, ask that node again after a
-      // tick.
+      // Wait for a new leader. If this node still considers the refusing node to be the leader, retry with that node
+      // after one tick.
       const hasNewLeader = (now: RaftStatus) =>
         now.leader !== null && (now.leader !== leader || now.term !== term);
       await node.until(hasNewLeader, leader === null ? ticks : 1);

@@ -112,7 +112,7 @@ export class FeatureLevels {
     if (outcome.type !== 'done') await node.until(({ role }) => role !== 'leader', 2);
   }
 
-  /** The level that every member allows. The first level while a member is not connected. */
+  /** Returns the highest level that every member allows, or the first level while any member is disconnected. */
   #allowedByAll(): number {
     const { own } = this.#options;
     return Math.min(
@@ -121,7 +121,10 @@ export class FeatureLevels {
     );
   }
 
-  /** The members whose levels count. A member that is being removed counts until its removal is committed. */
+  /**
+   * Returns the other members that can limit the level. A member that is being removed is included until its removal is
+   * committed.
+   */
   #others(): { readonly peer: NodeId; readonly levels: SupportedLevels | null }[] {
     const { node, levelsOf, isAbsent } = this.#options;
     const { membership, committedMembership } = node.status();
@@ -152,5 +155,7 @@ export class FeatureLevels {
 function holdsBack(levels: SupportedLevels | null): string {
   if (levels === null) return 'is not connected';
   const { known, allowed } = levels;
-  return known > allowed ? `is held at ${allowed} by max_feature_level` : `knows only levels up to ${known}`;
+  return known > allowed
+    ? `is held at ${allowed} by max_feature_level`
+    : `runs a release that supports only levels up to ${known}`;
 }

@@ -13,13 +13,13 @@ export interface ForwarderOptions {
   readonly tickMs: number;
 }
 
-/** A write that has no answer yet, and no ticket, because the cluster's feature level is too low for tickets. */
+/** A write that has no response yet, and no ticket, because the cluster's feature level is too low for tickets. */
 interface UntaggedWrite {
   readonly leader: NodeId;
   readonly abandon: () => void;
 }
 
-/** How long answers of the old leader may still arrive after a regular transfer of the leadership. */
+/** How long responses from the old leader may still arrive after a regular transfer of the leadership. */
 const LAST_ANSWER_TICKS = 3;
 
 /**
@@ -27,8 +27,8 @@ const LAST_ANSWER_TICKS = 3;
  * applied the entry too, so that its clients can read what they wrote.
  *
  * A write has a ticket: a unique tag that the leader puts into the entry. By the tag this node finds the result in its
- * own log (see `ForwardedWrites`), so it does not depend on the leader's answer. If the link breaks, the write goes to
- * the same leader again, which takes each ticket once (`UsedTickets`).
+ * own log (see `ForwardedWrites`), so it does not depend on the leader's response. If the link breaks, the write goes
+ * to the same leader again, which accepts each ticket once (`UsedTickets`).
  */
 export class Forwarder {
   readonly #options: ForwarderOptions;
@@ -56,7 +56,7 @@ export class Forwarder {
     return write.outcome;
   }
 
-  /** Sends the write until the leader answers, or the log has settled it. The leader takes a ticket only once. */
+  /** Sends the write until the leader responds, or the log has settled it. The leader accepts a ticket only once. */
   async #sendUntilSettled(write: ForwardedWrite, send: () => Promise<CallOutcome>): Promise<void> {
     let answer = await send();
     // No other copy exists yet, so any refusal is definite.
@@ -94,7 +94,7 @@ export class Forwarder {
     return { type: 'unknown', message: 'the entry is committed, but this node has not applied it in time' };
   }
 
-  /** The leader's answer, or `unknown` some time after another node has become leader. */
+  /** The leader's response, or `unknown` some time after another node has become leader. */
   #untilReplaced(leader: NodeId, answer: Promise<CallOutcome>): Promise<CallOutcome> {
     return new Promise((resolve) => {
       const abandon = () =>
@@ -106,8 +106,8 @@ export class Forwarder {
   }
 
   /**
-   * Ends the writes without a ticket that went to an earlier leader. A leader that hangs keeps its connection open and
-   * never answers. Writes to such a leader must not wait until their time limit.
+   * Fails the writes without a ticket that went to an earlier leader. A leader that hangs keeps its connection open and
+   * never responds. Writes to such a leader must not wait until their time limit.
    */
   async #abandonCallsToOthers(leader: NodeId): Promise<void> {
     const replaced = [...this.#untagged].filter((write) => write.leader !== leader);

@@ -24,14 +24,17 @@ interface Attempt {
 
 /** How long an outcome that no client has received is kept for a retry. */
 const KEEP_OUTCOME_MS = 60_000;
-/** Per key. Each waiting request holds its command in memory, so further retries are refused as `overloaded`. */
+/**
+ * Maximum number of waiting requests per idempotency key. Each holds its command in memory, so further retries are
+ * refused as `overloaded`.
+ */
 export const MAX_WAITING = 8;
 
 const TIMED_OUT: CallOutcome = { type: 'unknown', message: TOO_LATE };
 
 /**
- * Keeps the retries of a large write off the network. On a narrow link, such a write takes longer than its client waits.
- * If every retry were replicated too, every retry would time out, and the backlog would keep growing.
+ * Keeps the retries of a large write off the network. On a low-bandwidth link, such a write takes longer than its
+ * client waits. If every retry were replicated too, every retry would time out, and the backlog would keep growing.
  *
  * So a node has at most one attempt in progress for each idempotency key. A retry waits for that attempt, and then gets
  * its result from the local state. This only saves traffic: it is still the state machine that applies a key once.

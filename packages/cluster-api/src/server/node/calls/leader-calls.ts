@@ -23,7 +23,7 @@ export interface LeaderCallsOptions extends MemberCallsOptions {
   readonly now: () => number | null;
   /** Maximum size of the data that is kept so that deletions can be undone. */
   readonly maxUndoBytes: number;
-  /** Returns the voters whose disks lack space for that many bytes, if a quorum needs one of them. */
+  /** Returns the voters whose disks do not have space for that many bytes, if a quorum needs one of them. */
   readonly votersShortOfSpace: (bytes: number) => readonly NodeId[];
   /** The feature level of this node's state. */
   readonly currentLevel: () => number;
@@ -32,7 +32,7 @@ export interface LeaderCallsOptions extends MemberCallsOptions {
 type Proposal = Extract<Call, { type: 'propose' }>;
 
 /**
- * Carries out calls (writes and membership changes) on the leader. Any other node refuses them and names the leader.
+ * Executes calls (writes and membership changes) on the leader. Any other node refuses them and reports the leader.
  *
  * The state's quota (its size limit) and the free space of the disks are checked here, before the proposal, and never
  * when an entry is applied: applying must have the same result on every node. The outcome `refused` promises that a
@@ -58,11 +58,11 @@ export class LeaderCalls {
   }
 
   /**
-   * Carries out a call from another node. It refuses a command that this release can't read, because every node would
-   * stop at it, and a command that already has a tag (see `Ticket`). It also refuses the commands that only the leader
-   * may propose:
+   * Executes a call from another node. It refuses a command that this release can't read, because every node would stop
+   * at it, and a command that already has a tag (see `Ticket`). It also refuses the commands that only the leader may
+   * propose:
    * - `setFeatureLevel`, because only the leader knows what all members support.
-   * - `compareRows`, because the leader lets many requests share one comparison.
+   * - `compareRows`, because the leader lets many requests share one consistency check.
    * - `renewVersion`: see `Renewal`.
    */
   executeForwarded(call: Call): Promise<CallOutcome> {
@@ -70,18 +70,21 @@ export class LeaderCalls {
     const { id, state } = this.#options.node;
     const command = readCommand(call.command);
     if (command === null || tagOf(call.command) !== null) {
-      return refuse({ type: 'conflict', message: `node ${id} can't read this command: upgrade that node` });
+      return refuse({
+        type: 'conflict',
+        message: `node ${id} cannot decode the forwarded write, probably because it runs an older release: upgrade that node`,
+      });
     }
     if (command.type === 'setFeatureLevel') {
       return refuse({ type: 'conflict', message: 'only the leader itself raises the feature level' });
     }
     if (command.type === 'compareRows')
-      return refuse({ type: 'conflict', message: 'only the leader itself begins a comparison' });
+      return refuse({ type: 'conflict', message: 'only the leader itself may start a consistency check' });
     if (command.type === 'renewVersion')
       return refuse({ type: 'conflict', message: 'only the leader itself renews the version' });
     const { ticket } = call;
     if (ticket === undefined) return this.#propose(call).then(withoutMembership);
-    // A ticket lets the sender repeat a write safely. It is valid in one term only, and is carried out once.
+    // A ticket lets the sender repeat a write safely. It is valid in one term only, and is executed once.
     if (state.leader !== id || state.term !== ticket.term)
       return refuse({ type: 'forwardToLeader', leader: state.leader });
     const propose = () => this.#propose(call).then(withoutMembership);
@@ -114,7 +117,7 @@ export class LeaderCalls {
     const command = commandForLevel(call.command, currentLevel());
     if (command === null) return this.#proposeAtHigherLevel(call);
     if (command.byteLength > maxEntryBytes) return refuse({ type: 'tooLarge', maxBytes: maxEntryBytes });
-    // Only the leader's limit counts, not that of the node which the client has called.
+    // Only the leader's size limit applies, not the limit of the node that received the client's request.
     const lackOfSpace = node.state.leader === node.id ? this.#findLackOfSpace(command) : null;
     const proposal = { ...call, command };
     return lackOfSpace === null
@@ -192,9 +195,9 @@ export class LeaderCalls {
 
 const LEVEL_WAIT_TICKS = 10;
 const LEVEL_TOO_LOW =
-  'this is possible only after all nodes are upgraded: see the feature level in metadctl status';
+  'this request needs a higher feature level, so it is possible only after all nodes are upgraded: see the feature level in metadctl status';
 
-/** Nobody reads the membership in the answer to a write, and with many learners it would be most of that answer. */
+/** Nobody reads the membership in the response to a write, and with many learners it would be most of that answer. */
 function withoutMembership(outcome: CallOutcome): CallOutcome {
   return outcome.type === 'done' ? { ...outcome, membership: EMPTY_MEMBERSHIP } : outcome;
 }

@@ -40,7 +40,7 @@ export interface MemberCallsOptions {
   readonly voterListKeeper: { announcing(added: readonly NodeId[], change: Change): Promise<CallOutcome> };
 }
 
-/** Carries out the calls that change the members or the leader. */
+/** Executes the calls that change the members or the leader. */
 export class MemberCalls {
   readonly #options: MemberCallsOptions;
 
@@ -90,8 +90,8 @@ export class MemberCalls {
   }
 
   /**
-   * Records the new addresses at which the members answer, and skips the others. Refuses the call if all addresses fail
-   * that check. The change is one entry, because two members may have swapped addresses.
+   * Records the new addresses at which the members respond, and skips the others. Refuses the call if all addresses
+   * fail that check. The change is one entry, because two members may have swapped addresses.
    */
   async #moveMembers(addresses: ReadonlyMap<NodeId, string>): Promise<CallOutcome> {
     const { node, admissions, membershipPatienceTicks } = this.#options;
@@ -111,7 +111,7 @@ export class MemberCalls {
     );
   }
 
-  /** Refuses a new node at the address of a member, and names the command that does what was meant. */
+  /** Refuses a new node at the address of an existing member. The error suggests `metadctl member replace`. */
   #checkAddress(id: NodeId, addr: string): CallError | null {
     const { membership } = this.#options.node.status().membership;
     const [holder] = [...membership.nodes].find(([, record]) => record.addr === addr) ?? [];
@@ -129,7 +129,7 @@ export class MemberCalls {
     const required = this.#options.requiredLevel();
     if (known >= required) return null;
     const message =
-      `node ${id} at ${addr} runs an older release: it knows feature levels up to ${known}, and this cluster is at ` +
+      `node ${id} at ${addr} runs an older release: it supports feature levels up to ${known}, and this cluster is at ` +
       `level ${required}; start it with the release that the members run`;
     return { type: 'conflict', message };
   }
@@ -144,7 +144,7 @@ export class MemberCalls {
     if (outcome.type === 'failed') {
       const advice =
         this.#recordOf(id) === undefined
-          ? `start it with --id ${id} --standby, and name the port of its --listen_cluster`
+          ? `start it with --id ${id} --standby, and specify the port of its --listen_cluster`
           : 'start it';
       const message = `node ${id} does not answer at ${addr} (${outcome.reason}): ${advice}`;
       return { refusal: { type: 'unreachable', message } };
@@ -154,14 +154,14 @@ export class MemberCalls {
     const copyAddr = await this.#findRunningCopy(outcome.identity, addr);
     if (copyAddr !== null) {
       return conflict(
-        `node ${id} runs twice, at ${copyAddr} and at ${addr}, with copies of one data directory: stop one of them first`,
+        `node ${id} is running twice, at ${copyAddr} and at ${addr}, with copies of one data directory: stop one of them first`,
       );
     }
     if (cluster !== null && cluster !== clusterId()) {
       return conflict(`node ${id} at ${addr} belongs to another cluster: ${NEW_DIRECTORY_ADVICE}`);
     }
     if ((this.#recordOf(id)?.instance ?? instance) !== instance) {
-      return conflict(`node ${id} is already a member with another data directory: ${replaceAdvice(id)}`);
+      return conflict(`node ${id} is already a member with a different data directory: ${replaceAdvice(id)}`);
     }
     return { found: { addr, instance }, levels };
   }

@@ -20,7 +20,7 @@ interface Running {
 }
 
 /**
- * Takes new addresses of members from an operator. Asks the leader to record them until the membership contains them.
+ * Records new addresses of members from an operator. Asks the leader to record them until the membership contains them.
  */
 export class MovedMembers {
   readonly #addresses: NewAddresses;
@@ -46,7 +46,10 @@ export class MovedMembers {
     void this.#askLeader({ node, router });
   }
 
-  /** Takes new addresses. If one of the nodes is not a member with an address, returns its id and accepts none of them. */
+  /**
+   * Records new addresses. If one of the nodes is not a member with an address, returns its id and accepts none of
+   * them.
+   */
   accept(addresses: ReadonlyMap<NodeId, string>): NodeId | null {
     assert(this.#running !== null, 'requests come only while the node is running');
     const { membership } = this.#running.node.status().membership;
@@ -64,7 +67,7 @@ export class MovedMembers {
       // For example, the disk is full. The file keeps more than needed until the next change or start.
       this.#logger.warn(
         { err },
-        'the new addresses are recorded in the membership, but could not be removed from the file',
+        'the new addresses are recorded in the membership, but could not be removed from new-addresses.json',
       );
     }
   }
@@ -92,7 +95,7 @@ const CONTENT = z.object({
   moves: z.array(z.object({ node: z.int().min(1).transform(nodeId), from: z.string(), to: z.string() })),
 });
 
-/** The member listens at `to`. The entry is valid as long as the membership has `from`. */
+/** A member's new address, `to`. The entry is valid as long as the membership still records the old address, `from`. */
 type Move = z.output<typeof CONTENT>['moves'][number];
 
 /**

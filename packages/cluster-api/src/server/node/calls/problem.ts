@@ -37,7 +37,7 @@ function refusalProblem(error: CallError): Problem {
     }
     case 'disksFull': {
       const nodes = error.nodes.map((node) => `node ${node}`).join(', ');
-      const message = `too few disks have room (nearly full: ${nodes}): make room on them, or delete data`;
+      const message = `too few voters have enough disk space for this write (nearly full: ${nodes}): free up space on those nodes, or delete data`;
       return { reason: 'noRoom', message };
     }
     case 'stopping':

@@ -18,11 +18,11 @@ const INTERVAL_MS = 2_000;
 /** A clock that differs more from the cluster's time is reported as wrong. */
 const WRONG_SECONDS = 1;
 /**
- * A wrong clock counts as right again below this difference. It is well below WRONG_SECONDS, so that a clock near the
- * limit is not reported again and again.
+ * A wrong clock is considered correct again below this difference. The value is well below WRONG_SECONDS, so that a
+ * clock near the limit is not reported repeatedly.
  */
 const RIGHT_SECONDS = 0.5;
-/** Smaller jumps of the cluster's time are not logged: slow answers of the peers can cause them. */
+/** Smaller jumps of the cluster's time are not logged: slow responses from the peers can cause them. */
 const JUMP_SECONDS = 10;
 
 /**

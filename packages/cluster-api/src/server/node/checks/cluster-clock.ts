@@ -5,7 +5,7 @@ export interface ClusterClockOptions {
   readonly voters: () => readonly NodeId[];
   /** The time of the last write in the state. 0 = there is none. */
   readonly lastStamp: () => number;
-  /** A clock that never goes back, in milliseconds since any moment. */
+  /** A monotonic clock, in milliseconds since an arbitrary origin. */
   readonly monotonic: () => number;
 }
 
@@ -20,7 +20,7 @@ interface Offset {
 
 const UNKNOWN: Offset = { least: Number.NEGATIVE_INFINITY, most: Number.POSITIVE_INFINITY };
 
-/** After a clock was changed, both its old and its new time count for this long. */
+/** After a clock was changed, both its old and its new readings are used for this long. */
 const SETTLING_MS = 10_000;
 /**
  * After this time without a reading, a clock may show any time. Must be well below SETTLING_MS. Otherwise, when one
@@ -28,14 +28,16 @@ const SETTLING_MS = 10_000;
  * could form a majority.
  */
 const MAX_READING_AGE_MS = 5_000;
-/** If the cluster's time is further ahead of the median's range, wrong clocks have set it, and it jumps back. */
+/**
+ * If the cluster's time is ahead of the median's range by more than this, it came from wrong clocks, and it jumps back.
+ */
 const MAX_LEAD_MS = 1_000;
 
 /**
  * The cluster's time, which the leader writes into each command. It advances with this node's monotonic clock. It is
- * corrected only if it can't be the median of the voters' wall clocks. A voter that does not answer could show any
- * time. So while few voters answer, the median may lie anywhere in a wide range, and a time within it is not corrected.
- * One wrong clock of three changes nothing.
+ * corrected only if it can't be the median of the voters' wall clocks. A voter that does not respond could show any
+ * time. So while few voters respond, the median may lie anywhere in a wide range, and a time within it is not
+ * corrected. One wrong clock of three changes nothing.
  *
  * If the time is outside the range, it jumps there. If it is only a little ahead, it runs at half speed instead, so
  * that the drift of clocks never sets it back. When most clocks are set, the time jumps with them, also back: this node
@@ -52,8 +54,8 @@ export class ClusterClock {
   /** A moment of the monotonic clock. */
   #timeAt = 0;
   /**
-   * The last time stamp of the state that `now` has used. Each stamp counts once. Otherwise a stamp from the future
-   * would come back whenever the range widens.
+   * The last time stamp of the state that `now` has used. Each stamp is used only once. Otherwise a stamp from the
+   * future would take effect again whenever the range widens.
    */
   #seenStamp = 0;
 
@@ -61,11 +63,11 @@ export class ClusterClock {
     this.#options = options;
   }
 
-  /** Takes a reading of a node's clock, including this node's own. There should be one every two seconds. */
+  /** Handles a reading of a node's clock, including this node's own. There should be one every two seconds. */
   observe(node: NodeId, reading: ClockReading): void {
     const isRecent = ({ answeredAt }: ClockReading) => answeredAt > reading.answeredAt - SETTLING_MS;
     this.#readings.set(node, [...(this.#readings.get(node) ?? []).filter(isRecent), reading]);
-    // Up to now the old median applies.
+    // Advance the time with the old median before computing the new median.
     this.now();
     this.#median = this.#findMedian();
   }

@@ -20,9 +20,9 @@ export interface DigestCheckOptions {
   readonly current: () => DigestMark;
   /** Sends digests to every peer. They may be lost. */
   readonly send: (marks: readonly DigestMark[]) => void;
-  /** Called when a peer has another digest than this node at the same index. */
+  /** Called when a peer's digest differs from this node's digest at the same index. */
   readonly onMismatch: (peer: NodeId) => void;
-  /** Called once, when this node differs from a quorum. It must stop taking part. */
+  /** Called once, when this node differs from a quorum. The node must then stop participating in the cluster. */
   readonly onDiverged: (reason: string) => void;
   readonly logger: Logger;
 }
@@ -113,7 +113,7 @@ export class DigestCheck {
     this.#hasDiverged = true;
     const holders = [...reports].filter(([, digest]) => digest === theirs).map(([peer]) => peer);
     this.#options.onDiverged(
-      `this node has applied other entries up to index ${index} than ${holders.map((peer) => `node ${peer}`).join(' and ')}: ` +
+      `this node has applied different log entries up to index ${index} than ${holders.map((peer) => `node ${peer}`).join(' and ')}: ` +
         `its digest is ${own}, and theirs is ${theirs}`,
     );
   }
@@ -126,7 +126,7 @@ export class DigestCheck {
     this.#differingPeers.set(peer, index);
     this.#options.onMismatch(peer);
     if (last !== undefined) return;
-    const message = `node ${peer} has applied other entries than this node: a node that differs from a quorum stops by itself; if none does, compare both with a backup, and replace the wrong node`;
+    const message = `node ${peer} has applied different log entries than this node: a node that differs from a quorum quarantines itself; if neither node does, compare the data of both with a backup, and replace the node whose data is wrong`;
     this.#options.logger.error({ peer, index, own, theirs }, message);
   }
 

@@ -37,7 +37,7 @@ export interface RememberedDisksOptions {
 
 /**
  * Remembers how much each peer has had on its disk, and tells the peer when they connect. This is how a node learns
- * that its own disk was set back in time, as by a restored VM snapshot. It then goes into quarantine; no node ever
+ * that its own disk was rolled back, for example by a restored VM snapshot. It then goes into quarantine; no node ever
  * quarantines another.
  */
 export class RememberedDisks {
@@ -116,7 +116,7 @@ export class RememberedDisks {
     const { mark } = remembers;
     if (!hasForgotten(this.#ownMark, mark)) return null;
     return (
-      'its disk was set back in time, as by an old snapshot or copy: when it started it had entry ' +
+      'its disk was rolled back, for example to an old VM snapshot or copy: when it started it had entry ' +
       `${this.#markAtStart.matched} and was in term ${this.#markAtStart.term}, and node ${node} remembers entry ` +
       `${Math.max(mark.matched, mark.committed)} and term ${mark.term}`
     );

@@ -17,15 +17,15 @@ import { isQuorum } from './verdict.ts';
 
 const TICK_MS = 250;
 /**
- * After this many ticks, a node repeats its report, and its request for a scheduled comparison. While a caller waits,
- * the request is repeated with each tick.
+ * After this many ticks, a node repeats its report, and its request for a scheduled consistency check. While a caller
+ * waits, the request is repeated with each tick.
  */
 const REPEAT_TICKS = 16;
-/** How long a caller waits for its comparison to begin. */
+/** How long a caller waits for its consistency check to begin. */
 const BEGIN_WAIT_MS = 10_000;
 /**
- * A node that has not caught up takes part in a comparison only within this time after the leader's `prepare` frame.
- * Otherwise it assumes that it is replaying an old entry.
+ * A node that has not caught up takes part in a consistency check only within this time after the leader's `prepare`
+ * frame. Otherwise it assumes that it is replaying an old entry.
  */
 const PREPARED_MS = 30_000;
 
@@ -40,11 +40,11 @@ export interface ComparisonsOptions {
   };
   readonly hasher: Pick<RowHasher, 'prepare' | 'begin' | 'stop'>;
   readonly peers: ComparisonPeers;
-  /** 0: only on request. */
+  /** The interval between scheduled consistency checks. With 0, checks run only on request. */
   readonly intervalMs: number;
   /** The cluster's time. */
   readonly time: () => number;
-  /** Called when this node's rows differ from the right ones. */
+  /** Called when this node's rows differ from the correct rows. */
   readonly onOutvoted: (reason: string, round: Round) => void;
   /** Called when this node's state is corrupt and another voter's is not, but no hash has a quorum. */
   readonly onCorrupt: (reason: string, round: Round) => void;
@@ -52,7 +52,7 @@ export interface ComparisonsOptions {
   readonly logger: Logger;
 }
 
-/** A caller that waits for a comparison after the entry `after`. */
+/** A caller that waits for a consistency check after the entry `after`. */
 interface Waiter {
   readonly after: LogIndex;
   readonly trusted: NodeId | null;
@@ -63,15 +63,16 @@ interface Waiter {
 }
 
 /**
- * Compares the rows of this node with those of the others. An entry in the log says at which index. Each node hashes
- * its rows there, in a thread, tells its peers, and decides only about itself: see `decide`.
+ * Runs consistency checks, which compare this node's rows with those of the other nodes. A log entry determines the
+ * index at which the check happens. Each node hashes its rows at that index in a worker thread, sends the hash to its
+ * peers, and acts only on the verdict about itself. See `decide`.
  */
 export class Comparisons {
-  /** The last comparison in which the voters have reported. */
+  /** The last consistency check in which the voters have reported. */
   #last: Round | null = null;
-  /** The newest comparison in which this node takes part. */
+  /** The newest consistency check in which this node takes part. */
   #round: Round | null = null;
-  /** The newest comparison that has decided about this node. */
+  /** The newest consistency check that produced a verdict about this node. */
   #decided: Round | null = null;
   #ownReport: RowReport | null = null;
   /** SQLite's finding, if this node has reported `CORRUPT`. */
@@ -118,7 +119,7 @@ export class Comparisons {
     return this.#last?.describe() ?? null;
   }
 
-  /** The newest comparison that has decided about this node's present rows. */
+  /** The newest consistency check that produced a verdict about this node's current rows. */
   get decided(): Round | null {
     return this.#decided;
   }
@@ -127,7 +128,7 @@ export class Comparisons {
     return this.#schedule.isOverdue(this.#options.runtime.now());
   }
 
-  /** Whether the cluster's feature level allows comparisons. */
+  /** Whether the cluster's feature level allows consistency checks. */
   get isAvailable(): boolean {
     return this.#options.store.state.featureLevel >= COMPARISON_LEVEL;
   }
@@ -146,16 +147,16 @@ export class Comparisons {
 
   /**
    * Compares now, and waits for all members that can report. `trusted` is the voter whose rows an operator has declared
-   * to be right. Resolves to null if no comparison has begun in time.
+   * to be correct. Resolves to null if no consistency check has begun in time.
    */
   compare(trusted: NodeId | null = null): Promise<Round | null> {
     return this.#waitFor({ trusted, needsAll: true });
   }
 
   /**
-   * Compares now, and waits only for the verdict about this node. Resolves to null if no comparison is possible now. It
-   * does so at once if there is no leader, or if too few voters can append the comparison's entry. For example, a
-   * quorum may need the very voter that waits for the snapshot which this comparison should confirm.
+   * Compares now, and waits only for the verdict about this node. Resolves to null if no consistency check is possible
+   * now. It does so at once if there is no leader, or if too few voters can append the consistency check's entry. For
+   * example, a quorum may need the very voter that waits for the snapshot which this consistency check should confirm.
    */
   confirm(): Promise<Round | null> {
     const { node, peers } = this.#options;
@@ -202,21 +203,24 @@ export class Comparisons {
     if (repeats && this.#ownReport !== null) peers.broadcast({ type: 'report', ...this.#ownReport });
     this.#reportIfMissed();
     this.#review();
-    // Nothing can be committed until a voter has its snapshot, not even the entry of a comparison. So end the calls of
-    // `confirm`, and the snapshot is sent unconfirmed.
+    // Nothing can be committed until a voter receives its snapshot, not even the entry of a consistency check. Resolve
+    // the pending calls of `confirm`, so that the snapshot is sent unconfirmed.
     if (peers.checkStall())
       for (const waiter of this.#waiters) if (!waiter.needsAll) this.#answer(waiter, null);
     if (repeats || this.#waiters.size > 0) this.#ask();
   }
 
-  /** A snapshot or a restart has taken this node past a comparison. The others must not wait for its hash. */
+  /**
+   * Reports this node as absent if it skipped a consistency check because of a snapshot or a restart, so that the other
+   * nodes do not wait for its hash.
+   */
   #reportIfMissed(): void {
     const newest = logIndex(Math.max(0, ...[...this.#peerReports.values()].map(({ index }) => index)));
     const joined = Math.max(this.#ownReport?.index ?? 0, this.#round?.start.index ?? 0);
     if (newest > joined && newest <= this.#options.store.state.applied.index) this.#report(newest, ABSENT);
   }
 
-  /** Asks the leader for the comparison that a caller or the schedule needs. */
+  /** Asks the leader for the consistency check that a caller or the schedule needs. */
   #ask(): void {
     const { runtime, node, store, peers } = this.#options;
     const { leader, damage } = node.state;
@@ -259,7 +263,7 @@ export class Comparisons {
     const { runtime, node, store, hasher, time, logger } = this.#options;
     const startedAt = runtime.now();
     this.#starter.noteBegun(index, trusted);
-    // A node that replays the log skips the comparisons of the past. It asks for its own when it has caught up.
+    // A node that replays the log skips past consistency checks. It requests a new check when it has caught up.
     if (this.#ticker === null || (!node.state.caughtUp && startedAt - this.#preparedAt > PREPARED_MS)) {
       this.#report(index, ABSENT);
       return Promise.resolve();
@@ -274,7 +278,11 @@ export class Comparisons {
     const { pinned, result } = hasher.begin(store.stateFile);
     result
       .catch((error: unknown) => {
-        if (this.#round === round) logger.error({ reason: reasonOf(error) }, 'could not hash the rows');
+        if (this.#round === round)
+          logger.error(
+            { reason: reasonOf(error) },
+            'could not hash the data of this node, so the node is skipped in this consistency check',
+          );
         return null;
       })
       .then((found) => this.#takeHash(round, found))
@@ -306,7 +314,10 @@ export class Comparisons {
     return round.isComplete(of, (peer) => peers.mayReport(peer), runtime.now());
   }
 
-  /** Draws all conclusions that the reports allow by now. With `isSuperseded`, no more reports will count. */
+  /**
+   * Acts on the reports received so far. `isSuperseded` means that a newer check is starting, so no further reports
+   * will be considered.
+   */
   #review({ isSuperseded = false } = {}): void {
     const round = this.#round;
     const own = round?.verdict.nodes.get(this.#options.node.id);
@@ -316,8 +327,8 @@ export class Comparisons {
     const now = this.#options.runtime.now();
     for (const waiter of this.#waiters) {
       if (round !== null && serves(round, waiter)) {
-        // A newer comparison is ending this one, which has found no difference so far. A caller that needs all members
-        // then waits for the newer one, because slow members may not have reported yet.
+        // A newer consistency check is ending this one, which has found no difference so far. A caller that needs all
+        // members then waits for the newer one, because slow members may not have reported yet.
         const isCutShort = isSuperseded && waiter.trusted === null && round.verdict.result === 'equal';
         const isEnough = waiter.needsAll
           ? isOver('members') && !isCutShort
@@ -359,10 +370,16 @@ export class Comparisons {
       ...(this.#corruption && { corruption: this.#corruption }),
     };
     if (result === 'disputed')
-      logger.error(fields, `no majority confirms the rows of ${those('disputed')}: ${DISPUTE_ADVICE}`);
+      logger.error(
+        fields,
+        `the consistency check found differences, and no majority confirms the data of ${those('disputed')}: ${DISPUTE_ADVICE}`,
+      );
     else if (result === 'outvoted')
-      logger.warn(fields, `the rows of ${those('outvoted')} differ from the right ones`);
-    else logger.info(fields, 'compared the rows');
+      logger.warn(
+        fields,
+        `the consistency check found that the data of ${those('outvoted')} is incorrect and must be repaired`,
+      );
+    else logger.info(fields, 'finished a consistency check');
   }
 
   #obey(round: Round, isRight: boolean): void {

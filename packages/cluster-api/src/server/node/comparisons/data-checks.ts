@@ -37,7 +37,7 @@ export class DamagedStateError extends Error {
   override readonly name = 'DamagedStateError';
 }
 
-/** Connects comparisons and repairs with each other, and with the peers, the snapshots and the status of a node. */
+/** Connects consistency checks and repairs with each other, and with the peers, the snapshots and the status of a node. */
 export class DataChecks {
   readonly comparisons: Comparisons;
   readonly repair: Repair;
@@ -147,8 +147,8 @@ export class DataChecks {
     const { store, logger } = this.#options;
     const before = store.unconfirmedCopyOf;
     const isConfirmed = manifest.confirmedBy.length > 0;
-    // If the present rows are an unconfirmed copy of a third node, a crash could leave either copy. Until the outcome
-    // is known, name this node as the source: then its rows count against no other node.
+    // If the current rows are an unconfirmed copy from a third node, a crash could leave either copy on disk. Until the
+    // outcome is known, record this node as the source, so that its rows cannot outvote any other node.
     const meanwhile = before === null || before === from ? from : this.#options.node.id;
     if (!isConfirmed && !store.setUnconfirmedCopyOf(meanwhile))
       throw new StoreError('full', 'the disk is full');
@@ -162,7 +162,7 @@ export class DataChecks {
     const isTaken = store.snapshots.received === null;
     if (isTaken && !isConfirmed && this.comparisons.isAvailable)
       logger.warn(
-        `no quorum has confirmed the rows of this snapshot of node ${from}; the next comparison checks them`,
+        `installed a snapshot from node ${from} whose data no quorum has confirmed; the next consistency check will verify the data`,
       );
     const copyOf = isTaken ? (isConfirmed ? null : from) : before;
     if (copyOf !== store.unconfirmedCopyOf) store.setUnconfirmedCopyOf(copyOf);
@@ -197,17 +197,17 @@ export class DataChecks {
       sample.gauge(name, help).set(Number(value));
     gauge(
       'metad_comparison_timestamp_seconds',
-      "When the last comparison began that has decided about this node's rows; 0 = none yet.",
+      "Start time of the last consistency check that determined whether this node's data is correct; 0 = none yet.",
       (this.comparisons.decided?.start.time ?? 0) / 1000,
     );
     gauge(
       'metad_comparison_overdue',
-      "1 if no comparison has confirmed this node's rows in time, else 0.",
+      "1 if no consistency check has confirmed this node's data in time, else 0.",
       comparison_overdue,
     );
     gauge(
       'metad_comparison_differing_nodes',
-      'Nodes whose rows differed in the last comparison, or that ask for a repair.',
+      'Number of nodes whose data differed in the last consistency check, or that are requesting a repair.',
       new Set([...differing, ...repairing]).size,
     );
     gauge(
@@ -222,7 +222,7 @@ export class DataChecks {
     );
     gauge(
       'metad_state_unconfirmed',
-      '1 on a node whose rows come from a snapshot that no quorum has confirmed yet, else 0.',
+      '1 on a node whose data comes from a snapshot that no consistency check has confirmed yet, else 0.',
       unconfirmed_copy_of !== null,
     );
   }

@@ -3,7 +3,7 @@ import type { NodeId } from '@metad/raft-core';
 import type { Logger } from 'pino';
 import type { DigestMark } from '../../peers/wire/frame.ts';
 
-/** The versions of this many batches are kept, for reports that arrive after this node has gone on. */
+/** The versions of this many batches are kept, for reports that arrive after this node has applied later entries. */
 const MAX_BATCHES = 1024;
 
 export interface DriftCheckOptions {
@@ -21,15 +21,16 @@ export interface DriftCheckOptions {
  */
 export class DriftCheck {
   readonly #options: DriftCheckOptions;
-  /** A ring of the last batches. */
+  /** A ring buffer of the most recent batches. */
   readonly #own: Pick<DigestMark, 'index' | 'version'>[] = [];
   #batches = 0;
   /** The reports that wait until this node has reached their index. */
   readonly #ahead = new Map<NodeId, DigestMark>();
   /**
-   * The peers whose drift has already started a comparison. A drift lasts while no quorum agrees on the right rows, and
-   * each report of the peer would otherwise start another comparison. The value is the `votersKey` at that time: after
-   * a voter has joined, left or reconnected, another check may be able to decide which rows are right.
+   * The peers whose drift has already started a consistency check. A drift lasts while no quorum agrees on the correct
+   * rows, and each report of the peer would otherwise start another consistency check. The value is the `votersKey` at
+   * that time: after a voter has joined, left or reconnected, another check may be able to decide which rows are
+   * correct.
    */
   readonly #drifted = new Map<NodeId, string>();
 
@@ -64,7 +65,7 @@ export class DriftCheck {
       this.#drifted.set(peer, this.#options.votersKey());
       this.#options.logger.warn(
         { peer, index, own, theirs },
-        `node ${peer} has another version at the same index`,
+        `node ${peer} reports a different data version than this node at the same log index; requesting a consistency check`,
       );
       void this.#options.compare().then((isSettled) => isSettled || this.#drifted.delete(peer));
     }

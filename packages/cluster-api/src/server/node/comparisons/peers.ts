@@ -4,9 +4,9 @@ import type { ComparisonFrame } from '../../peers/wire/comparison-frame.ts';
 import type { Node } from '../consensus/node.ts';
 import { isQuorum } from './verdict.ts';
 
-/** A damaged node asks for a repair each second. It counts as repaired after this time without a request. */
+/** A damaged node asks for a repair each second. It is considered repaired after this time without a request. */
 const REPAIRING_MS = 3000;
-/** For how long writes may wait because a snapshot waits for its comparison. */
+/** For how long writes may wait because a snapshot waits for its consistency check. */
 const MAX_STALL_MS = 2000;
 
 export interface ComparisonPeersOptions {
@@ -15,7 +15,7 @@ export interface ComparisonPeersOptions {
   readonly now: () => number;
 }
 
-/** The other members, as comparisons and repairs see them. */
+/** The other members, as consistency checks and repairs see them. */
 export class ComparisonPeers {
   readonly #options: ComparisonPeersOptions;
   /** When each peer last asked for a repair, and for which entry. */
@@ -47,7 +47,7 @@ export class ComparisonPeers {
     return isNew;
   }
 
-  /** Called when the peer asks for a comparison. A damaged node never does, so the peer is repaired. */
+  /** Called when the peer asks for a consistency check. A damaged node never does, so the peer is repaired. */
   noteRepaired(peer: NodeId): void {
     this.#repairing.delete(peer);
   }

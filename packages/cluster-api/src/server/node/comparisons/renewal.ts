@@ -22,7 +22,7 @@ export interface RenewalOptions {
 }
 
 /**
- * Renews the version after a damaged node has stopped serving: makes a new version in which everything counts as
+ * Renews the version after a damaged node has stopped serving: creates a new version in which everything is considered
  * changed. The guests of that node may have read wrong values under the current version. Without a new version, the
  * other nodes would tell them that nothing has changed.
  *
@@ -30,7 +30,10 @@ export interface RenewalOptions {
  */
 export class Renewal {
   readonly #options: RenewalOptions;
-  /** Runs after a renewal for an invited learner. With `isWanted`, the next one follows at its end. */
+  /**
+   * The pause after a renewal for an invited learner. If `isWanted` is set, another renewal follows when the pause
+   * ends.
+   */
   #pause: { readonly timer: Timer; isWanted: boolean } | null = null;
   #openTasks = 0;
 

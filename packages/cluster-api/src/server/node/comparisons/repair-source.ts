@@ -8,16 +8,16 @@ import type { ComparisonPeers } from './peers.ts';
 import type { Round } from './round.ts';
 
 /**
- * The pause after an attempt doubles up to a limit. Each can cost all nodes a comparison, and an invited learner can ask
- * at will.
+ * The pause after an attempt doubles up to a limit, because each attempt can make all nodes run a consistency check,
+ * and an invited learner can request repairs as often as it likes.
  */
 const FIRST_PAUSE_MS = 2000;
 const MAX_PAUSE_MS = 20_000;
-/** For how long a comparison that has confirmed this node's rows is good for a repair. */
+/** How long a repair can rely on a consistency check that has confirmed this node's rows. */
 const CONFIRMED_MS = 20_000;
 /**
- * Like `CONFIRMED_MS`, for a comparison in which an operator has said which rows are right. It is longer, because
- * another comparison might find no majority.
+ * Like `CONFIRMED_MS`, for a consistency check in which an operator has said which rows are correct. It is longer,
+ * because another consistency check might find no majority.
  */
 const TRUSTED_MS = 5 * 60_000;
 
@@ -33,7 +33,7 @@ export interface RepairSourceOptions {
 type Request = Extract<ComparisonFrame, { type: 'repair' }>;
 
 interface Attempt {
-  /** When it has ended. Infinite while it waits for its comparison. */
+  /** When the attempt ended. Infinite while the attempt waits for its consistency check. */
   readonly at: number;
   readonly pauseMs: number;
   readonly round: Round | null;
@@ -93,7 +93,8 @@ export class RepairSource {
     }
     const { applied: last, membership } = store.state;
     const snapshot = { last, membership: membership.membership, membershipLogId: membership.logId };
-    // The message's `round` is Raft's heartbeat round, not a comparison. With 0, the peer's answer confirms no read.
+    // The message's `round` is Raft's heartbeat round, not a consistency check. With 0, the peer's response confirms no
+    // read.
     const message = {
       type: 'installSnapshot',
       from: node.id,
@@ -115,7 +116,8 @@ const NO_QUORUM = `too few voters can confirm the rows of the leader: ${DISPUTE_
 
 function findObstacle(round: Round | null, leader: NodeId, release: string): string | null {
   const verdict = round?.verdict.nodes.get(leader);
-  if (verdict === 'disputed') return `the other voters don't agree either: ${DISPUTE_ADVICE}`;
+  if (verdict === 'disputed')
+    return `the data of the other voters also differs, so no copy is known to be correct: ${DISPUTE_ADVICE}`;
   if (round === null || verdict !== 'agrees') return NO_QUORUM;
   const isMixed = round.start.trusted === null && round.releases.some((other) => other !== release);
   return isMixed ? 'the nodes run different releases: finish the upgrade' : null;

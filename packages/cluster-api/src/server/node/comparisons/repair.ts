@@ -22,7 +22,7 @@ const ASK_INTERVAL_MS = 1000;
 const REPAIR_PAUSE_MS = 60 * 60_000;
 /** The entries that wait for the repair stay in memory. At this size the node gives up, unless a quorum needs it. */
 const MAX_WAITING_BYTES = 256 * 1024 * 1024;
-/** No snapshot has this entry, so a request for it only says that this node is damaged. */
+/** No snapshot contains this entry, so a repair request for it only tells the peers that this node is damaged. */
 const NO_ENTRY = logIndex(Number.MAX_SAFE_INTEGER);
 
 export interface RepairOptions {
@@ -38,7 +38,7 @@ export interface RepairOptions {
     readonly log: Pick<LogStore, 'compacted' | 'logId' | 'size'>;
     readonly state: Pick<StateMachine, 'applied'>;
   };
-  /** Makes room for the placeholder on a full disk. */
+  /** Frees disk space for the placeholder state file if the disk is full. */
   readonly disk?: Pick<DiskReserve, 'spendOn'>;
   readonly peers: Pick<ComparisonPeers, 'broadcast' | 'needThisVoter'>;
   /** The setting `auto_repair`. */
@@ -93,7 +93,7 @@ export class Repair {
     };
   }
 
-  /** Goes on with a repair that the store has found to be necessary. Call it before the node starts. */
+  /** Resumes the repair if the store has found the state to be damaged. Call this before the node starts. */
   start(): void {
     const { damage } = this.#options.store;
     if (damage !== null) this.#begin(damage, this.#findObjection());
@@ -104,9 +104,9 @@ export class Repair {
     this.#ticker = null;
   }
 
-  /** The comparison has shown that this node's rows are wrong. */
+  /** The consistency check has shown that this node's rows are wrong. */
   outvoted(reason: string, { start, releases }: Round): void {
-    // A bug of one release would make its nodes agree with each other, and outvote the right one.
+    // A bug in one release would make the nodes with that release agree with each other, and outvote the correct node.
     const mixed = releases.length > 1 ? `the voters run different releases (${releases.join(', ')})` : null;
     const objection = start.trusted === null ? (this.#findObjection() ?? mixed) : null;
     if (!this.#quarantineIf(reason, objection)) this.#setAside(reason, { lasting: true }, null);
@@ -117,7 +117,8 @@ export class Repair {
    * an objection or the voters run different releases.
    */
   corrupt(reason: string, { releases }: Round): void {
-    // Not lasting: if the voter with the intact state is lost, an operator can still salvage this state.
+    // The damage is not marked as `lasting`, so that an operator can still salvage this state if the voter with the
+    // intact state is lost.
     if (releases.length === 1 && this.#findObjection() === null)
       this.#setAside(reason, { lasting: false }, null);
   }
@@ -127,13 +128,18 @@ export class Repair {
     const { store, node } = this.#options;
     if (node.isStopped || !store.canRepair || !isDamageOf(store.stateFile, error, source)) return false;
     if (store.damage !== null) return true;
-    this.#options.logger.error({ err: error }, 'could not use the state');
-    // Everybody may read the reason at `/ready`, and the message of a decoder can quote a value.
+    this.#options.logger.error(
+      { err: error },
+      'could not use the state database, so this node treats it as damaged',
+    );
+    // Use a fixed text, because anyone can read the reason at `/ready`, and a decoder's error message can quote a
+    // stored value.
     const reason =
       error instanceof StoreError
         ? 'SQLite reports its state as corrupt'
-        : 'it could not apply an entry to its rows';
-    // Not lasting: if a bug is the cause, the next release can go on with this state.
+        : 'it could not apply a log entry to its state database';
+    // The damage is not marked as `lasting`, because if a bug is the cause, the next release can continue with this
+    // state.
     this.#setAside(reason, { lasting: false }, this.#findObjection());
     return true;
   }
@@ -143,7 +149,7 @@ export class Repair {
     this.#options.peers.broadcast({ type: 'repair', atLeast, release: PACKAGE_VERSION });
   }
 
-  /** The leader says why it sends no state yet. */
+  /** Records the leader's reason for not sending a snapshot yet. */
   noteObstacle(reason: string, from: NodeId): void {
     if (from === this.#options.node.state.leader) this.noteOwnObstacle(reason);
   }
@@ -156,18 +162,18 @@ export class Repair {
     const { node, store, logger } = this.#options;
     if (store.damage === null || node.state.damage === waiting(store.damage, reason)) return;
     node.suspend(waiting(store.damage, reason));
-    logger.warn(`the repair waits, because ${reason}`);
+    logger.warn(`the repair is blocked, because ${reason}`);
   }
 
-  /** Whether a snapshot that ends at this entry can be the repair. */
+  /** Whether a snapshot that ends at this entry can be used for the repair. */
   wants(index: number): boolean {
     const { store } = this.#options;
     return store.damage !== null && index >= store.state.applied.index;
   }
 
   /**
-   * Makes a received snapshot the state, if it is confirmed and ends at a committed entry of this node's log. Resolves
-   * to whether it did.
+   * Replaces the state with a received snapshot, if the snapshot is confirmed and ends at a committed entry of this
+   * node's log. Resolves to whether the state was replaced.
    */
   adopt({ meta: { last }, confirmedBy }: SnapshotManifest): Promise<boolean> {
     const { node, store, time } = this.#options;
@@ -227,7 +233,11 @@ export class Repair {
     const { node, store, peers } = this.#options;
     if (node.isStopped || store.damage === null) return;
     const isFull = store.log.size().bytes - this.#logBytesAtStart > MAX_WAITING_BYTES;
-    const why = objection ?? (isFull ? `${MAX_WAITING_BYTES / 1024 ** 2} MiB of entries wait` : null);
+    const why =
+      objection ??
+      (isFull
+        ? `${MAX_WAITING_BYTES / 1024 ** 2} MiB of log entries are waiting to be applied, which is the limit`
+        : null);
     const damage = objection === null ? (this.damage ?? store.damage) : store.damage;
     const givesUp = why !== null && !peers.needThisVoter;
     // Two damaged voters may each think that the other is intact, and both give up. So a node first tells its peers,
@@ -250,7 +260,7 @@ export class Repair {
 }
 
 function waiting(damage: string, obstacle: string): string {
-  return `${damage}; the repair waits, because ${obstacle}`;
+  return `${damage}; the repair is blocked, because ${obstacle}`;
 }
 
 /**

@@ -11,13 +11,13 @@ export interface RoundStart {
   readonly index: LogIndex;
   readonly trusted: NodeId | null;
   readonly membership: Membership;
-  /** When the comparison began, by the cluster's time. */
+  /** When the consistency check began, by the cluster's time. */
   readonly time: number;
-  /** By the monotonic clock, like all other times here. */
+  /** The start time on the monotonic clock, which all other times in this file also use. */
   readonly startedAt: number;
 }
 
-/** One comparison, as far as the reports have reached this node. */
+/** One consistency check, with the reports that this node has received so far. */
 export class Round {
   readonly start: RoundStart;
   readonly reports = new Map<NodeId, RowReport>();
@@ -38,13 +38,13 @@ export class Round {
     return this.#verdict;
   }
 
-  /** Whether it is known that this node's rows are right, or that they are wrong. */
+  /** Whether it is known that this node's rows are correct, or that they are wrong. */
   get isDecided(): boolean {
     const own = this.verdict.nodes.get(this.start.self);
     return own === 'agrees' || own === 'outvoted';
   }
 
-  /** Takes the first report of each node. */
+  /** Records the first report of each node. */
   add(from: NodeId, report: RowReport, now: number): void {
     if (report.index !== this.start.index || this.reports.has(from)) return;
     this.reports.set(from, report);

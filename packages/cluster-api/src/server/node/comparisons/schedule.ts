@@ -1,20 +1,20 @@
-/** The delay of the comparison after a start or a snapshot. Nodes that start together are all up by then. */
+/** The delay of the consistency check after a start or a snapshot. Nodes that start together are all up by then. */
 const SETTLE_MS = 10_000;
-/** The pause after a comparison that could not decide about this node. */
+/** The pause after a consistency check that produced no verdict about this node. */
 const RETRY_MS = 5 * 60_000;
-/** A comparison is asked for a little early, so that it has begun when the interval ends. */
+/** A consistency check is asked for a little early, so that it has begun when the interval ends. */
 const EARLY = 0.98;
-/** How late a comparison may be before it counts as overdue. */
+/** How late a consistency check may be before it is considered overdue. */
 const GRACE_MS = 10 * 60_000;
 
-/** When this node wants its next comparison. All times are of the monotonic clock. */
+/** Schedules this node's next consistency check. All times come from the monotonic clock. */
 export class ComparisonSchedule {
   readonly #intervalMs: number;
   #dueAt = Number.POSITIVE_INFINITY;
   #overdueAt: number | null = null;
   #doubtedAt = Number.NEGATIVE_INFINITY;
 
-  /** With an interval of 0, a comparison is never due. */
+  /** With an interval of 0, a consistency check is never due. */
   constructor(intervalMs: number) {
     this.#intervalMs = intervalMs;
   }
@@ -24,14 +24,20 @@ export class ComparisonSchedule {
     this.#dueAt = Math.min(this.#dueAt, now + Math.min(SETTLE_MS, this.#intervalMs));
   }
 
-  /** Something hints at damage. A guest may be able to cause such hints, so only one in each `RETRY_MS` counts. */
+  /**
+   * Schedules an early check after a sign of damage. A guest may be able to cause such signs, so at most one is
+   * considered per `RETRY_MS`.
+   */
   noteDoubt(now: number): void {
     if (now - this.#doubtedAt < RETRY_MS) return;
     this.#doubtedAt = now;
     this.noteUnchecked(now);
   }
 
-  /** The feature level allows comparisons. The first one is overdue `GRACE_MS` after the first call of this method. */
+  /**
+   * The feature level allows consistency checks. The first one is overdue `GRACE_MS` after the first call of this
+   * method.
+   */
   noteAvailable(now: number): void {
     this.#overdueAt ??= now + GRACE_MS;
   }

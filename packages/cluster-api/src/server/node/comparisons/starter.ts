@@ -4,8 +4,8 @@ import type { ComparisonRequest } from '../../peers/wire/comparison-frame.ts';
 import type { Node } from '../consensus/node.ts';
 
 /**
- * The minimum time from one comparison to the next, unless a caller waits. Nodes that start together thus share one
- * comparison.
+ * The minimum time from one consistency check to the next, unless a caller waits. Nodes that start together thus share
+ * one consistency check.
  */
 const PAUSE_MS = 20_000;
 
@@ -13,17 +13,17 @@ export interface ComparisonStarterOptions {
   readonly node: Pick<Node, 'state' | 'status' | 'propose'>;
   /**
    * Tells all nodes to start their hashing threads, and resolves when this node's thread is ready. Otherwise the writes
-   * after the comparison's entry would wait for that thread to start.
+   * after the consistency check's entry would wait for that thread to start.
    */
   readonly prepare: () => Promise<void>;
-  /** Whether the last comparison still needs time. A new one would end it. */
+  /** Whether the previous consistency check is still running. A new check would cancel it. */
   readonly isBusy: () => boolean;
-  /** The setting `compare_interval`. A short one shortens the pause. */
+  /** The setting `compare_interval`. An interval below `PAUSE_MS` also shortens that pause. */
   readonly intervalMs: number;
   readonly now: () => number;
 }
 
-/** Begins comparisons on the leader. It keeps no queue: a node repeats its request until it has been compared. */
+/** Begins consistency checks on the leader. It keeps no queue: a node repeats its request until it has been compared. */
 export class ComparisonStarter {
   readonly #options: ComparisonStarterOptions;
   #isStarting = false;
@@ -33,7 +33,7 @@ export class ComparisonStarter {
     this.#options = options;
   }
 
-  /** Called for each comparison that this node applies, whichever node was the leader. */
+  /** Called for each consistency check that this node applies, whichever node was the leader. */
   noteBegun(index: LogIndex, trusted: NodeId | null): void {
     this.#last = { index, trusted, at: this.#options.now() };
   }

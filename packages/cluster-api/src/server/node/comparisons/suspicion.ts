@@ -8,11 +8,11 @@ import { mayComeFrom } from './errors.ts';
 
 const RETRY_MS = 1000;
 /**
- * If no comparison gives a verdict about this node for this long, the process ends. The error itself may be what
- * prevents the comparisons.
+ * If no consistency check gives a verdict about this node for this long, the process exits. The error itself may be
+ * what prevents the consistency checks.
  */
 const PATIENCE_MS = 60_000;
-/** The pause between comparisons while the nodes differ and no quorum agrees. An operator must decide that. */
+/** The pause between consistency checks while the nodes differ and no quorum agrees. An operator must decide that. */
 const DISPUTE_MS = 5 * 60_000;
 
 export interface SuspicionOptions {
@@ -24,10 +24,10 @@ export interface SuspicionOptions {
 }
 
 /**
- * Finds out whether damaged rows have caused an unexpected error. The code trusts the rows, so a flipped bit can make
- * nearly any part throw. If the process ended at once, it would meet the same row after each start, and never live
- * until a comparison. So it ends only when a comparison has confirmed the rows, or after `PATIENCE_MS` without a
- * verdict.
+ * Determines whether damaged rows have caused an unexpected error. The code trusts the rows, so a flipped bit can make
+ * nearly any component throw. If the process exited immediately, it would read the same row after each restart, and
+ * never run long enough for a consistency check. It therefore exits only when a check has confirmed the rows, or after
+ * `PATIENCE_MS` without a verdict.
  */
 export class Suspicion {
   readonly #options: SuspicionOptions;
@@ -43,7 +43,7 @@ export class Suspicion {
     this.#options = options;
   }
 
-  /** Returns false if the process must end now. `file` is the state that the failed code was reading. */
+  /** Returns false if the process must exit now. `file` is the state that the failed code was reading. */
   take(error: unknown, file: string = this.#options.store.stateFile): boolean {
     const { node, store, logger } = this.#options;
     const { damage, quarantine } = node.state;
@@ -51,10 +51,13 @@ export class Suspicion {
       return false;
     // Log a repeated error only once: a timer may read the same damaged row each time that it runs.
     if (reasonOf(error) !== this.#lastLogged)
-      logger.error({ err: error }, 'an unexpected error, whose cause may be a damaged state');
+      logger.error(
+        { err: error },
+        'an unexpected error occurred, possibly because the state database is damaged',
+      );
     this.#lastLogged = reasonOf(error);
-    // No comparison is needed if the state is already set aside, quarantined or replaced. The HTTP thread reads the old
-    // file until it has learned of the repair, so its errors may still name that file.
+    // No consistency check is needed if the state is already set aside, quarantined or replaced. The HTTP thread reads
+    // the old file until it has learned of the repair, so its errors may still refer to that file.
     const isSettled = damage !== null || quarantine !== null || file !== store.stateFile;
     if (isSettled || this.#suspect === file) return true;
     this.#suspect = file;
@@ -63,8 +66,8 @@ export class Suspicion {
   }
 
   /**
-   * Ends the process, because no comparison has found damage. The exception is the first corruption that SQLite reports
-   * for a file: the writing connection may since have overwritten the corrupt page from its cache.
+   * Terminates the process, because no consistency check has found damage. The exception is the first corruption that
+   * SQLite reports for a file: the writing connection may since have overwritten the corrupt page from its cache.
    */
   #endOrForgive(error: unknown, file: string): void {
     const isCorruption = error instanceof StoreError && error.code === 'damaged';
@@ -78,8 +81,8 @@ export class Suspicion {
   }
 
   /**
-   * Resolves to true if a comparison confirms the rows, or if none gives a verdict in time. Resolves to false if the
-   * rows are outvoted or replaced, or if the node has stopped.
+   * Resolves to true if a consistency check confirms the rows, or if none gives a verdict in time. Resolves to false if
+   * the rows are outvoted or replaced, or if the node has stopped.
    */
   async #isCleared(file: string): Promise<boolean> {
     const { runtime, node, store, comparisons } = this.#options;

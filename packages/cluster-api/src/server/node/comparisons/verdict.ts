@@ -3,29 +3,29 @@ import { type Membership, type NodeId, voteResult } from '@metad/raft-core';
 import { ABSENT, CORRUPT, type RowReport } from '../../peers/wire/comparison-frame.ts';
 
 export interface Evidence {
-  /** The membership at the index of the comparison. */
+  /** The membership at the index of the consistency check. */
   readonly membership: Membership;
   readonly reports: ReadonlyMap<NodeId, Pick<RowReport, 'hash' | 'copyOf'>>;
-  /** The voter whose rows an operator has declared to be right. */
+  /** The voter whose rows an operator has declared to be correct. */
   readonly trusted: NodeId | null;
 }
 
 export interface Verdict {
   readonly result: Comparison['result'];
   readonly nodes: ReadonlyMap<NodeId, ComparedNode['verdict']>;
-  /** The voters that have the right rows. Empty if it is not known which rows are right. */
+  /** The voters that have the correct rows. Empty if it is not known which rows are correct. */
   readonly agreeing: readonly NodeId[];
 }
 
 /**
- * Decides which rows are right: those whose hash a quorum of the voters has reported, or those of the `trusted` voter.
- * A voter whose hash counts is a witness; learners never are.
+ * Decides which rows are correct: those whose hash a quorum of the voters has reported, or those of the `trusted`
+ * voter. A voter whose hash counts toward the quorum is called a witness. Learners are never witnesses.
  *
- * Rows from an unconfirmed snapshot (`copyOf`) repeat any damage of their source. So such a voter is a witness only
- * against that source. A corrupt state agrees with nobody, and only a right hash can outvote it. So an integrity check
- * that fails on all nodes at once stops none of them.
+ * Rows from an unconfirmed snapshot (`copyOf`) contain any damage that their source had. A voter with such rows is
+ * therefore a witness only against that source. A corrupt state agrees with no other state, and only a correct hash can
+ * outvote it. As a result, an integrity check that fails on all nodes at once stops none of them.
  *
- * Further reports never take back `agrees` or `outvoted`, so a node may act on either at once.
+ * Later reports never reverse the verdicts `agrees` and `outvoted`, so a node may act on them immediately.
  */
 export function decide(evidence: Evidence): Verdict {
   const { membership, reports, trusted } = evidence;

@@ -10,13 +10,13 @@ const HOLD_MS = 3;
 /**
  * Sends the Raft core's messages, in order for each peer. While writes follow each other closely, it holds back commit
  * notices for a moment. A notice is an append without entries. It only carries the new commit index, and so does the
- * next append. This saves each peer a message, a turn of its loop and an answer per write. To Raft, a held append is
+ * next append. This saves each peer a message, a turn of its loop and a response per write. To Raft, a held append is
  * one that was lost or delayed. After a single write the commit index leaves at once, because a client of any node may
  * wait for it.
  *
- * A follower's answer to such an append usually repeats the follower's previous answer. The repeat is dropped, which
- * saves the leader a turn. If the previous answer was lost, the leader asks again after its next heartbeat, and that
- * round gets its own answer.
+ * A follower's response to such an append usually repeats the follower's previous response. The repeat is dropped,
+ * which saves the leader a turn. If the previous response was lost, the leader asks again after its next heartbeat, and
+ * that round gets its own response.
  */
 export class CommitNotices {
   readonly #runtime: Runtime;
@@ -92,7 +92,7 @@ function isNotice(message: Message): message is AppendEntries {
   return message.type === 'appendEntries' && message.entries.length === 0;
 }
 
-/** Whether an answer says the same as the last one. A term has one leader, so both go to the same node. */
+/** Whether a response says the same as the last one. A term has one leader, so both go to the same node. */
 function repeats({ term, round, result }: AppendEntriesResponse, last: AppendEntriesResponse): boolean {
   if (result.type !== 'accepted' || last.result.type !== 'accepted') return false;
   return term === last.term && round === last.round && result.matched === last.result.matched;

@@ -32,7 +32,7 @@ export interface DriverOptions {
   readonly fail: (error: unknown) => void;
 }
 
-/** The Ready that is being carried out, and its progress. */
+/** The Ready that is being executed, and its progress. */
 interface Turn {
   readonly ready: Ready;
   /** Whether its entries are on disk and its messages are sent. */
@@ -53,7 +53,7 @@ interface Blocked {
 }
 
 /**
- * Carries out each Ready: sends, writes, applies, answers and advances the core, in the order that `Ready` demands. It
+ * Executes each Ready: sends, writes, applies, answers and advances the core, in the order that `Ready` demands. It
  * does not wait for a sync: messages that arrive meanwhile are stepped and belong to the next Ready. A full disk is
  * treated like a slow disk: the step that found no free space is retried until it succeeds.
  *
@@ -87,7 +87,7 @@ export class Driver {
     return this.#largeState === this.#options.store.state;
   }
 
-  /** Starts to carry out `ready`. The core is advanced when all of it is done, which may be later. */
+  /** Starts to execute `ready`. The core is advanced when all of it is done, which may be later. */
   carryOut(ready: Ready): void {
     this.#sendEarly(ready);
     this.#options.trace.writing(ready.entries);
@@ -137,8 +137,8 @@ export class Driver {
   }
 
   /**
-   * Calls `action` when the core has no Ready out: now, or before the next Ready is taken. Also calls it when the
-   * driver stops.
+   * Calls `action` when no Ready is in progress: immediately, or before the next Ready is taken. Also calls `action`
+   * when the driver stops.
    */
   whenIdle(action: () => void): void {
     if (this.#turn === null) action();
@@ -178,7 +178,7 @@ export class Driver {
     this.#outgoing.send(others);
   }
 
-  /** Does what had to wait for the disk. Does nothing if the turn is past this step. */
+  /** Runs the steps that must follow the fsync. Does nothing if they have already run for this turn. */
   #finish(turn: Turn): void {
     if (this.#turn !== turn || turn.isOnDisk) return;
     turn.isOnDisk = true;

@@ -8,7 +8,7 @@ export interface ForwardedWrite {
   readonly ticket: Ticket;
   readonly outcome: Promise<CallOutcome>;
   isOpen(): boolean;
-  /** Only the first outcome counts. */
+  /** Settles the write. Later calls are ignored. */
   end(outcome: CallOutcome | Promise<CallOutcome>): void;
 }
 
@@ -30,8 +30,8 @@ const ORIGINS = 2 ** 48 - 1;
  * applied, a write that has not appeared in the log never will, and can go to the next leader.
  *
  * Tags are only in the log. Unlike idempotency keys, they take no space in the state, which keeps a limited number of
- * those keys. But if this node gets a snapshot instead of the entry, it never sees the tag. Without the leader's answer
- * the outcome then stays unknown.
+ * those keys. But if this node gets a snapshot instead of the entry, it never sees the tag. Without the leader's
+ * response the outcome then stays unknown.
  */
 export class ForwardedWrites {
   readonly #origin: number;
@@ -62,27 +62,27 @@ export class ForwardedWrites {
     return write;
   }
 
-  /** Returns the open write that an applied entry carries out. */
+  /** Returns the pending write whose tag is in this applied entry, if there is one. */
   find({ payload }: Entry): ForwardedWrite | undefined {
     const tag = this.#open.size > 0 && payload.type === 'command' ? tagOf(payload.data) : null;
     return tag?.origin === this.#origin ? this.#open.get(tag.serial) : undefined;
   }
 
-  /** Called when the first entry of `term` is applied. Ends the writes that can no longer take effect. */
+  /** Called when the first entry of `term` is applied. Fails the writes that can no longer take effect. */
   endBefore(term: Term, lost: CallOutcome): void {
     for (const write of this.#open.values())
       if (write.ticket.term < term && !write.mayBeSkipped) write.end(lost);
   }
 
   /**
-   * Called when a snapshot has replaced the log. Only the leader's answer can settle the writes that the snapshot
+   * Called when a snapshot has replaced the log. Only the leader's response can settle the writes that the snapshot
    * contains.
    */
   skip(): void {
     for (const write of this.#open.values()) write.mayBeSkipped = true;
   }
 
-  /** Ends the writes whose deadline has passed. They may still take effect. */
+  /** Fails the writes whose deadline has passed. They may still take effect. */
   expire(tick: number): void {
     for (const write of this.#open.values()) {
       if (write.deadlineTick <= tick)

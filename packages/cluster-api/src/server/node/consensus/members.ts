@@ -57,7 +57,7 @@ export class PeerList {
   }
 }
 
-/** When this leader last heard from each peer, for the times in `/metrics`. Raft does not use them. */
+/** Records when this leader last received a response from each peer, for `/metrics`. Raft does not use these times. */
 export class QuorumContact {
   readonly #runtime: Runtime;
   readonly #lastHeard = new Map<NodeId, number>();
@@ -66,13 +66,13 @@ export class QuorumContact {
     this.#runtime = runtime;
   }
 
-  /** Notes the time of each answer to a message of the leader. */
+  /** Notes the time of each response to a message of the leader. */
   observe(message: Message): void {
     if (message.type !== 'heartbeatResponse' && message.type !== 'appendEntriesResponse') return;
     this.#lastHeard.set(message.from, this.#runtime.now());
   }
 
-  /** Called when the leader changes: contacts count for one leadership only. */
+  /** Called when the leader changes, because the contact times apply to one leadership only. */
   clear(): void {
     this.#lastHeard.clear();
   }
@@ -86,7 +86,7 @@ export class QuorumContact {
     return new Map([...membership.nodes.keys()].map((node) => [node, heard(node)]));
   }
 
-  /** The latest time by which a majority of each config had answered. null: a majority has not answered yet. */
+  /** The latest time by which a majority of each config had responded. null: a majority has not responded yet. */
   lastQuorumAcked(self: NodeId, membership: Membership): bigint | null {
     const heartbeats = this.heartbeats(self, membership);
     let earliest: bigint | null = null;
@@ -109,7 +109,10 @@ export function wallClockNanos(at = performance.now()): bigint {
   return BigInt(whole) * 1_000_000n + BigInt(Math.trunc((millis - whole) * 1_000_000));
 }
 
-/** For each other member that should have a link with this node, whether it has. Invited learners link to voters only. */
+/**
+ * Returns whether this node is connected to each member with which it should have a link. Invited learners connect only
+ * to voters.
+ */
 export function linksOf(
   { id, membership: { membership } }: RaftStatus,
   transport: Pick<PeerTransport, 'linkedPeer'>,
@@ -121,7 +124,7 @@ export function linksOf(
   return new Map(others.map((node) => [node, transport.linkedPeer(node) !== null]));
 }
 
-/** On a leader: whether the log has all entries that this peer lacks, so that it needs no snapshot. */
+/** On a leader: whether the log has all entries that this peer is missing, so that it needs no snapshot. */
 export function followsLog(
   { peers, compacted }: Pick<RaftStatus, 'peers' | 'compacted'>,
   peer: NodeId,

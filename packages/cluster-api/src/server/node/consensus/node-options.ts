@@ -39,11 +39,11 @@ export interface NodeOptions {
   readonly lastStateTicks: number;
   /** More calls than this are refused as `overloaded`. */
   readonly maxInflightProposals: number;
-  /** Called after a broken invariant or a disk failure. The node has stopped, and the process must end. */
+  /** Called after a broken invariant or a disk failure. The node has stopped, and the process must exit. */
   readonly onFault: (error: unknown) => void;
   /**
-   * Takes an error that a damaged state may have caused. Returns true if the node is to go on. After an error of
-   * `apply`, it has then set the state aside and called `Node.suspend`. Default: every error is a fault.
+   * Handles an error that a damaged state may have caused. Returns true if the node should keep running. If the source
+   * is `apply`, the handler has then set the state aside and called `Node.suspend`. By default, every error is fatal.
    */
   readonly survives?: (error: unknown, source: 'apply' | 'other') => boolean;
   readonly disk: DiskAccess;

@@ -16,8 +16,8 @@ export interface NodeState {
   readonly term: number;
   readonly leader: NodeId | null;
   /**
-   * Whether this node has passed a read barrier since its start. Before that it may lack committed entries, and its
-   * "not found" could be wrong, so it serves no reads.
+   * Whether this node has passed a read barrier since its start. Before that it may be missing committed entries, and
+   * its "not found" could be wrong, so it serves no reads.
    */
   readonly caughtUp: boolean;
   /**
@@ -30,7 +30,7 @@ export interface NodeState {
   readonly isRemoved: boolean;
   /**
    * Only on an invited learner (an untrusted read replica that joined by an invitation): why the cluster refuses this
-   * node, which then counts as removed. null: it is not refused, or a leader is known.
+   * node, which then is considered removed. null: it is not refused, or a leader is known.
    */
   readonly refusal: string | null;
   /** Why this empty node has no cluster yet, and what to do. null: it has a cluster, or waits to be added. */
@@ -49,9 +49,9 @@ export interface StateTrackerOptions {
   readonly initial: Pick<RaftPlace, 'role' | 'term' | 'leader'>;
   /** Resolves once this node has applied everything that was committed before the call. */
   readonly readBarrier: () => Promise<BarrierOutcome>;
-  /** How long a node that has started looks for a leader before it shows its last state, in ticks. 0 = no limit. */
+  /** How many ticks a newly started node waits for a leader before it serves its last known state. 0 = no limit. */
   readonly lastStateTicks: number;
-  /** Whether this node has any state to show. */
+  /** Whether this node has any state to serve. */
   readonly hasState: () => boolean;
   readonly logger: Logger;
 }
@@ -109,7 +109,7 @@ export class StateTracker {
     void this.#catchUp();
   }
 
-  /** Keeps the last state readable, except that this node leads no more. Listeners are not called. */
+  /** Keeps the last state readable, but no longer reports this node as the leader. Listeners are not called. */
   stop(): void {
     this.#stopped = true;
     if (this.#current.role === 'leader') this.#current = { ...this.#current, role: 'follower', leader: null };
@@ -180,7 +180,7 @@ export class StateTracker {
     this.#options.logger[level]({ role, term, leader, caughtUp }, describeChange(last, next));
   }
 
-  /** Repeats read barriers until one succeeds. Only then does this node know that it lacks no committed entry. */
+  /** Repeats read barriers until one succeeds. Only then does this node know that it has every committed entry. */
   async #catchUp(): Promise<void> {
     if (this.#isCatchingUp) return;
     this.#isCatchingUp = true;
@@ -203,33 +203,38 @@ function changesAny(state: NodeState, change: Partial<NodeState>): boolean {
 
 /** The log line for a change. */
 function describeChange(last: NodeState, next: NodeState): string {
-  if (next.quarantine !== null) return 'takes no part in the cluster any more';
+  if (next.quarantine !== null) return 'this node is quarantined and no longer participates in the cluster';
   if (last.damage !== next.damage)
-    return next.damage === null ? 'has an intact state again' : 'serves nothing until it is repaired';
-  if (last.waitsFor !== next.waitsFor) return next.waitsFor ?? 'this node has a cluster now';
-  if (next.lackOfSpace !== null && last.lackOfSpace === null) return `falls behind: ${next.lackOfSpace}`;
-  if (next.lackOfSpace === null && last.lackOfSpace !== null) return 'the disk has room again';
+    return next.damage === null
+      ? 'the state database of this node is intact again'
+      : 'this node has a damaged state database and serves nothing until it is repaired';
+  if (last.waitsFor !== next.waitsFor) return next.waitsFor ?? 'this node now belongs to a cluster';
+  if (next.lackOfSpace !== null && last.lackOfSpace === null)
+    return `this node cannot store new log entries and falls behind: ${next.lackOfSpace}`;
+  if (next.lackOfSpace === null && last.lackOfSpace !== null)
+    return 'the disk has free space again, so this node resumes replication';
   if (next.refusal !== null && next.refusal !== last.refusal)
-    return 'serves nothing until the cluster admits it';
+    return 'this learner was refused and serves nothing until the cluster admits it';
   if (last.isRemoved !== next.isRemoved)
-    return next.isRemoved ? 'removed from the cluster' : 'a member again';
+    return next.isRemoved ? 'removed from the cluster' : 'this node is a member of the cluster again';
   if (last.leader !== next.leader) return next.leader === null ? 'no leader' : `node ${next.leader} leads`;
   if (last.caughtUp !== next.caughtUp) return 'caught up: serving reads';
-  if (next.showsLastState && !last.showsLastState) return 'no leader since the start: serving the last state';
+  if (next.showsLastState && !last.showsLastState)
+    return 'no leader found since this node started; serving its last known data, which may be stale';
   return `${next.role} in term ${next.term}`;
 }
 
 /** The message for clients of a removed node. */
-export const REMOVED = 'this node was removed from its cluster: ask another one';
+export const REMOVED = 'this node was removed from its cluster: use another node';
 
 /** The message for clients of a node that has set its state aside. */
-export const DAMAGED = 'the state of this node is damaged and being repaired: ask another one';
-export const DAMAGED_IN_QUARANTINE = 'this node is damaged and in quarantine: ask another one';
+export const DAMAGED = 'the state of this node is damaged and being repaired: use another node';
+export const DAMAGED_IN_QUARANTINE = 'this node is damaged and in quarantine: use another node';
 
 /** The message for the operator of a removed node. */
 export function removalMessage(node: NodeId, isLeftBehind = false): string {
   if (isLeftBehind)
-    return `the voters of this node belong to another cluster now, as after a restore: stop this node; to use it there, ${addAdvice(node)}`;
+    return `most voters that this node knows belong to another cluster now, for example after a restore: stop this node; to use it in the new cluster, ${addAdvice(node)}`;
   return (
     'this node was removed from its cluster, or its id was given to another data directory: stop it; or, ' +
     addAgainAdvice(node)
@@ -237,18 +242,18 @@ export function removalMessage(node: NodeId, isLeftBehind = false): string {
 }
 
 /**
- * Finds out whether this node was removed from its cluster. Its own log can't tell: the log may lack the entry that
- * removed the node, and a new node reads old memberships without itself. So a member must have refused this node, by a
- * committed membership that is not older than the committed membership that this node knows. A leader that sends
+ * Finds out whether this node was removed from its cluster. Its own log can't tell: the log may be missing the entry
+ * that removed the node, and a new node reads old memberships without itself. So a member must have refused this node,
+ * by a committed membership that is not older than the committed membership that this node knows. A leader that sends
  * messages has added the node again. A lack of messages never means a removal: the node may be behind a partition.
  *
- * A node is "left behind" when most of its voters belong to another cluster, as after they were restored from a backup.
- * It counts as removed, too, because its data would never be current again.
+ * A node is "left behind" when most of its voters belong to another cluster, for example after they were restored from
+ * a backup. It is considered removed, too, because its data would never be current again.
  */
 export class Removal {
   /** The latest committed membership by which a member has refused this node. */
   #refusingMembership: LogId = ZERO_LOG_ID;
-  /** The members at whose addresses another cluster has answered, since this node last had a leader. */
+  /** The members at whose addresses another cluster has responded, since this node last had a leader. */
   readonly #membersOfOtherCluster = new Set<NodeId>();
   #isLeftBehind = false;
 
@@ -266,7 +271,7 @@ export class Removal {
     if (compareLogId(without, this.#refusingMembership) > 0) this.#refusingMembership = without;
   }
 
-  /** Whether this node counts as removed, given its current leader and committed membership. */
+  /** Whether this node is considered removed, given its current leader and committed membership. */
   isRemoved({ leader, committedMembership }: Pick<RaftPlace, 'leader' | 'committedMembership'>): boolean {
     if (leader !== null && this.#membersOfOtherCluster.size > 0) this.#membersOfOtherCluster.clear();
     const areMostlyOfOtherCluster = (voters: readonly NodeId[]) =>

@@ -41,9 +41,9 @@ const MAX_TURN_MS = 20;
 const MAX_EXTRA_TRANSFER_MS = 10_000;
 
 /**
- * The consensus loop. Ticks, messages, proposals and reads go into one `Raft`. Each turn carries out what it makes
- * ready: persist, send, apply, answer, advance. Inputs that arrive while the disk syncs are handled together in the
- * next turn: that is the group commit. `Driver` has the order of the steps.
+ * The consensus loop. Ticks, messages, proposals and reads go into one `Raft`. Each turn executes what it makes ready:
+ * persist, send, apply, answer, advance. Inputs that arrive while the disk syncs are handled together in the next turn:
+ * that is the group commit. `Driver` has the order of the steps.
  *
  * The core (`Raft`) knows only ticks, and no clock. A stalled process loses ticks, which delays an election but never
  * allows a stale read.
@@ -129,7 +129,10 @@ export class Node {
     return this.#state.current;
   }
 
-  /** The time since the last successful read barrier began. This node has all that was committed before then. */
+  /**
+   * The time since the last successful read barrier began. This node has every entry that was committed before that
+   * moment.
+   */
   get proofAgeMs(): number {
     return this.#options.runtime.now() - this.#provenAt;
   }
@@ -139,7 +142,7 @@ export class Node {
     return this.#state.isLeftBehind;
   }
 
-  /** Whether the node has ended, by a request or a fault. */
+  /** Whether the node has stopped, on request or because of a fault. */
   get isStopped(): boolean {
     return this.#loop.isStopped;
   }
@@ -159,7 +162,10 @@ export class Node {
     return this.#options.store.state.hasRequest(idempotencyKey, now);
   }
 
-  /** Returns the result of such a repeat, as of the last applied entry. Null if the command's key was not applied. */
+  /**
+   * Returns the result that a retry of this command would get, as of the last applied entry. Returns null if no write
+   * with the command's idempotency key was applied.
+   */
   findRepeat(command: Uint8Array, now: number): { result: WriteResult; logId: LogId } | null {
     const { state } = this.#options.store;
     const write = decodeCommand(command);
@@ -221,7 +227,7 @@ export class Node {
     if (isAlone) this.#loop.enter(() => this.#raft.campaign());
   }
 
-  /** Ends the loop. Open calls are answered as unknown. The store stays open, and its owner closes it. */
+  /** Stops the loop. Pending calls get the outcome `unknown`. The store stays open, and its owner closes it. */
   stop(): void {
     if (this.isStopped) return;
     this.#loop.stop();
@@ -234,7 +240,7 @@ export class Node {
   }
 
   /**
-   * Ends the loop and refuses all reads, because this node's state can't be trusted. `reason` completes "this node is
+   * Stops the loop and refuses all reads, because this node's state can't be trusted. `reason` completes "this node is
    * …".
    */
   quarantine(reason: string): void {
@@ -243,7 +249,7 @@ export class Node {
   }
 
   /**
-   * Stops applying and serving, because the state is damaged and set aside. The node goes on voting and appending, so
+   * Stops applying and serving, because the state is damaged and set aside. The node continues voting and appending, so
    * the quorum does not lose it. It leads only to pass on entries that another voter lacks. `resume`, or a snapshot
    * that Raft installs, ends this.
    */
@@ -257,8 +263,8 @@ export class Node {
   }
 
   /**
-   * Goes on with the state that `adopt` makes, unless that returns null. The state must end at a committed entry of this
-   * node's log, and not before the last applied one. Resolves to whether there is such a state now.
+   * Resumes with the state that `adopt` installs, unless `adopt` returns null. The state must end at a committed entry
+   * of this node's log, and not before the last applied entry. Resolves to whether the node has resumed.
    */
   async resume(adopt: () => AppliedBatch | null): Promise<boolean> {
     const isResumed = await this.betweenTurns(() => {
@@ -287,8 +293,8 @@ export class Node {
   }
 
   /**
-   * Steps messages, up to the first that no correct node can have sent. Returns what is wrong with that message, or
-   * null.
+   * Passes messages to Raft, and stops at the first one that a correct node cannot have sent. Returns what is wrong
+   * with that message, or null.
    */
   receive(messages: readonly Message[]): string | null {
     let problem: string | null = null;
@@ -302,10 +308,7 @@ export class Node {
     return problem;
   }
 
-  /**
-   * Steps the message of a snapshot that was received completely. On return the snapshot is installed, or never will
-   * be.
-   */
+  /** Passes a fully received snapshot to Raft. On return, the snapshot is either installed or never will be. */
   installSnapshot(message: InstallSnapshot): void {
     this.#loop.enterAndRun(() => {
       if (this.#driver.complete() && this.#raft.findImpossible(message) === null) this.#take(message);
@@ -340,7 +343,7 @@ export class Node {
   }
 
   /**
-   * Makes a ticket for a write that goes to `state.leader`: a tag by which this node finds the write in its own log.
+   * Creates a ticket for a write that goes to `state.leader`: a tag by which this node finds the write in its own log.
    * Null: the feature level is too low for tickets.
    */
   watchForwarded(ticks: number): ForwardedWrite | null {
@@ -470,10 +473,10 @@ export class Node {
   #leaderChanged(leader: NodeId | null): void {
     this.contact.clear();
     if (leader === null) return;
-    // This node may lose its leader and find it again in the same term. That is no change of leader.
+    // This node may lose its leader and find it again in the same term. That is not a change of leader.
     if (this.state.term > this.#lastLedTerm) this.#options.metrics.leaderChanges.inc();
     this.#lastLedTerm = this.state.term;
-    // Reads that found no leader ask again now.
+    // Retry the reads that found no leader.
     this.#loop.enter(() => this.#barriers.tick(this.#tick));
   }
 

@@ -2,7 +2,7 @@ import type { LogId, NodeId, Raft } from '@metad/raft-core';
 import type { StateTracker } from './node-state.ts';
 import type { TurnLoop } from './turn-loop.ts';
 
-/** Takes what the links have found out about the peers. Each event is an input of the consensus loop. */
+/** Passes the transport's events about peers to the consensus loop. */
 export class PeerEvents {
   readonly #loop: TurnLoop;
   readonly #raft: Raft;
@@ -41,7 +41,7 @@ export class PeerEvents {
     this.#loop.enter(() => this.#raft.reportReconnected(learner));
   }
 
-  /** A node of another cluster has answered at the address of this member. */
+  /** A node of another cluster has responded at the address of this member. */
   otherCluster(peer: NodeId): void {
     this.#loop.enter(() => this.#state.learnOtherCluster(peer));
   }

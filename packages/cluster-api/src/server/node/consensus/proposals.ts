@@ -126,7 +126,7 @@ export class Proposals {
     }
   }
 
-  /** Ends the calls whose deadline has passed. Their entries may still be committed later. */
+  /** Fails the calls whose deadline has passed. Their entries may still be committed later. */
   expire(tick: number): void {
     this.#forwarded.expire(tick);
     for (const [index, pending] of this.#entries) {
@@ -188,9 +188,10 @@ export function refusalOf(
   }
 }
 
-/** The message for a new set of voters that needs nodes which don't answer. */
+/** The message for a new set of voters that needs nodes which don't respond. */
 function describeUnresponsiveVoters(nodes: readonly NodeId[]): string {
-  const [verb, them] = nodes.length === 1 ? ['does', 'it'] : ['do', 'them'];
   const names = nodes.map((node) => `node ${node}`).join(', ');
-  return `${names} ${verb} not answer the leader, and the new voters have no majority without ${them}: start ${them} first, or choose other voters`;
+  return nodes.length === 1
+    ? `${names} does not answer the leader, and the new voters have no majority without it: start it first, or choose other voters`
+    : `${names} do not answer the leader, and the new voters have no majority without them: start them first, or choose other voters`;
 }

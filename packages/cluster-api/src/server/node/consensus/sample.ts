@@ -56,7 +56,11 @@ function nodeGauges({ node, store, transport, config }: SampleSources): Reading[
       'Highest feature level that this node allows: that of its release, or max_feature_level.',
       supportedLevels(config.maxFeatureLevel).allowed,
     ],
-    ['metad_proposals_in_flight', 'Calls that wait for their entry to be applied.', node.inFlight],
+    [
+      'metad_proposals_in_flight',
+      'Writes and membership changes that are waiting for their log entry to be applied.',
+      node.inFlight,
+    ],
     [
       'metad_quarantined',
       '1 on a quarantined node, which takes no part in the cluster any more, else 0.',
@@ -99,18 +103,22 @@ function storageGauges({ store, config, disk }: SampleSources): Reading[] {
     ['metad_state_limit_bytes', 'The setting max_state_size; 0 = no limit.', config.limits.maxStateBytes],
     [
       'metad_disk_free_bytes',
-      'Free room on the disk of the data directory, including the reserve of metad.',
+      'Free space on the disk of the data directory, including the space that metad has reserved.',
       disk.freeBytes,
     ],
-    ['metad_disk_reserve_bytes', 'Room on that disk that data must leave free.', disk.reserveBytes],
+    [
+      'metad_disk_reserve_bytes',
+      'Disk space that metad keeps in reserve for deletions and restarts.',
+      disk.reserveBytes,
+    ],
     [
       'metad_disk_writable_bytes',
-      'How many bytes of writes fit without touching the reserve.',
+      'Bytes of writes that still fit on the disk without using the reserved space.',
       disk.writableBytes,
     ],
     [
       'metad_disk_short',
-      '1 on a node whose disk has no room for large writes, or for any write, else 0.',
+      '1 on a node whose disk is too full for large writes, or for any write, else 0.',
       disk.isShort,
     ],
   ];
@@ -131,7 +139,10 @@ function samplePeers(sample: MetricRegistry, { node, transport }: SampleSources)
   for (const [peer, isLinked] of links) if (!invited.has(peer)) link.set({ peer }, Number(isLinked));
   sample.gauge('metad_invited_learners', 'Learners that joined by an invitation.').set(invited.size);
   sample
-    .gauge('metad_invited_learners_absent', 'On a voter: the invited learners that have no link with it.')
+    .gauge(
+      'metad_invited_learners_absent',
+      'On a voter: the number of invited learners that are not connected to it.',
+    )
     .set(links.filter(([peer, isLinked]) => invited.has(peer) && !isLinked).length);
   for (const [peer, { matched }] of status.peers) {
     if (peer === status.id || invited.has(peer)) continue;

@@ -57,7 +57,7 @@ export class Storage {
     return installed;
   }
 
-  /** Reports a state that has come from another node. Applying goes on from there. */
+  /** Reports a state that has come from another node. Applying continues from there. */
   resume(batch: AppliedBatch): void {
     this.isSuspended = false;
     this.#publish(batch);
@@ -74,7 +74,10 @@ export class Storage {
   #append(ready: Ready): void {
     const bytes = ready.entries.reduce((sum, entry) => sum + entryBytes(entry), 0);
     if (bytes > 0 && !this.#disk.admits(bytes)) {
-      throw new StoreError('full', 'the disk is full, and its reserve is used up; make room on this disk');
+      throw new StoreError(
+        'full',
+        'the disk is full, and its reserve is used up; free up space on this disk',
+      );
     }
     this.#disk.spendReserveOn(() => this.#store.write(ready));
   }
@@ -89,9 +92,9 @@ export class Storage {
   }
 
   /**
-   * Applies entries in one transaction. Stops before a large entry, which is for `applyLarge`, and returns results
-   * for the entries before it. While the state is set aside, each entry counts as large. Throws as
-   * `StateMachine.apply` does.
+   * Applies entries in one transaction. Stops before a large entry, which is for `applyLarge`, and returns results for
+   * the entries before it. While the state is set aside, each entry is considered large. Throws as `StateMachine.apply`
+   * does.
    */
   apply(entries: readonly Entry[]): readonly WriteResult[] {
     if (this.isSuspended) return [];

@@ -1,7 +1,7 @@
 import type { Runtime, Timer } from '../../process/runtime.ts';
 
 /**
- * Runs the inputs of the consensus loop one at a time, and after them a turn that carries out their consequences. All
+ * Runs the inputs of the consensus loop one at a time, and after them a turn that executes their consequences. All
  * inputs that arrive before the turn share it. The first error of an input or a turn goes to `fail`.
  */
 export class TurnLoop {

@@ -9,7 +9,7 @@ export interface DiskSpace {
   readonly freeBytes: number;
   /** The size of the reserve: space that must stay free. */
   readonly reserveBytes: number;
-  /** How many bytes of writes fit without touching the reserve. */
+  /** Bytes of writes that still fit on the disk without using the reserved space. */
   readonly writableBytes: number;
   /** Whether there is hardly any free space for writes. Then large writes are refused, or even all writes. */
   readonly isShort: boolean;
@@ -17,7 +17,7 @@ export interface DiskSpace {
   readonly spareBytes: number;
   /** Whether to delete data that can be created again: snapshots, old log entries, and long write-ahead logs. */
   readonly isTight: boolean;
-  /** Whether so little is left that the rest must be kept for the next start. */
+  /** Whether so little space is left that it must be kept for the next start. */
   readonly isUsedUp: boolean;
 }
 

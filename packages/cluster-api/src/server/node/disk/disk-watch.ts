@@ -93,8 +93,9 @@ export class DiskWatch implements DiskAccess {
   }
 
   /**
-   * Transfers the leadership, but only to a much emptier disk. Between equally full disks the leadership would move in
-   * circles. A transfer refuses writes while it lasts, so it must not be tried again and again in vain.
+   * Transfers the leadership, but only to a voter with much more free disk space. Otherwise nodes with equally full
+   * disks would keep passing the leadership to each other. Writes are refused during a transfer, so futile attempts
+   * must be avoided.
    */
   async #giveUpLead({ writableBytes, reserveBytes }: DiskSpace): Promise<void> {
     const { disks, handOver, followsLog } = this.#options;
@@ -115,10 +116,13 @@ export class DiskWatch implements DiskAccess {
     const { logger } = this.#options;
     if (isShort && !this.#isLoggedShort) {
       this.#isLoggedShort = true;
-      logger.warn({ freeBytes, reserveBytes }, 'the disk of this node is nearly full: make room on it');
+      logger.warn(
+        { freeBytes, reserveBytes },
+        'the disk of this node is nearly full: free up space on it, or the node will be unable to store writes',
+      );
     } else if (!isTight && this.#isLoggedShort) {
       this.#isLoggedShort = false;
-      logger.info({ freeBytes, reserveBytes }, 'the disk of this node has enough room again');
+      logger.info({ freeBytes, reserveBytes }, 'the disk of this node has enough free space again');
     }
   }
 }

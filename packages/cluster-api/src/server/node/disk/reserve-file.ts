@@ -89,7 +89,7 @@ export class ReserveFile {
         return this.spendOn(action);
       } catch (error) {
         if (!isFull(error)) throw error;
-        if (!isLogged) logger.error(`this node can't start until its disk has room: ${error.message}`);
+        if (!isLogged) logger.error(`this node can't start until its disk has free space: ${error.message}`);
       }
       await setTimeout(RETRY_MS, undefined, { signal });
     }
@@ -115,7 +115,7 @@ export class ReserveFile {
     };
     if (!existsSync(this.#dataDir) || isFree()) return;
     this.give(START_BYTES);
-    if (!isFree()) throw new StoreError('full', `${this.#dataDir}: the disk is full; make room on it`);
+    if (!isFree()) throw new StoreError('full', `${this.#dataDir}: the disk is full; free up space on it`);
   }
 
   /** Writes random bytes: a file system that compresses would store zeros in almost no space. */

@@ -7,14 +7,14 @@ export interface SyncProbeOptions {
   readonly dataDir: string;
   /** The last index of the log. While it grows, the log's own syncs evidently work, and no probe is needed. */
   readonly lastIndex: () => number;
-  /** Called when an fsync starts. Its result is called when the fsync ends. */
+  /** Called when an fsync starts. The returned function is called when the fsync ends. */
   readonly onSync: () => () => void;
   readonly logger: Logger;
 }
 
 const INTERVAL_MS = 1_000;
 /**
- * An fsync counts as hanging after this many intervals. The probe counts intervals instead of reading a clock, so a
+ * An fsync is considered hanging after this many intervals. The probe counts intervals instead of reading a clock, so a
  * pause of the whole process raises no alarm.
  */
 const HANGING_INTERVALS = 4;
@@ -78,7 +78,7 @@ export class SyncProbe {
   #report(fault: string | null): void {
     if (fault === this.#fault || this.#ticker === null) return;
     this.#fault = fault;
-    if (fault === null) this.#options.logger.info('the disk of this node syncs again');
+    if (fault === null) this.#options.logger.info('fsync works again on the disk of this node');
     else this.#options.logger.warn(`${fault}: check the disk of this node`);
   }
 }

@@ -6,7 +6,7 @@ import type { IdentifyOutcome } from '../../peers/transport.ts';
 import { Founding, type MemberProbe } from './founding.ts';
 
 const IDENTIFY_TIMEOUT_MS = 2_000;
-/** Pause between two rounds of probing the members. Each round without news adds this much, up to the maximum. */
+/** The pause between two rounds of probing the members. Each round without a change adds this much, up to the maximum. */
 const PAUSE_MS = 25;
 const MAX_PAUSE_MS = 1_000;
 /** Missing members are reported only after this time, because all members may be starting at the same moment. */
@@ -16,7 +16,7 @@ export interface FoundingLoopOptions {
   readonly identity: NodeIdentity;
   /** `HOST:PORT` by node id, including this node. */
   readonly members: ReadonlyMap<NodeId, string>;
-  /** Whether a new cluster may be founded without another confirmation by the operator. */
+  /** Whether a new cluster may be bootstrapped without another confirmation by the operator. */
   readonly isAllowed: boolean;
   readonly newClusterId: () => string;
   readonly identify: (addr: string, timeoutMs: number) => Promise<IdentifyOutcome>;
@@ -26,13 +26,13 @@ export interface FoundingLoopOptions {
   readonly agree: (proposal: FoundingProposal) => void;
   /** Starts the cluster of the proposal on this node, after all members have agreed. */
   readonly found: (proposal: FoundingProposal) => void;
-  /** Reports what this node waits for, for the log and `/ready`. null: nothing any more. */
+  /** Reports what this node is waiting for, for the log and `/ready`. Null means that the node is no longer waiting. */
   readonly onWait: (reason: string | null) => void;
 }
 
 /**
- * Founds (bootstraps) a cluster with the other members of `--initial_cluster`, unless one of them already has a
- * cluster. The rules are in {@link Founding}.
+ * Bootstraps a cluster with the other members of `--initial_cluster`, unless one of them already has a cluster. The
+ * rules are in {@link Founding}.
  */
 export class FoundingLoop {
   readonly #options: FoundingLoopOptions;
@@ -83,7 +83,7 @@ export class FoundingLoop {
     onWait(null);
   }
 
-  /** Carries out the next step. Returns null, or the reason why the node must wait. */
+  /** Executes the next step. Returns null, or the reason why the node must wait. */
   #takeStep(probes: ReadonlyMap<NodeId, MemberProbe>): string | null {
     const step = this.#founding.decide(probes);
     if (step.type === 'wait') return step.reason;

@@ -2,7 +2,7 @@ import type { FoundingProposal } from '@metad/kv-store';
 import { type Membership, majority, type NodeId, type NodeRecord } from '@metad/raft-core';
 import type { FoundingView } from '../../peers/handshake/founding-view.ts';
 
-/** The result of asking another founding member for its identity. */
+/** The result of asking another initial member for its identity. */
 export type MemberProbe =
   | { readonly type: 'unreachable'; readonly reason: string }
   | {
@@ -12,7 +12,7 @@ export type MemberProbe =
       readonly instance: string;
       /** The id of its cluster. null: it has none. */
       readonly cluster: string | null;
-      /** null: the node is not founding a cluster. */
+      /** null: the node is not bootstrapping a cluster. */
       readonly founding: FoundingView | null;
     };
 
@@ -25,16 +25,16 @@ export type FoundingStep =
   | { readonly type: 'found'; readonly proposal: FoundingProposal };
 
 /**
- * The rules by which empty nodes found (bootstrap) a cluster. They agree on a cluster id and a membership before any of
- * them writes an entry. The member with the lowest id makes a proposal once it has seen that all others are empty and
- * have the same list of members. The others save the proposal, then show that they agree. The lowest member founds the
+ * The rules by which empty nodes bootstrap a cluster. They agree on a cluster id and a membership before any of them
+ * writes an entry. The member with the lowest id makes a proposal once it has seen that all others are empty and have
+ * the same list of members. The others save the proposal, then show that they agree. The lowest member bootstraps the
  * cluster once it has seen that all have agreed. The others follow when they see a member with that cluster.
  *
- * No cluster is founded while a member belongs to another cluster. An operator may leave out a minority of the list.
- * Then a second proposal is possible, but only one cluster can work: the nodes that remain are a majority of the full
- * list, so a cluster without them never gets a leader.
+ * No cluster is bootstrapped while a member belongs to another cluster. An operator may leave out a minority of the
+ * list. Then a second proposal is possible, but only one cluster can work: the nodes that remain are a majority of the
+ * full list, so a cluster without them never gets a leader.
  *
- * This class has no clock and does no I/O. `FoundingLoop` probes the members repeatedly and carries out the steps.
+ * This class has no clock and does no I/O. `FoundingLoop` probes the members repeatedly and executes the steps.
  */
 export class Founding {
   readonly #node: NodeId;
@@ -43,7 +43,7 @@ export class Founding {
   readonly #newClusterId: () => string;
   /** The members that the operator leaves out of the new cluster. */
   readonly #without = new Set<NodeId>();
-  /** Whether founding is allowed on this node, or on a member that it has seen: see `NOT_ALLOWED`. */
+  /** Whether bootstrapping is allowed on this node, or on a member that it has seen: see `NOT_ALLOWED`. */
   #isAllowed: boolean;
   #proposal: FoundingProposal | null;
 
@@ -84,7 +84,7 @@ export class Founding {
       return `node ${unknown} is not in --initial_cluster ${listText(this.#members)}`;
     const leftOut = new Set([...this.#without, ...without]);
     if (!this.#isMajority(this.#members.size - leftOut.size)) {
-      return `a new cluster needs a majority of its ${this.#members.size} members: leave out fewer`;
+      return `a new cluster needs a majority of its ${this.#members.size} members: leave out fewer nodes with --without`;
     }
     for (const node of without) this.#without.add(node);
     this.#isAllowed = true;
@@ -101,7 +101,7 @@ export class Founding {
     return this.#followFounded(probes) ?? this.#findMismatch(probes) ?? this.#agree(probes);
   }
 
-  /** If a member has a cluster, either it has just founded the proposed cluster, or there is nothing to found. */
+  /** If a member has a cluster, either it has just bootstrapped the proposed cluster, or no bootstrap is needed. */
   #followFounded(probes: ReadonlyMap<NodeId, MemberProbe>): FoundingStep | null {
     for (const [node, probe] of probes) {
       if (probe.type !== 'answered' || probe.cluster === null) continue;
@@ -110,7 +110,7 @@ export class Founding {
       return wait(
         `node ${node} at ${this.#members.get(node)} has a cluster already, and the data directory of this node is empty. ` +
           'If it should contain data, stop this node and check whether the disk is mounted; ' +
-          `if the data is lost, run metadctl cluster replace ${this.#node}. Without packages, ` +
+          `if the data is lost, run metadctl cluster replace ${this.#node}. If metad was not installed from a package, ` +
           `run metadctl member replace ${this.#node} ${this.#node} ${this.#members.get(this.#node)} ` +
           'with the --endpoints of a member',
       );
@@ -123,12 +123,16 @@ export class Founding {
       if (probe.type !== 'answered') continue;
       const where = `node ${node} at ${this.#members.get(node)}`;
       if (probe.node !== node)
-        return wait(`node ${probe.node} answers for ${where}: correct --initial_cluster`);
+        return wait(
+          `expected ${where}, but node ${probe.node} responded at that address: correct --initial_cluster`,
+        );
       if (probe.founding === null)
         return wait(`${where} was started without --initial_cluster: restart it with this option`);
       const [ownList, otherList] = [listText(this.#members), listText(probe.founding.members)];
       if (ownList !== otherList)
-        return wait(`${where} has another --initial_cluster: ${otherList} there, ${ownList} here`);
+        return wait(
+          `${where} has a different --initial_cluster: ${otherList} there, ${ownList} here; start all members with the same list`,
+        );
     }
     return null;
   }
@@ -145,12 +149,14 @@ export class Founding {
       );
     }
     if (!nodes.includes(this.#node))
-      return wait('the operator has left this node out of the new cluster: add it later');
+      return wait(
+        'the operator has left this node out of the new cluster: add it later with metadctl member add',
+      );
     const [first] = nodes;
     return first === this.#node ? this.#lead(nodes, probes) : this.#follow(first, probes);
   }
 
-  /** The steps of the lowest member: makes a proposal, waits until the others agree, and founds the cluster. */
+  /** The steps of the lowest member: makes a proposal, waits until the others agree, and bootstraps the cluster. */
   #lead(nodes: readonly NodeId[], probes: ReadonlyMap<NodeId, MemberProbe>): FoundingStep {
     const unreachable = nodes.filter((node) => node !== this.#node && probes.get(node)?.type !== 'answered');
     if (unreachable.length > 0) return wait(this.#describeUnreachable(unreachable, probes));
@@ -198,7 +204,7 @@ export class Founding {
     const advice = this.#isMajority(this.#members.size - nodes.length)
       ? `. If there never was a cluster and the machine is missing, run metadctl found --without ${nodes.join(',')}`
       : '';
-    return `a new cluster waits for ${unreachable.join(', ')}${advice}`;
+    return `cluster bootstrap is waiting for ${unreachable.join(', ')}${advice}`;
   }
 
   #instanceOf(node: NodeId, probes: ReadonlyMap<NodeId, MemberProbe>): string {
@@ -212,8 +218,8 @@ export class Founding {
 }
 
 const NOT_ALLOWED =
-  'the data directory is empty, and other machines can reach this node. If it should contain data, stop the node and check ' +
-  'whether the disk is mounted; to found a new cluster, run metadctl found, or start the node with --found';
+  'the data directory is empty, and other machines can reach this node, so it does not bootstrap a cluster automatically. If the directory should contain data, stop the node and check ' +
+  'whether the disk is mounted; to bootstrap a new cluster, run metadctl found, or start the node with --found';
 
 function foundingOf(probe: MemberProbe | undefined): FoundingView | null {
   return probe?.type === 'answered' ? probe.founding : null;

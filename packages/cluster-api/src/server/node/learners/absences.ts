@@ -1,13 +1,13 @@
 import type { NodeId } from '@metad/raft-core';
 
 export interface AbsencesOptions {
-  /** The invited learners, each with how long it may be absent. Null: for ever. */
+  /** The invited learners, each with how long it may be absent. Null: forever. */
   readonly learners: () => ReadonlyMap<NodeId, number | null>;
   readonly isLinked: (learner: NodeId) => boolean;
   /** The term in which this node leads. Null: it does not. */
   readonly ledTerm: () => number | null;
   readonly remove: (learner: NodeId) => void;
-  /** A clock that nobody can set, in milliseconds. */
+  /** A monotonic clock, in milliseconds. */
   readonly now: () => number;
 }
 
@@ -19,8 +19,8 @@ const REMOVAL_PAUSE_MS = 60_000;
 
 /**
  * Knows how long each invited learner (an untrusted read replica that joined by an invitation) has had no link with
- * this node. On the leader, it removes the learners that stay away. A new leader counts afresh from its election, so
- * nobody is removed for the time without a quorum.
+ * this node. On the leader, it removes the learners that stay away. A new leader restarts the count from its election,
+ * so nobody is removed for the time without a quorum.
  */
 export class Absences {
   readonly #options: AbsencesOptions;
@@ -51,7 +51,8 @@ export class Absences {
     if (term !== this.#leadership.term) this.#leadership = { term, since: now };
     if (term === null || now < this.#pausedUntil) return;
     for (const [learner, limitMs] of learners) {
-      // Before its election, this node may have been the one that was cut off.
+      // Count the absence only from this node's election, because before that, this node itself may have been
+      // partitioned.
       if (limitMs === null || Math.min(this.lengthMs(learner) ?? 0, now - this.#leadership.since) < limitMs)
         continue;
       this.#pausedUntil = now + Math.min(limitMs, REMOVAL_PAUSE_MS);

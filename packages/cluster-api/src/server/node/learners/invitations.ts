@@ -80,7 +80,7 @@ export function decideJoin(proof: LearnerProof, context: JoinContext): JoinDecis
   const { membership, level } = context;
   if (proof.level < level)
     return refuse(
-      `this release is too old: it knows feature levels up to ${proof.level}, and the cluster is at level ${level}; start the release that the voters run`,
+      `this release is too old: it supports feature levels up to ${proof.level}, and the cluster is at level ${level}; start the release that the voters run`,
     );
   const node = learnerIdOf(proof.key);
   const record = membership.nodes.get(node);
@@ -89,14 +89,14 @@ export function decideJoin(proof: LearnerProof, context: JoinContext): JoinDecis
   const decision = decideNewLearner(proof, context);
   if (decision.type === 'refused' || invitedNodes(membership).size < MAX_INVITED_LEARNERS) return decision;
   return refuse(
-    `the cluster has its limit of ${MAX_INVITED_LEARNERS} invited learners; remove those that metadctl status shows as absent`,
+    `the cluster has reached its limit of ${MAX_INVITED_LEARNERS} invited learners; remove those that metadctl status shows as absent`,
   );
 }
 
 /**
- * Decides about a learner that is no member: first by its rejoin record, then by the invitation that it shows. The
- * rejoin record names the invitation by which this key joined before. An empty `invitationKey` means that the learner
- * shows no invitation.
+ * Decides about a learner that is not a member: first by its rejoin record, then by the invitation that it shows. The
+ * rejoin record identifies the invitation by which this key joined before. An empty `invitationKey` means that the
+ * learner shows no invitation.
  */
 function decideNewLearner({ key, invitationKey }: LearnerProof, { stored, now }: JoinContext): JoinDecision {
   const rejoinRecord = readRejoinRecord(stored, learnerIdOf(key));
@@ -125,7 +125,7 @@ function decideNewLearner({ key, invitationKey }: LearnerProof, { stored, now }:
 }
 
 const ENDS = { used: 'is used up', expired: 'has expired', revoked: 'was revoked' };
-const ADVICE = 'make a new invitation with metadctl member invite, and start this node with it';
+const ADVICE = 'create a new invitation with metadctl member invite, and start this node with it';
 
 function refuse(reason: string): JoinDecision {
   return { type: 'refused', reason };

@@ -38,7 +38,7 @@ export interface InvitedLearnersOptions
   readonly logger: Logger;
 }
 
-/** Reads or makes the key of a trusted node. Null: its disk is full, which must not keep it from starting. */
+/** Reads or generates the key of a trusted node. Null: its disk is full, which must not keep it from starting. */
 export function openNodeKey(dataDir: string): KeyPair | null {
   const remedy =
     'delete the file and start the node again, which generates a new key. ' +
@@ -50,9 +50,9 @@ export function openNodeKey(dataDir: string): KeyPair | null {
 const RECONNECT_MS = 15_000;
 
 /**
- * All that a trusted node does for invited learners. An invited learner is a Raft learner that the voters don't trust.
- * It has neither the cluster token nor a certificate, opens no cluster port, and dials each voter and nobody else. All
- * of this needs feature level 4.
+ * Implements everything that a trusted node does for invited learners. An invited learner is a Raft learner that the
+ * voters don't trust. It has neither the cluster token nor a certificate, opens no cluster port, and dials each voter
+ * and nobody else. All of this needs feature level 4.
  *
  * The parts are `LearnerLinks` (connections), `LearnerRights` (what a learner may send), `Admissions` (joins and
  * removals), `Absences` and `VoterListKeeper`. The learner's own side is `LearnerMembership`.
@@ -81,8 +81,8 @@ export class InvitedLearners {
       leads: () => node.state.role === 'leader',
       handlersFor: (learner) => new LearnerRights(learner, { ...options, admissions: this.admissions }),
       onEvent: (event) => {
-        // Each new link resets the leader's view of the learner's log, so a learner whose disk was set back in time
-        // just gets the entries again, and needs no quarantine.
+        // Each new link resets the leader's view of the learner's log, so a learner whose disk was rolled back just
+        // gets the entries again, and needs no quarantine.
         if (event.type === 'linkOpened') node.peerEvents.reconnected(event.node);
         if (event.type === 'linkClosed') node.peerEvents.unreachable(event.node);
         options.onEvent(event);
@@ -99,7 +99,7 @@ export class InvitedLearners {
     node.onApplied(() => {
       if (reviewedMembership === state.membership()) return;
       reviewedMembership = state.membership();
-      // Close the links of removed learners, but only after a learner that leaves has got its answer.
+      // Close the links of removed learners, but only after a learner that leaves has got its response.
       setImmediate(() => this.links.review());
     });
   }
@@ -176,7 +176,10 @@ export class InvitedLearners {
     if (decide().type === 'member') return { type: 'admitted' };
     const barrier = await node.readBarrier();
     if (barrier.type !== 'ready' || node.isStopped)
-      return { type: 'later', reason: 'it has no leader with a quorum' };
+      return {
+        type: 'later',
+        reason: 'the voter has no leader with a quorum, so it cannot admit a learner now',
+      };
     const decision = decide();
     if (decision.type === 'refused') return { type: 'final', reason: decision.reason };
     const outcome = await state.execute({ type: 'admitLearner', ...proof });

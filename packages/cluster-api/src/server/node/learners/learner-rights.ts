@@ -29,14 +29,18 @@ export interface RightsOptions {
   readonly comparison: (frame: ComparisonFrame, from: NodeId) => void;
 }
 
-/** A learner asks at most once in each turn of its loop. More would crowd out the reads of other nodes. */
+/**
+ * A correct learner requests a read index at most once per turn of its loop. A higher rate would crowd out the reads of
+ * other nodes.
+ */
 const MAX_READS_PER_SECOND = 10_000;
 
 /**
- * All that a voter accepts from an invited learner: a read replica that joined by an invitation, and that the voter
- * does not trust. The learner may acknowledge entries and snapshots, ask for read indexes, report the hash of its rows, ask
- * for a comparison or a repair, and leave. If its invitation allows, it may also pass on guests' reports (the SSH host keys or the password that a VM posts) and requests for
- * identity tokens. Anything else closes the link, is refused, or is ignored.
+ * Restricts what a voter accepts from an invited learner: a read replica that joined by an invitation, and that the
+ * voter does not trust. The learner may acknowledge entries and snapshots, ask for read indexes, report the hash of its
+ * rows, ask for a consistency check or a repair, and leave. If its invitation allows, it may also pass on guests'
+ * reports (the SSH host keys or the password that a VM posts) and requests for identity tokens. Anything else closes
+ * the link, is refused, or is ignored.
  *
  * Voters ask a learner for its status and about its request log, but the learner can't ask them: this class has neither
  * `status` nor `answerPeerQuery`.
@@ -89,14 +93,17 @@ export class LearnerRights implements LinkHandlers {
     const command = call.type === 'propose' ? readCommand(call.command) : null;
     const [report] = command?.type === 'write' ? command.operations : [];
     if (report?.type === 'addReport') return this.#addReport(report);
-    return refuse({ type: 'forbidden', message: 'an invited learner may not do this' });
+    return refuse({
+      type: 'forbidden',
+      message: 'an invited learner may not send this type of request to the leader',
+    });
   }
 
   /**
    * Checks the fields of a guest's report, and proposes them in a new command. The learner's own command could have a
-   * tag, by which a node recognizes a write that it has forwarded. A forged tag would make another node take the entry
-   * for its own write. Without a tag the learner can't find the entry in its log, and sends the report again after a
-   * fail-over. So a report that is already stored is answered with `done` as well.
+   * tag, by which a node recognizes a write that it has forwarded. A forged tag would make another node mistake the
+   * entry for its own write. Without a tag the learner can't find the entry in its log, and sends the report again
+   * after a failover. So a report that is already stored is answered with `done` as well.
    */
   async #addReport({ address, tenure, instanceId, part, value }: GuestReport): Promise<CallOutcome> {
     const { node, state } = this.#options;
@@ -146,8 +153,9 @@ export class LearnerRights implements LinkHandlers {
   }
 
   /**
-   * Passes on the frames that a learner may send. Its request for a comparison is never urgent, and can't name a
-   * `trusted` voter. Its report is safe to take, because only the hashes of voters decide which rows are right.
+   * Passes on the frames that a learner may send. Its request for a consistency check is never urgent, and can't
+   * specify a `trusted` voter. Its report is safe to take, because only the hashes of voters decide which rows are
+   * correct.
    */
   comparison(frame: ComparisonFrame): void {
     if (frame.type === 'request')
@@ -178,12 +186,18 @@ const ignore = (): void => undefined;
 
 const NO_TOKENS: TokenOutcome = {
   type: 'problem',
-  problem: { reason: 'forbidden', message: 'this node may not pass on requests for identity tokens' },
+  problem: {
+    reason: 'forbidden',
+    message: 'this node is not allowed to forward requests for identity tokens',
+  },
 };
 
 type GuestReport = Extract<ReportCommand, { type: 'addReport' }>;
 
-const NOT_DUE = { type: 'conflict', message: 'no guest can send this report now' } as const;
+const NOT_DUE = {
+  type: 'conflict',
+  message: 'the guest report is invalid, or does not match the host that now has this address',
+} as const;
 
 /**
  * Classifies a report. `due`: the host (the record of the guest) has no such report yet; only due reports may get into

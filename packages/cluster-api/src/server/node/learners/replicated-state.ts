@@ -3,8 +3,7 @@ import type { LogId, StoredMembership } from '@metad/raft-core';
 import type { Call, CallOutcome } from '../../peers/wire/call.ts';
 
 /**
- * The state of this node, for the code that looks after invited learners (untrusted read replicas) in the consensus
- * thread.
+ * The state of this node, for the code that manages invited learners (untrusted read replicas) in the consensus thread.
  */
 export interface ReplicatedState {
   read<T>(reader: (view: StateView) => T): T;

@@ -27,7 +27,7 @@ export interface VoterListKeeperOptions {
  */
 export class VoterListKeeper {
   readonly #options: VoterListKeeperOptions;
-  /** The members that are about to vote, for each change that is under way. */
+  /** For each membership change in progress, the members that are about to become voters. */
   readonly #announced = new Set<readonly NodeId[]>();
   #writing: Promise<unknown> | null = null;
 
@@ -46,8 +46,8 @@ export class VoterListKeeper {
   }
 
   /**
-   * Puts new voters into the voter list, then carries out the membership change. The order matters: the change may
-   * remove all voters that could sign the list.
+   * Puts new voters into the voter list, then executes the membership change. The order matters: the change may remove
+   * all voters that could sign the list.
    */
   async announcing<T>(added: readonly NodeId[], change: () => Promise<T>): Promise<T> {
     this.#announced.add(added);
@@ -79,7 +79,7 @@ export class VoterListKeeper {
 
   /**
    * Returns the voters for the next list. It leaves out a voter whose key is not known yet. A voter that is being
-   * removed counts until its removal is applied.
+   * removed is included until its removal is applied.
    */
   #listVoters(last: VoterList | undefined): VoterList['voters'] {
     const { node, state, key, keyOf } = this.#options;

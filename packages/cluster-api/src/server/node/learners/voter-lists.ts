@@ -4,7 +4,7 @@ import type { SignedVoterList } from '../../invitations/voter-list.ts';
 /** The prefix of a voter list's setting key. The serial follows. */
 const VOTER_LIST_SETTING = 'roster/';
 /**
- * How many voter lists the state keeps. Each replacement of a voter makes two lists. A learner with an older list can
+ * How many voter lists the state keeps. Each replacement of a voter creates two lists. A learner with an older list can
  * still follow the chain if one of that list's voters has signed a kept list.
  */
 const KEPT_VOTER_LISTS = 200;

@@ -8,7 +8,7 @@ export type KnownMemberships = Pick<RaftStatus, 'membership' | 'committedMembers
 
 /**
  * Decides whether this node accepts a connection with a peer. Refuses nodes of another cluster, removed nodes, and
- * members with another data directory (`instance`) than the membership says. Admits a peer that knows a later
+ * members with a different data directory (`instance`) than the membership says. Admits a peer that knows a later
  * membership: this node may not know yet that the peer was added, or that it has a new data directory.
  */
 export function admitPeer(self: NodeIdentity, peer: PeerIdentity, known: KnownMemberships): Admission {
@@ -23,7 +23,7 @@ export function admitPeer(self: NodeIdentity, peer: PeerIdentity, known: KnownMe
   const record = membership.nodes.get(peer.node) ?? known.committedMembership.membership.nodes.get(peer.node);
   if (!isExpectedInstance(peer, { instance: record?.instance, membership: logId })) {
     return refuse(
-      `node ${peer.node} has another data directory than the one that joined this cluster: ${replaceAdvice(peer.node)}`,
+      `node ${peer.node} has a different data directory from the one that joined this cluster: ${replaceAdvice(peer.node)}`,
       findRemovalProof(self, peer, known),
     );
   }
@@ -49,7 +49,8 @@ function findRemovalProof(
 }
 
 /**
- * `without` is the log id of a committed membership that lacks the peer. From it the peer learns that it was removed.
+ * `without` is the log id of a committed membership that does not contain the peer. From it the peer learns that it was
+ * removed.
  */
 function refuse(reason: string, without: LogId | null = null): Admission {
   return { type: 'refused', reason, without };

@@ -30,7 +30,7 @@ export const QUARANTINE_FILE = 'quarantined.txt';
 /** Describes a node whose data can't be trusted. Follows "this node is" or "the data directory is". */
 export function quarantineMessage(node: NodeId, reason: string, { isInvited = false } = {}): string {
   const advice = isInvited
-    ? `remove it with metadctl member remove ${node}, and start it with a new, empty data directory and an invitation that has a use left`
+    ? `remove it with metadctl member remove ${node}, and start it with a new, empty data directory and an invitation that is not used up`
     : replaceAdvice(node);
   return `quarantined, because ${reason}. Stop it and rebuild it: ${advice}`;
 }
@@ -42,7 +42,7 @@ export function diskRollbackMessage(node: NodeId, loss: string): string {
 
 /**
  * The quarantine message for a node that has committed entries which the leader does not have: the disks of other nodes
- * were set back or lost.
+ * were rolled back or lost.
  */
 export function lostCommitMessage(node: NodeId, reason: string): string {
   return (
@@ -53,7 +53,7 @@ export function lostCommitMessage(node: NodeId, reason: string): string {
 }
 
 const MAJORITY_ADVICE =
-  'If the other nodes are no majority, see "A lost majority" (docs/operations/incidents.md)';
+  'If the other nodes do not form a majority, see "A lost majority" (docs/operations/incidents.md)';
 
 /** Prevents every later start with this data directory. The file is on disk when this returns. */
 export function writeQuarantine(dataDir: string, message: string): void {
@@ -80,7 +80,7 @@ export interface Restored {
 }
 
 const GATEWAYS_KEPT =
-  'the gateways of the backup keep their keys, even those that were revoked since; check metadctl gateway list';
+  'the gateway keys in the backup are valid again, including keys that were revoked after the backup was taken; check metadctl gateway list';
 
 const SESSIONS_DROPPED =
   `session tokens are no longer required, because this backup is from before feature level ${KEPT_SESSIONS_LEVEL}; ` +
@@ -133,7 +133,8 @@ function restoreCluster(backup: string, target: RestoredNode): Restored {
     membership: { configs: [[node]], nodes },
     settings(before, level) {
       const sessions = restoredSessionSettings(before);
-      // The records of backups stay, so that the new cluster warns until it has its own backup in each place.
+      // Keep the records of past backups, so that the new cluster warns until it has its own backup at each
+      // destination.
       const records = before.filter(
         ([name]) => name === BACKUP_SETTING || name.startsWith(BACKUP_PLACE_SETTING),
       );

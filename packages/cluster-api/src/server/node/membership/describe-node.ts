@@ -55,8 +55,8 @@ function tokenText(tokens: readonly string[]): string {
 }
 
 /**
- * Describes how the node would start: from a backup, as an invited learner, in its cluster, by founding (bootstrapping)
- * a cluster, or by waiting to be added.
+ * Describes how the node would start: from a backup, as an invited learner, in its cluster, by bootstrapping a cluster,
+ * or by waiting to be added.
  */
 function planOf(config: NodeConfig): string {
   const { id, dataDir, restore, start } = config;

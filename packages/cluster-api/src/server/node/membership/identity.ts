@@ -19,20 +19,20 @@ export interface OwnIdentityOptions {
   readonly advertise: string;
   readonly credentials: ClusterCredentials;
   readonly logger: Logger;
-  /** Functions, because these parts need the identity and are created later. */
+  /** These are functions because the node and the transport need the identity, and are therefore created later. */
   readonly node: () => Node;
   readonly transport: () => Pick<PeerTransport, 'identify'>;
 }
 
 /**
  * The identity of this node: its id, its instance (the id of its data directory) and its cluster. If the node has no
- * cluster yet, it founds (bootstraps) one, asks to be added to one, or waits.
+ * cluster yet, it bootstraps one, asks to be added to one, or waits.
  */
 export class OwnIdentity {
   readonly #options: OwnIdentityOptions;
   #identity: NodeIdentity;
   /**
-   * Made before the first connection, so that this node shows its founding view from the start. Otherwise the other
+   * Created before the first connection, so that this node shows its bootstrap view from the start. Otherwise the other
    * members would conclude that it was started without `--initial_cluster`.
    */
   readonly #loop: FoundingLoop | JoinLoop | null;
@@ -56,16 +56,17 @@ export class OwnIdentity {
     return this.#identity;
   }
 
-  /** This node's view for the other founding members. Null when it is not founding a cluster. */
+  /** This node's view for the other initial members. Null when it is not bootstrapping a cluster. */
   get founding(): FoundingView | null {
     const loop = this.#loop;
     return this.#identity.cluster === null && loop instanceof FoundingLoop ? loop.view : null;
   }
 
-  /** Founds or joins a cluster if this node has none. Call this when the node and its transport are running. */
+  /** Bootstraps or joins a cluster if this node has none. Call this when the node and its transport are running. */
   start(): void {
     const { cluster, proposal } = this.#identity;
-    // The process may have stopped after the decision to found the cluster, and before the first log entry.
+    // The process may have stopped after the decision to bootstrap the cluster, but before it wrote the first log
+    // entry.
     if (proposal !== undefined && proposal.cluster === cluster) {
       this.#options.node().bootstrap(proposal.membership);
     }
@@ -80,7 +81,7 @@ export class OwnIdentity {
   allowFounding(without: readonly NodeId[]): string | null {
     if (this.#identity.cluster !== null) return 'this node already belongs to a cluster';
     if (this.#loop instanceof FoundingLoop) return this.#loop.allow(without);
-    return 'this node waits to be added to a cluster; to found a new one, start it without --standby and --join';
+    return 'this node waits to be added to a cluster; to bootstrap a new cluster instead, start it without --standby and --join';
   }
 
   /** Joins the cluster of the first member that connects to this node. Does nothing if this node has a cluster. */
@@ -124,7 +125,10 @@ export class OwnIdentity {
   #found(proposal: FoundingProposal): void {
     const { cluster, membership } = proposal;
     if (!this.#save({ ...this.#identity, cluster, proposal })) return;
-    this.#options.logger.info({ cluster, members: [...membership.nodes.keys()] }, 'founding a new cluster');
+    this.#options.logger.info(
+      { cluster, members: [...membership.nodes.keys()] },
+      'bootstrapping a new cluster',
+    );
     this.#options.node().bootstrap(membership);
   }
 
@@ -141,14 +145,14 @@ export class OwnIdentity {
   }
 }
 
-/** The data directory belongs to another node than the configuration says. The message says what to do. */
+/** The data directory belongs to a different node than the configured one. The message says what to do. */
 export class IdentityError extends Error {
   override readonly name = 'IdentityError';
 }
 
 /**
  * Returns the identity in the data directory. An empty data directory gets a new instance id. A node that waits to be
- * added saves the identity at once. A node that founds a cluster saves it when the members have agreed.
+ * added saves the identity at once. A node that bootstraps a cluster saves it when the members have agreed.
  */
 export function establishIdentity(store: Store, config: NodeConfig): NodeIdentity {
   const savedIdentity = store.log.identity();
@@ -170,14 +174,15 @@ export function refuseOtherNode({ node }: NodeIdentity, { dataDir, id }: NodeCon
   if (node === id) return;
   throw new IdentityError(
     `the data directory ${dataDir} belongs to node ${node}, not to node ${id}; ` +
-      `use --id ${node}, or for a new node another --data_dir`,
+      `use --id ${node}, or use a different --data_dir for a new node`,
   );
 }
 
 /**
- * Returns the members, this node included, of the cluster that this node founds, with their `HOST:PORT`. Returns null
- * if the node has a cluster, or waits to be added to one. `isRemembered` says whether the identity is saved in the data
- * directory. An identity that was saved without a cluster and without a founding proposal belongs to a node that waits.
+ * Returns the members, this node included, of the cluster that this node bootstraps, with their `HOST:PORT`. Returns
+ * null if the node has a cluster, or waits to be added to one. `isRemembered` says whether the identity is saved in the
+ * data directory. An identity that was saved without a cluster and without a bootstrap proposal belongs to a node that
+ * waits.
  */
 export function foundingMembers(
   { cluster, proposal }: NodeIdentity,

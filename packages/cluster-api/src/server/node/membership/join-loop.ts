@@ -12,9 +12,9 @@ import {
   SignedRequest,
 } from '../../peers/handshake/cluster-token.ts';
 
-/** Header of a request to join: `[ID, "HOST:PORT"]`. With a cluster token, the request and its answer are signed. */
+/** Header of a request to join: `[ID, "HOST:PORT"]`. With a cluster token, the request and its response are signed. */
 export const JOIN = 'x-metad-join';
-/** Header of the answer: `yes` when the node is a learner now, else `no`. */
+/** Header of the response: `yes` when the node is a learner now, else `no`. */
 export const JOINED = 'x-metad-joined';
 
 const RETRY_MS = 1_000;
@@ -37,7 +37,7 @@ export interface JoinLoopOptions {
 
 interface JoinAnswer {
   readonly added: boolean;
-  /** The answer of the member, for the log. */
+  /** The response from the member, for the log. */
   readonly text: string;
 }
 
@@ -67,7 +67,12 @@ export class JoinLoop {
       if (this.#abort.signal.aborted) return;
       const isNews = logged.get(member) !== answer.text;
       const level = !isNews ? 'debug' : answer.added ? 'info' : 'warn';
-      logger[level]({ member, answer: answer.text }, answer.added ? 'added as a learner' : 'not added yet');
+      logger[level](
+        { member, answer: answer.text },
+        answer.added
+          ? 'added as a learner'
+          : 'this node has not been added to the cluster yet; retrying the join request',
+      );
       logged.set(member, answer.text);
       await this.#pause();
     }
@@ -101,10 +106,11 @@ export class JoinLoop {
     isProvenBy: (headers: SignedHeaders) => boolean,
   ): Promise<JoinAnswer> {
     const { headers, text } = await this.#send(member, joining);
-    // Not the cluster port of a node, or an error before the signature was checked.
+    // Without this header, the address is not a node's cluster port, or the request failed before its signature was
+    // checked.
     if (headers[JOINED] === undefined) return { added: false, text };
     if (!isProvenBy(headers))
-      return { added: false, text: 'the answer is not signed with the cluster token' };
+      return { added: false, text: 'the response is not signed with the cluster token' };
     return { added: headers[JOINED] === 'yes', text };
   }
 

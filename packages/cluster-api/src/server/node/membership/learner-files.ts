@@ -17,7 +17,7 @@ import { IdentityError } from './identity.ts';
 
 const VOTER_LIST_FILE = 'voters.json';
 
-/** Reads the key of an invited learner, and makes it at the first start. Throws a StoreError. */
+/** Reads the key of an invited learner, and generates it at the first start. Throws a StoreError. */
 export function openLearnerKey(dataDir: string): KeyPair {
   createDirectory(dataDir);
   const remedy =
@@ -25,7 +25,10 @@ export function openLearnerKey(dataDir: string): KeyPair {
   return KeyPair.inFile(join(dataDir, LEARNER_KEY_FILE), remedy);
 }
 
-/** Gives an invited learner the id of its key. Returns any other configuration as it is. Throws a StoreError. */
+/**
+ * Returns an invited learner's configuration with the node id that is derived from its key. Returns any other
+ * configuration unchanged. Throws a StoreError.
+ */
 export function withLearnerId(config: NodeConfig): NodeConfig {
   if (config.start.type !== 'invited') return config;
   return { ...config, id: learnerIdOf(openLearnerKey(config.dataDir).publicKey) };
@@ -43,7 +46,7 @@ export function firstVoterList(
   const [saved, fromInvitation] = [readVoterList(join(dataDir, VOTER_LIST_FILE)), invitation?.roster];
   if (fromInvitation !== undefined && (cluster ?? fromInvitation.cluster) !== fromInvitation.cluster)
     throw new IdentityError(
-      `the invitation is for another cluster than the data in ${dataDir}, as after a restore; use an empty data_dir`,
+      `the invitation is for a different cluster than the data in ${dataDir}, for example after a restore; use an empty data_dir`,
     );
   const isSavedBetter =
     fromInvitation === undefined ||
@@ -51,7 +54,7 @@ export function firstVoterList(
   const voterList = isSavedBetter ? saved : fromInvitation;
   if (voterList !== null) return voterList;
   throw new IdentityError(
-    `the invited learner in ${dataDir} knows no voters; start it with --invitation_file`,
+    `the invited learner in ${dataDir} has no saved list of voters to connect to; start it with --invitation_file`,
   );
 }
 

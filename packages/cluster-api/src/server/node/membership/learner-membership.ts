@@ -32,8 +32,8 @@ export interface LearnerMembershipOptions {
 const LEAVE_TIMEOUT_MS = 5_000;
 
 /**
- * All that an invited learner (an untrusted read replica that joins by an invitation) does to become a member, to stay
- * one, and to leave. The voters' side is `InvitedLearners`.
+ * Implements how an invited learner (an untrusted read replica that joins by an invitation) joins the cluster, remains
+ * a member, and leaves. The voters' side is `InvitedLearners`.
  */
 export class LearnerMembership {
   readonly transport: VoterLinks;
@@ -73,7 +73,7 @@ export class LearnerMembership {
     const { reason } = this.#refusal;
     if (reason === null) return;
     logger.warn(
-      `the cluster has refused this node before this start, so it serves nothing until it is admitted: ${reason}`,
+      `the cluster refused this node before its restart, so it serves nothing until it is admitted: ${reason}`,
     );
     node.peerEvents.refusal(reason);
   }
@@ -104,7 +104,10 @@ export class LearnerMembership {
       }),
     ]);
     if (outcome.type === 'done') logger.info('left the cluster');
-    else logger.warn(`this node may still be a member: ${problemOf(outcome).message}`);
+    else
+      logger.warn(
+        `could not confirm leaving the cluster, so this node may still be a member: ${problemOf(outcome).message}`,
+      );
   }
 
   #noteAdmission(): void {
@@ -113,7 +116,7 @@ export class LearnerMembership {
     try {
       this.#warnOfLeaving();
     } catch (error) {
-      // This runs in the consensus loop, which no error may leave.
+      // This code runs inside the consensus loop, so it must not throw.
       setImmediate(() => this.#options.node.fail(error));
     }
   }
@@ -131,15 +134,15 @@ export class LearnerMembership {
       if (invitation === null) return null;
       const status = stateOf(stored, invitation, state.now());
       if (status === 'expired' || status === 'revoked')
-        return `can't come back with it, because it is ${status}`;
+        return `this node cannot rejoin after it leaves, because its invitation ${id} is ${status}`;
       return invitation.expiresAt === null
         ? null
-        : `can come back with it only until ${new Date(invitation.expiresAt).toISOString()}`;
+        : `after this node leaves, its invitation ${id} lets it rejoin only until ${new Date(invitation.expiresAt).toISOString()}`;
     });
     if (returnLimit === null) return;
     logger.warn(
-      `leave_on_stop: this node has joined by the invitation ${id}. After it has left, it ${returnLimit}; ` +
-        'a later start needs a new invitation. Without leave_on_stop it stays a member when it stops',
+      `leave_on_stop: ${returnLimit}; ` +
+        'a later start needs a new invitation. Without leave_on_stop, the node stays a member when it stops',
     );
   }
 
@@ -149,7 +152,7 @@ export class LearnerMembership {
       if (this.#problems.delete(addr)) logger.info(`connected with the voter at ${addr}`);
     } else if (this.#problems.get(addr) !== problem) {
       this.#problems.set(addr, problem);
-      logger.warn(`no link with the voter at ${addr}: ${problem}`);
+      logger.warn(`could not connect to the voter at ${addr}: ${problem}`);
     }
   }
 

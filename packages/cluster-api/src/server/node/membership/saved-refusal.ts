@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { namingFile, unlessFull } from '@metad/kv-store';
 import { removeDurably, writeDurably } from '@metad/kv-store/internal';
 
-/** A file of its own, which earlier releases ignore. */
+/** The refusal is stored in a separate file, which earlier releases ignore. */
 const REFUSAL_FILE = 'refused.txt';
 
 /**

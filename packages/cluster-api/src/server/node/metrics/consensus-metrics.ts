@@ -24,7 +24,7 @@ export class ConsensusMetrics extends MetricRegistry {
   );
   readonly calls = this.counter(
     'metad_calls_total',
-    'Writes and cluster calls that this node carried out or forwarded, by outcome.',
+    'Writes, membership changes and leadership transfers that this node executed or forwarded, by outcome.',
     ['type', 'outcome'],
   );
   readonly leaderChanges = this.counter(
@@ -57,17 +57,17 @@ export class ConsensusMetrics extends MetricRegistry {
   );
   readonly digestMismatches = this.counter(
     'metad_digest_mismatch_total',
-    'How often a peer has reported another digest than this node has at the same log index.',
+    'How often a peer has reported a hash of its applied entries that differs from the hash of this node at the same log index.',
     ['peer'],
   );
   readonly comparisons = this.counter(
     'metad_comparisons_total',
-    'Comparisons of the rows of all nodes, by result: equal, alone, outvoted, disputed, incomplete.',
+    'Consistency checks of the data of all nodes, by result: equal, alone, outvoted, disputed, incomplete.',
     ['result'],
   );
   readonly comparisonSeconds = this.gauge(
     'metad_comparison_duration_seconds',
-    'Time that this node needed to check and hash its rows in the last comparison.',
+    'Time that this node needed to check and hash its data in the last consistency check.',
   );
   readonly snapshotSeconds = this.histogram('metad_snapshot_seconds', 'Time to take one snapshot.', {
     buckets: [0.01, 0.05, 0.1, 0.5, 1, 5, 10, 30, 60, 300],

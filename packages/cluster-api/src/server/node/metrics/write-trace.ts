@@ -16,7 +16,7 @@ import { MetricRegistry } from './metric-registry.ts';
 export const WRITE_STAGES = ['http', 'hop', 'propose', 'sync', 'network', 'apply', 'answer'] as const;
 export type WriteStage = (typeof WRITE_STAGES)[number];
 
-/** After this time a write without an answer is dropped, so that another one can be traced. */
+/** After this time a write without a response is dropped, so that another one can be traced. */
 const MAX_TRACED_MS = 10_000;
 
 interface Traced {
@@ -84,7 +84,7 @@ export class WriteTrace {
     if (this.#traced?.isLocal === false) this.#traced = null;
   }
 
-  /** The client gets its answer, whatever the outcome is. */
+  /** The client gets its response, whatever the outcome is. */
   answered(command: Uint8Array): void {
     if (this.#traced?.command !== command) return;
     if (this.#traced.stage === 'answer') this.#end('answer', 'answer');

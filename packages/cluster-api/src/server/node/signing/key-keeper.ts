@@ -25,18 +25,18 @@ interface KeyChanges {
   /** The ids of the private keys that will never sign again. */
   readonly spent: readonly string[];
   /**
-   * The keys to make. `follows` is the id of the key after which the new key signs, or empty if the new key signs at
-   * once.
+   * The keys to generate. `follows` is the id of the key after which the new key signs, or empty if the new key signs
+   * at once.
    */
   readonly due: readonly { readonly algorithm: SigningAlgorithm; readonly follows: string }[];
 }
 
 /**
  * Keeps the private keys with which this node signs identity tokens (JWTs) in step with the public keys in the
- * replicated state. It deletes the keys that will not sign again. On a voter, it makes a key for each algorithm, and a
- * successor before that key ends.
+ * replicated state. It deletes the keys that will not sign again. On a voter, it generates a key for each algorithm,
+ * and a successor before that key ends.
  *
- * A key is saved first, and then its public half is proposed. A key that is found in a file is never proposed again, so
+ * A key is saved first, and then its public key is proposed. A key that is found in a file is never proposed again, so
  * a key that an operator has withdrawn stays withdrawn. Each voter has its own keys, so the voters need not coordinate.
  */
 export class KeyKeeper {
@@ -47,7 +47,7 @@ export class KeyKeeper {
     this.#options = options;
   }
 
-  /** Ends a check before its next use of the state. */
+  /** Cancels a running check before it next reads the state. */
   stop(): void {
     this.#isStopped = true;
   }
@@ -60,7 +60,7 @@ export class KeyKeeper {
     if (!this.#hasWrongDates() && this.#findChanges() === null) return;
     // A node that is behind would not find its newest key in the state, and would delete it as withdrawn.
     if ((await replica.readBarrier()).type !== 'ready') return;
-    // This comes first, because wrong dates make good keys look spent.
+    // Correct the dates first, because wrong dates make valid keys look expired.
     if (this.#hasWrongDates()) return await this.#redate();
     const changes = this.#findChanges();
     if (changes === null) return;
@@ -85,7 +85,10 @@ export class KeyKeeper {
   async #redate(): Promise<void> {
     const { node, replica, logger } = this.#options;
     const outcome = await replica.propose(writeOf([{ type: 'redateKeys' }], { author: `node ${node}` }));
-    logger.info({ outcome }, "proposed to fit the dates of the signing keys to the cluster's time");
+    logger.info(
+      { outcome },
+      "proposed to adjust the validity dates of the signing keys, because the cluster's time has jumped",
+    );
   }
 
   #findChanges(): KeyChanges | null {
@@ -103,7 +106,7 @@ export class KeyKeeper {
       const end = signingOrder.at(-1)?.signsUntil ?? now;
       // A successor must be published `keyLeadTimeMs` before it signs, so that the caches of verifiers have it.
       const lastsLongEnough = issuer !== null && end - now > keyLeadTimeMs(issuer);
-      // Of keys that end together, only the first one ever signs.
+      // If several keys stop signing at the same time, only the first of them is ever used.
       return lastsLongEnough
         ? []
         : { algorithm, follows: signingOrder.find((key) => key.signsUntil === end)?.id ?? '' };
@@ -119,8 +122,8 @@ export class KeyKeeper {
   }
 
   /**
-   * Makes a key and proposes its public half. After a failure the next check finds the key unpublished, deletes it, and
-   * makes another.
+   * Generates a key and proposes its public key. After a failure the next check finds the key unpublished, deletes it,
+   * and generates another.
    */
   async #publish({ algorithm, follows }: KeyChanges['due'][number]): Promise<void> {
     const { node, replica, keys, logger } = this.#options;
@@ -129,6 +132,10 @@ export class KeyKeeper {
     const command = { type: 'addKey', id, node, algorithm, publicKey, follows } as const;
     const outcome = await replica.propose(writeOf([command], { author: `node ${node}` }));
     if (outcome.type === 'applied') logger.info({ key: id, algorithm }, 'published a signing key');
-    else logger.warn({ key: id, outcome }, 'a signing key may not be published; this node will try again');
+    else
+      logger.warn(
+        { key: id, outcome },
+        'could not confirm that a new signing key was published; this node will try again',
+      );
   }
 }

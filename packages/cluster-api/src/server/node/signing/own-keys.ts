@@ -17,7 +17,7 @@ const FILE_NAME = /^([0-9a-f]{32})\.json$/;
 
 /**
  * The private keys with which this node signs identity tokens, in memory and in files. A fault of a file never stops
- * the node: the node makes a new key instead.
+ * the node: the node generates a new key instead.
  */
 export class OwnKeys {
   readonly #folder: string;
@@ -51,7 +51,7 @@ export class OwnKeys {
       const [read] = await Promise.allSettled([readKeyText(text ?? '')]);
       const key = read.status === 'fulfilled' && read.value.id === id ? read.value : null;
       if (key === null)
-        this.#logger.warn(`${this.#fileOf(id)} is damaged; this node makes a new signing key`);
+        this.#logger.warn(`${this.#fileOf(id)} is damaged; this node will generate a new signing key`);
       this.#keys.set(id, key);
     }
   }

@@ -4,7 +4,7 @@ import { CompactSign, calculateJwkThumbprint, exportJWK, generateKeyPair, import
 
 // The only file of a node that loads jose, the JWT library. The file is imported when the first key is needed.
 
-/** A key with which a voter signs identity tokens. Its private half can't be read from this object. */
+/** A key with which a voter signs identity tokens. Its private key can't be read from this object. */
 export interface PrivateKey {
   /** The first half of the public key's thumbprint (RFC 7638), in hexadecimal. */
   readonly id: string;
@@ -23,7 +23,7 @@ export async function generateKeyText(algorithm: SigningAlgorithm): Promise<stri
 export async function readKeyText(text: string): Promise<PrivateKey> {
   const jwk: JWK = JSON.parse(text);
   const { kty, n, e, crv, x, y, alg = '' } = jwk;
-  if (jwk.d === undefined) throw new TypeError('the key has no private half');
+  if (jwk.d === undefined) throw new TypeError('the key file does not contain a private key');
   const key = await importJWK(jwk);
   const id = Buffer.from(await calculateJwkThumbprint(jwk), 'base64url').toString('hex', 0, 16);
   const header = { alg, kid: id, typ: 'JWT' };

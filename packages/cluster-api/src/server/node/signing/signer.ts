@@ -25,7 +25,7 @@ export interface SignerOptions {
   /** Calls `signForPeer` on another node. Never rejects. */
   readonly forward: (to: number, request: SigningRequest) => Promise<Checked<string>>;
   readonly logger: Logger;
-  /** For a bug or a fault outside of a request. */
+  /** Called for a bug or a fault that occurs outside a request. */
   readonly onError: (error: unknown) => void;
 }
 
@@ -37,11 +37,11 @@ const AVOID_MS = 10_000;
 
 // Guests read these messages, so they don't describe the cluster.
 const NO_KEY = refuse(unavailable('no node can sign a token now; try again'));
-const BUSY = refuse(unavailable('too many tokens wait to be signed; try again'));
+const BUSY = refuse(unavailable('too many tokens are waiting to be signed; try again'));
 
 /**
- * Signs identity tokens (JWTs that name a guest's host) with this node's key, or lets another voter do that. It runs in
- * the HTTP thread, so a flood of requests never delays a heartbeat.
+ * Signs identity tokens (JWTs that identify a guest's host) with this node's key, or lets another voter do that. It
+ * runs in the HTTP thread, so a flood of requests never delays a heartbeat.
  *
  * A node without a key sends a voter the client's address, the id of its address lease (new each time that a host gets
  * the address) and the JWT audience, but never the JWT claims. The node that signs reads the JWT claims from its own
@@ -66,7 +66,7 @@ export class Signer implements TokenSigner {
   );
   readonly #waiting = this.#metrics.gauge('metad_identity_queue', 'Identity tokens that wait to be signed.');
   readonly #ownKeys = this.#metrics.gauge('metad_identity_private_keys', 'Signing keys that this node has.');
-  /** By node, when it last failed to sign. */
+  /** The time at which each node last failed to sign. */
   readonly #failedAt = new Map<number, number>();
   #cached: (KeySet & { readonly version: Version }) | null = null;
   /** Counts the requests, so that the other voters take turns. */
@@ -85,7 +85,7 @@ export class Signer implements TokenSigner {
     });
   }
 
-  /** Looks after the keys until `stop`. */
+  /** Checks the signing keys periodically until `stop` is called. */
   start(): void {
     void this.checkKeys()
       .catch(this.#options.onError)
@@ -100,7 +100,7 @@ export class Signer implements TokenSigner {
     if (this.#timer !== null) clearTimeout(this.#timer);
   }
 
-  /** One round of `start`. */
+  /** Runs one of the periodic key checks. */
   async checkKeys(): Promise<void> {
     this.#loading ??= this.#keys.load();
     await this.#loading;
@@ -179,7 +179,7 @@ export class Signer implements TokenSigner {
     return key === undefined ? null : this.#keys.get(key.id);
   }
 
-  /** Returns the published key with which a node signs now. For this node, it skips keys whose private half is lost. */
+  /** Returns the published key with which a node signs now. For this node, it skips keys whose private key is lost. */
   #currentKeyOf(of: Pick<SigningKey, 'node' | 'algorithm'>, now: number): SigningKey | undefined {
     const signingOrder = keysInSigningOrder(this.#keySet().keys, of, now);
     return signingOrder.find(({ id, node }) => node !== this.#options.node || this.#keys.get(id) !== null);
@@ -187,8 +187,8 @@ export class Signer implements TokenSigner {
 
   /**
    * The voters that can sign, the best first. A voter that has failed lately comes last. Otherwise, a voter with a very
-   * new key comes after the others, because caches and copies of the key set may lack that key. Among equals this node
-   * comes first, and the others take turns.
+   * new key comes after the others, because caches and copies of the key set may be missing that key. Among equals this
+   * node comes first, and the others take turns.
    */
   #votersFor(algorithm: SigningAlgorithm): number[] {
     const { node: self, replica } = this.#options;
@@ -210,7 +210,7 @@ export class Signer implements TokenSigner {
 
   /**
    * Returns the issuer (the settings for identity tokens; null while they are off) and the published keys. Both are
-   * cached by the state's version, because each change of them makes a new version.
+   * cached by the state's version, because each change of them creates a new version.
    */
   #keySet(): KeySet {
     const { replica } = this.#options;

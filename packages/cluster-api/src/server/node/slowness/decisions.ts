@@ -106,7 +106,10 @@ export function faultOf(own: Contender, voters: readonly Contender[]): Slowness 
   );
 }
 
-/** Returns the slow nodes. The result is empty if no healthy voter could succeed the leader, because delays would be in vain. */
+/**
+ * Returns the slow nodes. The result is empty if no healthy voter could succeed the leader, because delaying their
+ * campaigns would then be pointless.
+ */
 export function nodesToAvoid(
   voters: readonly Omit<VoterReport, 'hasPassedProbation'>[],
   leader: NodeId | null,
@@ -155,7 +158,10 @@ function effectivePriority(voter: VoterReport): number {
   return voter.hasPassedProbation && !voter.isRateLimited ? voter.priority : 0;
 }
 
-/** A higher priority excuses a normal distance, but not a slow machine. Only the node with the larger total can be slower. */
+/**
+ * Whether `own` is slower than `other` by the margin. A normal network round trip is ignored for a node with a higher
+ * priority, but disk and process delays never are. Only the node with the larger total delay can be slower.
+ */
 function isSlower(own: Contender, other: Contender, margin: Margin): boolean {
   if (totalMs(own.delays) <= totalMs(other.delays)) return false;
   if (exceeds(machineMs(own.delays), machineMs(other.delays), margin)) return true;

@@ -154,7 +154,7 @@ export class SlownessWatch implements SpeedHandlers {
       priority,
       isRateLimited: isRateLimited(this.#lastAttempt, runtime.now()),
     };
-    // A node that does not reach a quorum is neither a standard of comparison nor a possible leader.
+    // A node that cannot reach a quorum sends no report, because it is neither a useful baseline nor a possible leader.
     this.#report = networkMs === undefined ? undefined : own;
     if (this.#syncedIndexes.push(status.persisted) > MAX_LAG_CHECKS) this.#syncedIndexes.shift();
     this.#lastLeader = status.leader ?? this.#lastLeader;

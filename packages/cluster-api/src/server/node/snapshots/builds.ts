@@ -15,7 +15,10 @@ import { describeLackOfSpace } from './limits.ts';
 
 export type OpenSnapshot = Pick<SnapshotReader, 'manifest' | 'read' | 'close'>;
 
-/** Resolves to the voters that confirm this node's rows; none if they can't. Rejects if the rows are wrong. */
+/**
+ * Resolves to the voters that confirm this node's rows, or to an empty list if they cannot. Rejects if the rows are
+ * wrong.
+ */
 export type Confirm = () => Promise<readonly NodeId[]>;
 
 export interface SnapshotBuildsOptions {
@@ -72,9 +75,9 @@ export class SnapshotBuilds {
   }
 
   /**
-   * Like `open`, for a snapshot that another node will install. A snapshot is confirmed if a comparison has shown that
-   * a quorum has the same rows. Unless the newest snapshot is confirmed and has the entry, this calls `confirm` and
-   * takes a new one. If no quorum confirms the rows, it opens an unconfirmed snapshot.
+   * Like `open`, for a snapshot that another node will install. A snapshot is confirmed if a consistency check has
+   * shown that a quorum has the same rows. Unless the newest snapshot is confirmed and has the entry, this calls
+   * `confirm` and takes a new one. If no quorum confirms the rows, it opens an unconfirmed snapshot.
    */
   async openConfirmed(atLeast: LogIndex, confirm: Confirm): Promise<OpenSnapshot> {
     if (this.#hasEntry(atLeast)) {
@@ -90,7 +93,7 @@ export class SnapshotBuilds {
   }
 
   async #renew(confirm: Confirm): Promise<void> {
-    // A snapshot that is being taken has rows from before the comparison.
+    // A snapshot that is being taken has rows from before the consistency check.
     await Promise.allSettled([this.#building]);
     const confirmedBy = await confirm();
     if (confirmedBy.length > 0) await this.#build(confirmedBy);

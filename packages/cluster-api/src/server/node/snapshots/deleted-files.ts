@@ -20,9 +20,9 @@ export interface DeletedFilesOptions {
 }
 
 /**
- * Notices when a database is deleted or replaced under the running node. SQLite goes on with the file that it has open,
- * but nothing in it would survive the process. If the state is affected, the node copies the open database to a new
- * file. If the log is affected, the node stops.
+ * Notices when a database is deleted or replaced under the running node. SQLite continues with the file that it has
+ * open, but nothing in it would survive the process. If the state is affected, the node copies the open database to a
+ * new file. If the log is affected, the node stops.
  */
 export class DeletedFiles {
   readonly #options: DeletedFilesOptions;
@@ -67,7 +67,7 @@ export class DeletedFiles {
     if (file === null) return;
     if (file !== this.#lastLogged)
       logger.error(
-        `${file} ${DELETED}; don't stop the node until it has saved its state, which needs room for a copy`,
+        `${file} ${DELETED}; don't stop the node until it has saved its state, which needs enough free disk space for a copy of the database`,
       );
     this.#lastLogged = file;
     if (spareBytes() < store.state.usedBytes) return;
@@ -80,6 +80,6 @@ export class DeletedFiles {
 function lostLogError(file: string): StoreError {
   return new StoreError(
     'io',
-    `${file} ${DELETED}, so no write is safe here; the next start says what is left`,
+    `${file} ${DELETED}, so this node cannot store writes safely and is stopping; start it again to see which data is left`,
   );
 }

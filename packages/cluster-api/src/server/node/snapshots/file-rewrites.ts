@@ -31,13 +31,14 @@ const PEER_WAIT_MS = 10_000;
 const SHORT_LOG_BYTES = 4 * 1024 * 1024;
 
 /**
- * Writes the node's state and log anew, and removes its older snapshots, while the node goes on. The new files have
- * neither free pages nor erased values: secrets that an operator has removed for good with `metadctl erase`. This class
- * also converts a state whose tables have the old layout. A conversion leaves the log and the snapshots alone.
+ * Rewrites the node's state and log files, and removes its older snapshots, while the node keeps running. The new files
+ * contain neither free pages nor erased values (secrets that an operator has permanently removed with `metadctl
+ * erase`). This class also converts a state whose tables have the old layout. A conversion does not affect the log or
+ * the snapshots.
  *
- * Each node starts a rewrite by itself when the last erase in its state (`erasedVersion`) is later than the last erase
- * that has left its files (`clearedVersion`). So a node that was down needs no reminder, and `metadctl erase` only
- * watches the two versions in the status.
+ * Each node starts a rewrite automatically when the last erase in its state (`erasedVersion`) is later than the last
+ * erase that was purged from its files (`clearedVersion`). A node that was down therefore needs no separate request,
+ * and `metadctl erase` only watches the two versions in the status.
  */
 export class FileRewrites {
   /** What the rewrite is doing, or why the last one failed. Null: neither. */
@@ -83,7 +84,7 @@ export class FileRewrites {
 
   async stop(): Promise<void> {
     this.#stopping.abort();
-    // Ends a thread that replays a large entry.
+    // Terminates a thread that replays a large entry.
     this.#options.store.dropCopy();
     await Promise.all([this.#running, this.#converting]);
   }
@@ -92,9 +93,12 @@ export class FileRewrites {
     const { store, node, conversion, logger } = this.#options;
     try {
       const bytesBefore = store.state.bytes;
-      logger.info('converting the state');
+      logger.info('converting the state database to the new table layout');
       await this.#replaceState({ converts: true });
-      logger.info({ bytesBefore, bytes: store.state.bytes }, 'converted the state');
+      logger.info(
+        { bytesBefore, bytes: store.state.bytes },
+        'converted the state database to the new table layout',
+      );
     } catch (error) {
       if (this.#stopping.signal.aborted || node.isStopped) return;
       if (error instanceof StoreError) conversion.postpone(error.message);
@@ -107,14 +111,18 @@ export class FileRewrites {
   async #attempt(): Promise<StoreError | null> {
     const { store, node, logger } = this.#options;
     try {
-      // There is one copy at a time, and the copy of a conversion may be older than the erase.
+      // Only one copy can exist at a time. A conversion's copy cannot be reused, because it may be older than the
+      // erase.
       if (this.#converting !== null) await this.#converting;
       const { index, erasedVersion } = await this.#replaceState({ converts: false });
       await this.#removeOldFiles(index);
       await this.#shortenLog(index);
       if (!(await node.betweenTurns(() => store.log.rewrite(erasedVersion)))) throw DISK_FULL;
       this.progress = null;
-      logger.info({ index, erasedVersion }, 'rewrote the state and the log');
+      logger.info(
+        { index, erasedVersion },
+        'rewrote the state and the log to remove erased values and free pages',
+      );
       return null;
     } catch (error) {
       if (this.#stopping.signal.aborted || node.isStopped) return STOPPED;
@@ -123,7 +131,10 @@ export class FileRewrites {
         return STOPPED;
       }
       if (this.progress !== error.message)
-        logger.error({ reason: error.message }, 'could not rewrite the files');
+        logger.error(
+          { reason: error.message },
+          'could not rewrite the database files, so any erased values may remain on disk',
+        );
       this.progress = error.message;
       this.#retryAt = performance.now() + RETRY_MS;
       return error;
@@ -131,8 +142,8 @@ export class FileRewrites {
   }
 
   /**
-   * Copies the state while the node goes on, replays the entries that were applied meanwhile, and switches to the copy.
-   * If the switch is not possible yet (`behind`), it replays more and tries again.
+   * Copies the state while the node keeps running, replays the entries that were applied meanwhile, and switches to the
+   * copy. If the switch is not possible yet (`behind`), it replays more and tries again.
    */
   async #replaceState({ converts }: { readonly converts: boolean }): Promise<StateCopy> {
     const { store, node, conversion, spareBytes, removeReplaced } = this.#options;
@@ -144,7 +155,7 @@ export class FileRewrites {
       const mebibytes = Math.ceil(usedBytes / 1024 ** 2);
       throw new StoreError(
         'full',
-        `a copy of the state needs ${mebibytes} MiB beyond the disk's reserve; make room`,
+        `a copy of the state needs ${mebibytes} MiB beyond the disk's reserve; free up disk space`,
       );
     }
     this.progress = 'copying the state';
@@ -186,7 +197,7 @@ export class FileRewrites {
   async #shortenLog(index: LogIndex): Promise<void> {
     const { store, compaction } = this.#options;
     const waitUntil = performance.now() + PEER_WAIT_MS;
-    this.progress = 'shortening the log';
+    this.progress = 'compacting the log';
     for (;;) {
       const sparesPeers = performance.now() < waitUntil;
       await compaction.compactAll({ sparesPeers });
@@ -203,5 +214,5 @@ export class FileRewrites {
   }
 }
 
-const DISK_FULL = new StoreError('full', 'the disk is full; make room');
+const DISK_FULL = new StoreError('full', 'the disk is full; free up disk space');
 const STOPPED = new StoreError('io', 'this node is stopping');

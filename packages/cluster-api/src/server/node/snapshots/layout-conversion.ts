@@ -62,25 +62,30 @@ export class LayoutConversion {
     this.#warn(reason);
   }
 
-  /** Unlike a snapshot, the copy leaves the whole reserve alone: it must never be the reason why a write is refused. */
+  /**
+   * Unlike a snapshot, the copy may not use any of the disk reserve, because it must never cause a write to be refused.
+   */
   #lackOfDisk(): string | null {
     const { store, disk } = this.#options;
     const { spareBytes, reserveBytes } = disk.check();
     return spareBytes - reserveBytes < MAX_GROWTH * store.state.usedBytes
-      ? 'the disk needs room for twice the state, besides its reserve; make room'
+      ? 'the conversion needs free disk space of twice the size of the state database, in addition to the reserve; free up disk space'
       : null;
   }
 
   #lackOfQuota(): string | null {
     const { store, maxStateBytes } = this.#options;
     return maxStateBytes > 0 && store.state.bytes * this.#growth > MAX_QUOTA_SHARE * maxStateBytes
-      ? 'the converted state would be nearly full; delete data, or raise max_state_size on all nodes'
+      ? 'the converted state database would be too close to its size limit; delete data, or raise max_state_size on all nodes'
       : null;
   }
 
   #warn(reason: string): void {
     if (reason !== this.#warned)
-      this.#options.logger.warn({ reason }, 'postponed the conversion of the state');
+      this.#options.logger.warn(
+        { reason },
+        'postponed the conversion of the state database to the new table layout',
+      );
     this.#warned = reason;
   }
 }
@@ -100,7 +105,7 @@ export function hasTurn(node: {
   const voters = [...new Set(node.voters)].sort((a, b) => a - b);
   const rank = voters.indexOf(node.self);
   if (rank === -1 || voters.length === 1 || node.stateBytes < SMALL_STATE_BYTES) return true;
-  // A power of two, so that nodes agree although their files differ a little.
+  // Round up to a power of two, so that the nodes compute the same value although their file sizes differ slightly.
   const turnMs = 1000 * 2 ** Math.ceil(Math.log2(node.stateBytes / COPY_BYTES_PER_SECOND));
   return Math.floor(node.now / turnMs) % (2 * voters.length) === 2 * rank;
 }

@@ -4,7 +4,9 @@ export interface SnapshotLimits {
   readonly maxTransfers: number;
   /** The number of learners that receive a snapshot at the same time. Learners also wait for the voters. */
   readonly maxLearnerTransfers: number;
-  /** A transfer that advances by less than `chunksAhead` chunks in this time goes on, but no longer makes others wait. */
+  /**
+   * A transfer that advances by less than `chunksAhead` chunks in this time continues, but no longer makes others wait.
+   */
   readonly slowMs: number;
   /** Size of a chunk, which is also the smallest window. */
   readonly chunkBytes: number;
@@ -19,11 +21,14 @@ export interface SnapshotLimits {
    * this.
    */
   readonly confirmMs: number;
-  /** A transfer fails if the receiver does not answer for this long. */
+  /** A transfer fails if the receiver does not respond for this long. */
   readonly stallMs: number;
-  /** Pause after a peer has refused a snapshot, or no snapshot could be taken. It doubles each time … */
+  /**
+   * The first pause after a peer has refused a snapshot, or after no snapshot could be taken. The pause doubles with
+   * each failure.
+   */
   readonly retryMs: number;
-  /** … up to this. */
+  /** The upper limit for the pause that starts at `retryMs`. */
   readonly maxRetryMs: number;
   /** After a failed transfer, the log is kept for this long, so that the same snapshot can be used again. */
   readonly resumeMs: number;
@@ -59,5 +64,5 @@ export const DEFAULT_SNAPSHOT_LIMITS: SnapshotLimits = {
 
 /** The message for a snapshot that does not fit on the disk. */
 export function describeLackOfSpace(neededBytes: number, freeBytes: number): string {
-  return `the snapshot needs ${neededBytes} bytes, and the disk has ${freeBytes} bytes free besides its reserve: make room on it`;
+  return `the snapshot needs ${neededBytes} bytes, and the disk has ${freeBytes} bytes free besides its reserve: free up disk space`;
 }

@@ -59,7 +59,7 @@ export class LogCompaction {
   }
 
   start(): void {
-    // Entries that the last process has compacted and not removed yet.
+    // Purge the entries that the previous process compacted but did not delete.
     void this.#purge();
   }
 
@@ -149,7 +149,7 @@ export class LogCompaction {
     const { logEntries, logBytes, keepEntries } = this.#settings;
     const { entries, bytes } = store.log.size();
     if (entries === 0) return null;
-    // Keep `keepEntries`, but no more than fill half of `logBytes` at the average size of an entry.
+    // Keep `keepEntries` entries, but only as many as fit into half of `logBytes` at the average entry size.
     const keep = Math.min(keepEntries, Math.floor((logBytes / 2) * (entries / bytes)));
     const lastRemovable = store.state.applied.index - keep;
     const isTooLong = entries > MAX_EXCESS_FACTOR * logEntries || bytes > MAX_EXCESS_FACTOR * logBytes;

@@ -22,7 +22,7 @@ export type PartialSnapshot = Pick<
   'offer' | 'offset' | 'hasEnded' | 'write' | 'finish' | 'abandon'
 >;
 
-/** What comparisons and repairs need of received snapshots. */
+/** The hooks through which consistency checks and repairs handle received snapshots. */
 export interface SnapshotChecks {
   /** Whether a snapshot up to this entry can repair this node, even if the node has all its entries. */
   wants(index: LogIndex): boolean;
@@ -31,7 +31,10 @@ export interface SnapshotChecks {
    * confirmed. Rejects with a StoreError.
    */
   take(manifest: SnapshotManifest, from: NodeId, install: () => void): Promise<void>;
-  /** This node can't take a snapshot, as when its disk is too full. A repair then waits for that. */
+  /**
+   * Called when this node cannot accept a snapshot, for example because its disk is too full. A repair is blocked until
+   * the cause is fixed.
+   */
   noteRefusal(reason: string): void;
 }
 
@@ -68,7 +71,7 @@ interface Incoming {
  * Receives snapshots from a leader, one at a time. A newer offer replaces an older one. A snapshot that does not fit on
  * the disk is refused.
  *
- * The leader sends an `offer`, then `chunk`s, then `finish`. This node answers with `progress` (the offset that it
+ * The leader sends an `offer`, then `chunk`s, then `finish`. This node responds with `progress` (the offset that it
  * needs next), and ends with `done` or `refused`.
  */
 export class SnapshotReceiving {
@@ -119,7 +122,7 @@ export class SnapshotReceiving {
       await this.#handle(frame, channel);
     } catch (error) {
       if (this.#stopped || !(error instanceof StoreError)) throw error;
-      // Most likely the disk is full. The log is not affected, so the node goes on.
+      // Most likely the disk is full. The log is not affected, so the node keeps running.
       this.#incoming = null;
       await this.#dropPartial();
       this.#refuse(frame.id, channel, reasonOf(error));
@@ -132,7 +135,7 @@ export class SnapshotReceiving {
       return;
     }
     const incoming = this.#incoming;
-    // The frame belongs to a transfer that was replaced. Its sender knows.
+    // Ignore the frames of a transfer that was replaced. The sender already knows about the replacement.
     if (incoming === null || incoming.channel !== channel || incoming.offer.id !== frame.id) return;
     if (this.#options.status().term > incoming.offer.term) {
       this.#incoming = null;

@@ -129,7 +129,7 @@ export class SnapshotSender {
 
   receive(answer: SnapshotAnswer, channel: SnapshotChannel): void {
     const running = this.#tasks.get(channel.peer.node)?.running;
-    // Other answers belong to a transfer that has ended.
+    // Other responses belong to a transfer that has ended.
     if (running?.channel === channel && running.id === answer.id) running.transfer.receive(answer);
   }
 
@@ -141,7 +141,7 @@ export class SnapshotSender {
     this.#oldestForInvited = index;
     for (const { isInvited, running, needed, abort } of this.#tasks.values())
       if (isInvited && running !== null && (needed ?? index) < index)
-        abort.abort('its file is being replaced');
+        abort.abort('the snapshot file is being replaced');
   }
 
   stop(): void {

@@ -22,7 +22,7 @@ export interface SnapshotsOptions {
   readonly disk: Pick<DiskReserve, 'check' | 'space'>;
   readonly node: Node;
   readonly transport: Pick<PeerTransport, 'snapshotChannel'>;
-  /** Comparisons and repairs. Without them, snapshots are sent and installed as they are. */
+  /** Consistency checks and repairs. Without them, snapshots are sent and installed as they are. */
   readonly checks?: SnapshotChecks & { readonly confirm: Confirm; noteDoubt?(): void };
   readonly settings: SnapshotSettings;
   /** 0 = no limit. */

@@ -60,12 +60,12 @@ export class SnapshotTransfer {
     this.#closedOrAborted = AbortSignal.any([options.channel.closed, options.signal]);
   }
 
-  /** The offset up to which the peer has confirmed the data. It can go back. */
+  /** The offset up to which the peer has confirmed the data. The offset can decrease. */
   get confirmed(): number {
     return this.#confirmed;
   }
 
-  /** Takes an answer of the peer to this transfer. */
+  /** Handles a response from the peer to this transfer. */
   receive(answer: SnapshotAnswer): void {
     this.#answers.push(answer);
     this.#wake?.();
@@ -116,7 +116,7 @@ export class SnapshotTransfer {
   }
 
   /**
-   * Takes the peer's confirmation. Returns false if it confirms more than was sent. A lower offset than before means
+   * Handles the peer's confirmation. Returns false if it confirms more than was sent. A lower offset than before means
    * that the peer has lost data and starts again at that offset.
    */
   #confirm(offset: number): boolean {
@@ -167,7 +167,7 @@ export class SnapshotTransfer {
     this.#window?.sent(this.#next, runtime.now());
   }
 
-  /** Waits for an answer of the peer. Returns null when there is one, or else how the transfer ends. */
+  /** Waits for a response from the peer. Returns null when there is one, or else how the transfer ends. */
   async #wait(): Promise<TransferOutcome | null> {
     const { channel, limits, signal } = this.#options;
     await this.#answered();

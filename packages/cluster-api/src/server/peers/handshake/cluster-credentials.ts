@@ -14,8 +14,8 @@ type CredentialSettings = Pick<NodeConfig, 'clusterTokens' | 'tls'>;
 export interface LinkSecurity {
   /**
    * Returns the TLS settings to try for the cluster port of a node, in order of preference. `node` is null when any
-   * node may answer. There are several only with `tls_cluster: both` (with and without TLS), because the peers may then
-   * have other settings.
+   * node may respond. There are several only with `tls_cluster: both` (with and without TLS), because the peers may
+   * then have other settings.
    */
   waysToConnect(node: NodeId | null): WaysToConnect;
   /** Returns why a link with that node may not open or stay open, or null. Does not check the cluster token. */
@@ -90,10 +90,11 @@ export class ClusterCredentials implements LinkSecurity {
       return "the authority of the peer's certificate has expired, or tls_ca no longer has it";
     const { mode, certificate } = this.#tls.ports.cluster;
     if (mode === 'off' || mode === 'both') return null;
-    if (!isEncrypted) return 'this node accepts links only over TLS: set tls_cluster on both';
+    if (!isEncrypted)
+      return 'this node accepts peer connections only over TLS: enable tls_cluster on both nodes';
     if (certificate === null) return null;
     if (presented === null)
-      return `this node asks its peers for a certificate of tls_ca; if that of the peer has expired, ${RENEW_ADVICE}`;
+      return `this node requires its peers to present a certificate signed by tls_ca; if the peer's certificate has expired, ${RENEW_ADVICE}`;
     return findNodeNameProblem(presented.leaf.subjectAltName ?? '', node);
   }
 }

@@ -17,10 +17,10 @@ const PROOF_HEADERS: ReadonlySet<string> = new Set([CHALLENGE, NONCE, PROOF]);
 /** Time limit between the challenge and the signed request. */
 const CHALLENGE_LIFETIME_MS = 10_000;
 
-/** Headers of a request or an answer. Only some of them are signed: see `signedFields`. */
+/** Headers of a request or a response. Only some of them are signed: see `signedFields`. */
 export type SignedHeaders = Readonly<Record<string, string | string[] | undefined>>;
 
-/** The signed request of a dialling node. Also checks the signature of the answer. */
+/** The signed request of a dialling node. Also checks the signature of the response. */
 export class SignedRequest {
   readonly headers: Record<string, string>;
   readonly #token: string;
@@ -39,7 +39,7 @@ export class SignedRequest {
   }
 }
 
-/** Signs the answer to a request with a valid signature. */
+/** Signs the response to a request with a valid signature. */
 export type SignAnswer = (headers: Record<string, string>) => Record<string, string>;
 
 /** The accepting end: creates challenges and checks signatures. Stores nothing for clients without the token. */
@@ -68,7 +68,7 @@ export class TokenGate {
   }
 
   /**
-   * Checks a signed request, and returns the function that signs the answer. Returns null unless the request has a
+   * Checks a signed request, and returns the function that signs the response. Returns null unless the request has a
    * valid signature over an unused challenge of this gate.
    */
   open(headers: SignedHeaders, binding = ''): SignAnswer | null {
@@ -121,7 +121,7 @@ function requestProof(
 }
 
 /**
- * Signs an answer. The role differs from that of a request, so that a request can't be sent back as its answer. The
+ * Signs a response. The role differs from that of a request, so that a request can't be sent back as its response. The
  * request's signature is included, and with it both random numbers.
  */
 function answerProof(token: string, request: string, headers: SignedHeaders): string {

@@ -2,9 +2,8 @@ import { decodeProposal, encodeProposal, type FoundingProposal } from '@metad/kv
 import { type NodeId, nodeId } from '@metad/raft-core';
 import { z } from 'zod';
 
-// To found (bootstrap) a cluster, empty nodes agree on it before any of them writes an entry
-// (node/founding/founding.ts). Each one sends its view as JSON in a handshake header. The field names in `VIEW` are
-// therefore part of the peer protocol.
+// To bootstrap a cluster, empty nodes agree on it before any of them writes an entry (node/founding/founding.ts). Each
+// one sends its view as JSON in a handshake header. The field names in `VIEW` are therefore part of the peer protocol.
 
 const NODE_ID = z.int().positive().transform(nodeId);
 const VIEW = z.object({
@@ -40,7 +39,7 @@ export function decodeFoundingView(header: string | string[] | undefined): Found
   }
 }
 
-/** The state that an empty node reports to the other members while it founds a cluster with them. */
+/** The state that an empty node reports to the other members while it bootstraps a cluster with them. */
 export interface FoundingView {
   /** The node's `--initial_cluster`. */
   readonly members: ReadonlyMap<NodeId, string>;

@@ -16,14 +16,14 @@ import {
 import { addAdvice, moveAdvice, NAME_ALL_MOVED_ADVICE, replaceAdvice } from './repair-advice.ts';
 
 // A peer connection opens with an HTTP/1.1 Upgrade on the cluster port. The dialling node sends the protocols that it
-// supports, its identity, and the node that it expects. The answer contains the chosen protocol and the identity of the
-// node that answers. Both prove the cluster token (cluster-token.ts), and check the other's identity before any frame
-// is read.
+// supports, its identity, and the node that it expects. The response contains the chosen protocol and the identity of
+// the node that responds. Both prove the cluster token (cluster-token.ts), and check the other's identity before any
+// frame is read.
 //
 // Besides the node id, an identity has an `instance` (a random id of the data directory) and a `run` (a random id of
 // the process).
 
-/** The purpose of a dial: a link to a certain member, or only the identity of the node that answers. */
+/** The purpose of a dial: a link to a certain member, or only the identity of the node that responds. */
 export type DialPurpose = ({ readonly type: 'link' } & ExpectedPeer) | { readonly type: 'identify' };
 
 /** The member that a dialling node expects at an address. */
@@ -34,7 +34,7 @@ export interface ExpectedPeer {
   readonly membership: LogId;
 }
 
-/** The accepting node's decision about an Upgrade request. `sign` signs the headers of the answer. */
+/** The accepting node's decision about an Upgrade request. `sign` signs the headers of the response. */
 export type UpgradeDecision =
   /** `protocol` is the newest one that both nodes support. */
   | {
@@ -56,7 +56,7 @@ export interface Refusal {
   readonly reason: string;
   /** The refused node. Null if its identity was not read. */
   readonly node: NodeId | null;
-  /** More headers of the answer, signed. */
+  /** More headers of the response, signed. */
   readonly headers?: Readonly<Record<string, string>>;
   readonly isOtherCluster?: true;
 }
@@ -154,8 +154,8 @@ export function checkSameCluster(
   if (self.cluster === null || cluster === null || self.cluster === cluster) return null;
   return (
     `node ${node} belongs to another cluster than node ${self.node}. If a restore has replaced the cluster of node ${node}, ` +
-    `stop node ${node}, ${addAdvice(node)}. If its cluster is still in use, node ${self.node} runs at the address of a ` +
-    'member of it: run metadctl check health there'
+    `stop node ${node}, ${addAdvice(node)}. If the cluster of node ${node} is still in use, node ${self.node} has taken the address of a ` +
+    'member of that cluster: run metadctl check health on that cluster'
   );
 }
 
@@ -165,7 +165,7 @@ export function readRefusal(headers: IncomingHttpHeaders): Pick<RefusedPeer, 'wi
   return headers[OTHER_CLUSTER] === undefined ? { without } : { without, isOtherCluster: true };
 }
 
-/** Encodes the status line and headers of an HTTP answer. */
+/** Encodes the status line and headers of an HTTP response. */
 export function answerHead(status: string, headers: Record<string, string>): string {
   const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`);
   return `HTTP/1.1 ${status}\r\n${lines.join('')}\r\n`;
@@ -191,7 +191,7 @@ const MAX_REASON_CHARS = 1000;
 function noCommonProtocol(offer: string | undefined, protocols: ProtocolRange): string {
   const offered = printable(offer ?? '') || 'nothing';
   return (
-    `this node supports ${protocolOffer(protocols)}, and the other one ${offered}: their releases are too far apart; ` +
+    `this node supports ${protocolOffer(protocols)}, but the peer offers ${offered}: their releases are too far apart; ` +
     'upgrade the older one, if necessary to a release between them first'
   );
 }
@@ -208,7 +208,7 @@ function checkExpectedIdentity(headers: IncomingHttpHeaders, self: PeerIdentity)
   const isExpected =
     typeof instance === 'string' && membership !== null && isExpectedInstance(self, { instance, membership });
   if (isExpected) return null;
-  return `${wrongInstance(self.node)}${self.cluster === null ? '; after a restore of the cluster, only add it' : ''}`;
+  return `${wrongInstance(self.node)}${self.cluster === null ? '; if the cluster was restored from a backup, skip the removal and only add the node' : ''}`;
 }
 
 /** Returns a reason if the peer has this node's own id, or null. */
@@ -226,7 +226,7 @@ function wrongNode(found: NodeId, expected: NodeId): string {
 }
 
 function wrongInstance(node: NodeId): string {
-  return `node ${node} runs on another data directory than its membership record says: ${replaceAdvice(node)}`;
+  return `node ${node} has a different data directory from the one recorded in the membership: ${replaceAdvice(node)}`;
 }
 
 function refuse(status: Refusal['status'], reason: string, node: NodeId | null = null): Refusal {
@@ -268,7 +268,7 @@ export function checkDuplicateProcess(
     return null;
   const { node } = peer;
   const reason =
-    `node ${node} runs twice: at ${addr}, and here on a copy of its data directory; stop this process and never start ` +
+    `node ${node} is running twice: at ${addr}, and here on a copy of its data directory; stop this process and never start ` +
     `that copy again; or, to move the node here, stop the other process and ${moveAdvice(node)}`;
   return { type: 'refused', reason, without: null };
 }

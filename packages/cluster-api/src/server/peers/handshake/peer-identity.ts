@@ -25,14 +25,14 @@ export interface PeerIdentity {
   readonly instance: string;
   /** A random id of the process. It tells two processes with copies of one data directory apart. */
   readonly run: string;
-  /** The id of the node's cluster. null on a node that has not joined or founded one yet. */
+  /** The id of the node's cluster. null on a node that has not joined or bootstrapped one yet. */
   readonly cluster: string | null;
   /** The log id of the last membership that the node knows to be committed, or ZERO_LOG_ID. */
   readonly membership: LogId;
   readonly levels: SupportedLevels;
   /** The public key by which invited learners (untrusted read replicas) know this node. Absent before release 0.4.0. */
   readonly key?: string;
-  /** Present while the node founds (bootstraps) a cluster. */
+  /** Present while the node bootstraps a cluster. */
   readonly founding?: FoundingView;
   /** How much data the sender last knew to be on the receiver's disk. A receiver that has less was rolled back. */
   readonly remembers?: PeerDisk;
@@ -88,7 +88,7 @@ export function identityHeaders(identity: PeerIdentity): Record<string, string> 
   return headers;
 }
 
-/** Returns null if the headers lack the node id, the instance or the run. */
+/** Returns null if the headers do not contain the node id, the instance or the run. */
 export function readIdentity(headers: IncomingHttpHeaders): PeerIdentity | null {
   const node = readNode(headers[NODE]);
   const instance = headers[INSTANCE];

@@ -13,11 +13,11 @@ export function moveAdvice(node: NodeId): string {
  * The last words of each advice to run `metadctl member move`. If several nodes have new addresses, the node that gets
  * the command may reach no other node. It then needs the new addresses of the others, not only its own.
  */
-export const NAME_ALL_MOVED_ADVICE = '(name all nodes that have moved in one command)';
+export const NAME_ALL_MOVED_ADVICE = '(list all moved nodes in a single command)';
 
 /** For a member whose data directory is lost or was replaced. */
 export function replaceAdvice(node: NodeId): string {
-  return `for a voter with packages, run metadctl cluster replace ${node}. Otherwise remove it with metadctl member remove ${node}; once that is done, ${addAdvice(node)}`;
+  return `if the node is a voter installed from a package, run metadctl cluster replace ${node}. Otherwise remove it with metadctl member remove ${node}; once that is done, ${addAdvice(node)}`;
 }
 
 /** For a node that was removed. It can keep its data directory, unless its id belongs to another node now. */

@@ -44,7 +44,7 @@ export function isFromLearner({ headers }: IncomingMessage): boolean {
 export function dialEncrypted(addr: string, self: NodeId, signal: AbortSignal): Promise<EncryptedConnection> {
   return new Promise((resolve, reject) => {
     const target = parseDialAddress(addr);
-    if (target === null) throw new Error('it is not an address');
+    if (target === null) throw new Error('the address is not in the form HOST:PORT');
     const headers = {
       Connection: 'Upgrade',
       Upgrade: protocolOffer(PROTOCOLS),
@@ -54,7 +54,9 @@ export function dialEncrypted(addr: string, self: NodeId, signal: AbortSignal): 
     const request = httpRequest({ ...target, headers, agent: false, signal });
     request.on('error', reject).end();
     request.on('response', ({ statusCode }) => {
-      reject(new Error(`it answers HTTP ${statusCode}: ${STATUS_MEANINGS[statusCode ?? 0] ?? NO_VOTER}`));
+      reject(
+        new Error(`the server returned HTTP ${statusCode}: ${STATUS_MEANINGS[statusCode ?? 0] ?? NO_VOTER}`),
+      );
       request.destroy();
     });
     request.on('upgrade', (response, plain) => {
@@ -70,10 +72,10 @@ export function dialEncrypted(addr: string, self: NodeId, signal: AbortSignal): 
   });
 }
 
-const NO_VOTER = 'it is not the cluster port of a node that takes invited learners';
+const NO_VOTER = 'this address is not the cluster port of a node that accepts invited learners';
 const STATUS_MEANINGS: Readonly<Record<number, string>> = {
-  426: 'the releases are too far apart',
-  503: 'it is starting, stopping or busy',
+  426: 'the releases are too far apart to share a peer protocol; upgrade the older node',
+  503: 'the voter is starting, stopping or busy',
 };
 
 let context: SecureContext | undefined;
@@ -86,7 +88,7 @@ export async function acceptEncrypted(
   const protocol = chooseProtocol(headers.upgrade, PROTOCOLS);
   if (protocol === null) {
     decline(plain, '426 Upgrade Required');
-    throw new Error('it supports no peer protocol of this release');
+    throw new Error('the learner supports none of the peer protocols of this release');
   }
   plain.write(
     answerHead('101 Switching Protocols', { Connection: 'Upgrade', Upgrade: protocolName(protocol) }),

@@ -10,7 +10,7 @@ import type { EncryptedConnection } from './encrypted-upgrade.ts';
 // trust: it has neither the cluster token nor a certificate. So both ends prove Ed25519 keys instead, in four lines of
 // JSON. They follow the TLS handshake (encrypted-upgrade.ts), and precede the first frame.
 //
-// 1. The learner names its cluster, and the serial of its voter list.
+// 1. The learner sends its cluster id, and the serial of its voter list.
 // 2. The voter sends the later voter lists, and signs the channel binding, a secret of this TLS connection.
 // 3. The learner checks that signature. It then signs the binding with its own key, and with the key of its invitation.
 // 4. The voter admits or refuses the learner.

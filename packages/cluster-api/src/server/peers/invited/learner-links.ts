@@ -60,8 +60,8 @@ const MAX_HANDSHAKES = 64;
 const MAX_HANDSHAKES_PER_ADDRESS = 32;
 const MAX_LINE_BYTES = 4096;
 /**
- * Time limit for the status call that tests whether a linked learner still runs. Without an answer in time, it does not
- * count as running.
+ * Time limit for the status call that tests whether a connected learner is still running. A learner that does not
+ * respond in time is considered stopped.
  */
 const COPY_CHECK_TIMEOUT_MS = 1_500;
 
@@ -179,7 +179,7 @@ export class LearnerLinks implements LearnerAcceptor {
       !handshake.isProved('learner', proof) ||
       (invitation && !handshake.isProved('invitation', invitation))
     )
-      throw new Error('a learner has not proved its key');
+      throw new Error('a learner failed to authenticate with its key or its invitation');
     const peer = {
       node: learnerIdOf(proof.key),
       instance: proof.key,
@@ -213,8 +213,8 @@ export class LearnerLinks implements LearnerAcceptor {
 
   /**
    * Whether the peer is a copy: another process with the same key has a link, and still runs. The link alone does not
-   * prove that, because it outlasts a power failure of the learner by seconds. So only an answer to a status call
-   * counts.
+   * prove that, because it outlasts a power failure of the learner by seconds. So only a response to a status call is
+   * accepted as evidence.
    */
   async #hasRunningCopy({ node, run }: PeerIdentity): Promise<boolean> {
     const link = this.#links.get(node);
@@ -225,13 +225,14 @@ export class LearnerLinks implements LearnerAcceptor {
 
   /**
    * Decides whether an admitted learner gets its link now. An existing link of another process with its key has
-   * priority. `run` is a random id of the process, so it tells the two apart. If the other process has answered
+   * priority. `run` is a random id of the process, so it tells the two apart. If the other process has responded
    * (`isCopy`), the newcomer is refused as a copy. If not, the newcomer must dial again until the old link has closed.
    */
   #decideOnLink({ node, instance, run }: PeerIdentity, isCopy: boolean): VoterDecision {
-    if (!this.#options.isMember(node, instance)) return { type: 'later', reason: 'it was removed meanwhile' };
+    if (!this.#options.isMember(node, instance))
+      return { type: 'later', reason: 'the learner was removed from the cluster during the handshake' };
     if ((this.#links.get(node)?.peer.run ?? run) === run) return { type: 'admitted' };
-    const reason = `another process has a link as node ${node}; give each learner a data directory that was empty at its first start`;
+    const reason = `another process is already connected as node ${node}; give each learner a data directory that was empty at its first start`;
     if (!isCopy) return { type: 'later', reason };
     // Two copies may each have links with some voters. A final refusal makes a learner close all its links. So only the
     // leader's refusal is final; otherwise both copies could be refused.

@@ -53,13 +53,13 @@ export async function verifyVoter(
   const answer = await handshake.receive(VOTER_LINE);
   if (answer === null)
     throw new Error(
-      'it belongs to another cluster; after a restore, start with a new invitation and an empty data_dir',
+      'the voter belongs to another cluster; after a restore, start this learner with a new invitation and an empty data_dir',
     );
   const { rosters: laterLists, proof, run, levels } = answer;
   trust.follow(followVoterLists(trust.voterList, laterLists));
   const voter = trust.voterList.voters.find(({ key }) => key === proof.key);
   if (voter === undefined || !handshake.isProved('voter', proof))
-    throw new Error('it has not proved that it is a voter of this cluster');
+    throw new Error('the server has not proved that it is a voter of this cluster');
   return {
     peer: { node: voter.id, instance: voter.key, run, cluster, membership: ZERO_LOG_ID, levels },
     introduce(self, key, invitation) {

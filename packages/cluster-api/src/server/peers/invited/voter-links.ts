@@ -124,7 +124,9 @@ export class VoterLinks extends LinkRouting implements TcpTransport {
       settle(result);
     };
     this.#connect(addr, attempt.signal, conclude).catch((error: unknown) => {
-      const problem = attempt.signal.aborted ? 'it has not answered in time' : printable(reasonOf(error));
+      const problem = attempt.signal.aborted
+        ? 'the voter did not respond in time'
+        : printable(reasonOf(error));
       if (this.#dialers.has(addr)) this.#options.onDial(addr, problem);
       conclude('failed');
     });
@@ -156,7 +158,7 @@ export class VoterLinks extends LinkRouting implements TcpTransport {
     }
     this.#invitation = null;
     if (signal.aborted || !hasKey(trust.voterList, voter.peer.instance))
-      throw new Error('it is no longer a voter');
+      throw new Error('the node is no longer a voter');
     onDial(addr, null);
     // Must come first: the link processes data that has already arrived, which may close it again.
     conclude('linked');

@@ -20,7 +20,7 @@ import {
 // their encoding. The `type` strings are sent, so they must not change.
 
 /**
- * Lets a node find out what has become of a write that it has forwarded, even if the leader never answers. The tag is
+ * Lets a node find out what has become of a write that it has forwarded, even if the leader never responds. The tag is
  * `origin` (a random number for the forwarding process) and `serial` (which counts its writes). The leader puts the tag
  * into the entry, so the node finds the result in its own log (forwarded-writes.ts).
  */
@@ -32,8 +32,8 @@ export interface Ticket extends Tag {
 }
 
 /**
- * The request to join of an invited learner (an untrusted read replica): the keys that it has proved to a voter, and
- * its unverified name and level.
+ * The join request of an invited learner (an untrusted read replica): the keys that it has proved to a voter, and its
+ * unverified name and feature level.
  */
 export interface LearnerProof {
   /** The learner's public key. */
@@ -60,7 +60,7 @@ export type Call =
   | { readonly type: 'transferLeader'; readonly to: NodeId | null };
 
 export type CallOutcome =
-  /** Committed at `logId`, and applied on the node that answers, with this result. */
+  /** Committed at `logId`, and applied on the node that responds, with this result. */
   | {
       readonly type: 'done';
       readonly logId: LogId;
@@ -81,7 +81,7 @@ export type CallError =
   | { readonly type: 'tooLarge'; readonly maxBytes: number }
   /** The state has reached its maximum size, and the command might enlarge it. */
   | { readonly type: 'stateFull'; readonly maxBytes: number }
-  /** Too few voters have enough free disk space for the command. `nodes` are those that lack it. */
+  /** Too few voters have enough free disk space for the command. `nodes` are the voters that do not. */
   | { readonly type: 'disksFull'; readonly nodes: readonly NodeId[] }
   | { readonly type: 'stopping' }
   /** An earlier membership change is not committed yet. */
@@ -121,7 +121,7 @@ export function writeCall(call: Call): unknown[] {
   }
 }
 
-/** Throws a {@link WireError} unless a whole, well-formed call comes next. */
+/** Throws a {@link WireError} unless a complete, well-formed call comes next. */
 export function readCall(reader: WireReader): Call {
   const { type, fields } = readType(reader);
   if (type === 'propose' && fields === 1) return { type, command: reader.binary() };
@@ -178,7 +178,7 @@ export function writeCallOutcome(outcome: CallOutcome): unknown[] {
   }
 }
 
-/** Throws a {@link WireError} unless a whole, well-formed outcome comes next. */
+/** Throws a {@link WireError} unless a complete, well-formed outcome comes next. */
 export function readCallOutcome(reader: WireReader): CallOutcome {
   const { type, fields } = readType(reader);
   if (type === 'done' && fields === 3) {
@@ -264,7 +264,7 @@ function readObstacle(reader: WireReader): Obstacle {
     (kind === 'data' || kind === 'mapping' || kind === 'rules' || isRecordKind(kind))
   )
     return { type, kind, name };
-  throw new WireError(`unknown obstacle ${JSON.stringify(type.slice(0, 40))}`);
+  throw new WireError(`unknown reason for a refused undo: ${JSON.stringify(type.slice(0, 40))}`);
 }
 
 function writeCallError(error: CallError): unknown[] {

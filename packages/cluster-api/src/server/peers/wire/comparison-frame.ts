@@ -2,7 +2,7 @@ import { WireError, type WireReader } from '@metad/kv-store/internal';
 import { type LogIndex, logIndex, type NodeId, unreachable } from '@metad/raft-core';
 import { readNodeId } from './record-codec.ts';
 
-/** What a node has found in its rows at the index of a comparison. */
+/** The result of a consistency check on one node. */
 export interface RowReport {
   readonly index: LogIndex;
   /** SHA-256 in hex. `corrupt`: SQLite's own checks have failed. `absent`: the node takes no part this time. */
@@ -15,24 +15,27 @@ export interface RowReport {
 export const CORRUPT = 'corrupt';
 export const ABSENT = 'absent';
 
-/** Asks the leader for a comparison after the entry `after`. It is repeated until there is one. */
+/** Asks the leader for a consistency check after the entry `after`. It is repeated until there is one. */
 export interface ComparisonRequest {
   readonly after: LogIndex;
-  /** Whether a caller waits for it. If not, the leader keeps a pause, so that many requests share one comparison. */
+  /**
+   * Whether a caller is waiting for the result. If not, the leader pauses between checks, so that many requests share
+   * one check.
+   */
   readonly isUrgent: boolean;
-  /** The voter whose rows an operator has declared to be right. */
+  /** The voter whose rows an operator has declared to be correct. */
   readonly trusted: NodeId | null;
 }
 
-/** The frames of comparisons and repairs. All may be lost. Only releases that know `COMPARISON_LEVEL` get them. */
+/** The frames of consistency checks and repairs. All may be lost. Only releases that know `COMPARISON_LEVEL` get them. */
 export type ComparisonFrame =
   | ({ readonly type: 'request' } & ComparisonRequest)
-  /** The leader is about to propose a comparison, so the receiver starts its thread. */
+  /** The leader is about to propose a consistency check, so the receiver starts its thread. */
   | { readonly type: 'prepare' }
   | ({ readonly type: 'report' } & RowReport)
   /**
-   * The sender's state is damaged, and it needs one that has the entry `atLeast`. Every receiver notes the damage, but
-   * only the leader sends a state.
+   * The sender's state is damaged, and the sender needs a snapshot that contains the entry `atLeast`. Every receiver
+   * records the damage, but only the leader sends a snapshot.
    */
   | { readonly type: 'repair'; readonly atLeast: LogIndex; readonly release: string }
   /** Why the leader sends no state for a repair yet. */
@@ -62,7 +65,7 @@ export function writeComparisonFrame(frame: ComparisonFrame): unknown[] {
   }
 }
 
-/** Throws a {@link WireError} unless a whole, well-formed frame comes next. */
+/** Throws a {@link WireError} unless a complete, well-formed frame comes next. */
 export function readComparisonFrame(reader: WireReader): ComparisonFrame {
   const fields = reader.array();
   const kind = fields > 0 ? reader.integer() : -1;
@@ -70,7 +73,8 @@ export function readComparisonFrame(reader: WireReader): ComparisonFrame {
   const node = () => (reader.skipNil() ? null : readNodeId(reader));
   const text = (form: RegExp) => {
     const found = reader.string();
-    if (!form.test(found)) throw new WireError(`a frame of a comparison has a text that is not ${form}`);
+    if (!form.test(found))
+      throw new WireError(`a consistency check frame contains a string that does not match ${form}`);
     return found;
   };
   if (kind === REQUEST && fields === 4)

@@ -53,7 +53,7 @@ export type PeerFrame =
    */
   | { readonly type: 'tokenCall'; readonly id: number; readonly request: SigningRequest }
   | { readonly type: 'tokenAnswer'; readonly id: number; readonly outcome: TokenOutcome }
-  /** A voter asks an invited learner (an untrusted read replica) for its status. The answer is JSON. */
+  /** A voter asks an invited learner (an untrusted read replica) for its status. The response is JSON. */
   | { readonly type: 'statusCall'; readonly id: number }
   | { readonly type: 'statusAnswer'; readonly id: number; readonly text: string }
   /** A peer query: a node asks a member about its request log, gateways or manage address. Both texts are JSON. */
@@ -63,16 +63,16 @@ export type PeerFrame =
   | { readonly type: 'snapshot'; readonly frame: SnapshotFrame }
   /** Digests of what the sender has applied. */
   | { readonly type: 'digests'; readonly marks: readonly DigestMark[] }
-  /** A frame of a comparison of rows, or of a repair. */
+  /** A frame of a consistency check, or of a repair. */
   | { readonly type: 'comparison'; readonly frame: ComparisonFrame }
   /** How many bytes of writes fit on the sender's disk. */
   | { readonly type: 'disk'; readonly writableBytes: number }
   /**
    * Asks for the other node's wall clock, and shows that the sender is alive. `sentAt` is the sender's monotonic clock.
-   * It is null in the protocol of release 0.1.0 (first-protocol.ts), in which a ping gets no answer.
+   * It is null in the protocol of release 0.1.0 (first-protocol.ts), in which a ping gets no response.
    */
   | { readonly type: 'ping'; readonly sentAt: number | null }
-  /** The answer to a ping, with its `sentAt` and the wall clock, both in whole milliseconds. */
+  /** The response to a ping, with its `sentAt` and the wall clock, both in whole milliseconds. */
   | { readonly type: 'pong'; readonly sentAt: number; readonly time: number; readonly speed?: SpeedReport }
   /** The next bytes of the sender's bulk frames, which the receiver confirms with `fragmentReceived`: see bulk-queue.ts. */
   | { readonly type: 'fragment'; readonly isBacklogged: boolean; readonly bytes: Uint8Array }
@@ -308,11 +308,11 @@ function writeDigestMark({ index, digest, version }: DigestMark): unknown[] {
 
 function readDigestMark(reader: WireReader): DigestMark {
   const fields = reader.array();
-  if (fields !== 2 && fields !== 3) throw new WireError(`a digest has 2 or 3 fields, not ${fields}`);
+  if (fields !== 2 && fields !== 3) throw new WireError(`a digest must have 2 or 3 fields, not ${fields}`);
   const index = logIndex(reader.integer());
   const digest = reader.binary();
   if (digest.byteLength !== DIGEST_BYTES)
-    throw new WireError(`a digest has ${DIGEST_BYTES} bytes, not ${digest.byteLength}`);
+    throw new WireError(`a digest must have ${DIGEST_BYTES} bytes, not ${digest.byteLength}`);
   return {
     index,
     digest: Buffer.from(digest).toString('hex'),

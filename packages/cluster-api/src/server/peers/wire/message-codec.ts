@@ -48,7 +48,7 @@ export function writeMessage(message: Message): unknown[] {
   return [KIND[message.type], message.from, message.to, message.term, ...writeFields(message)];
 }
 
-/** Throws a {@link WireError} unless a whole, well-formed message comes next. */
+/** Throws a {@link WireError} unless a complete, well-formed message comes next. */
 export function readMessage(reader: WireReader): Message {
   const fields = reader.array() - ENVELOPE_FIELDS;
   const kind = reader.integer();

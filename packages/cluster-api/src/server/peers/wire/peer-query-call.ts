@@ -2,17 +2,17 @@ import type { WireReader } from '@metad/kv-store/internal';
 import type { PeerQueryOutcome } from '@metad/metad-api/internal';
 
 // The encoding of a peer query's outcome. In a peer query, a node asks a member about its request log (the record of
-// the requests to its metadata port), its gateways or its manage address. The HTTP thread answers, so question and
-// answer are text that the consensus threads pass on without parsing. Only releases that know `PEER_QUERY_LEVEL` get
-// these frames; any other member counts as unresponsive.
+// the requests to its metadata port), its gateways or its manage address. The HTTP thread responds, so the query and
+// the response are text that the consensus threads pass on without parsing. Only releases that know `PEER_QUERY_LEVEL`
+// get these frames; any other member is considered unresponsive.
 
-/** Returns the outcome of a peer query that got no answer. */
+/** Returns the outcome of a peer query that got no response. */
 export function unresponsive(reason: string): PeerQueryOutcome {
   return { type: 'silent', reason };
 }
 
 /**
- * Encodes the outcome as one string. A node that can't answer sends an empty string, without its reason: an invited
+ * Encodes the outcome as one string. A node that can't respond sends an empty string, without its reason: an invited
  * learner is not trusted, and could send any text as the reason.
  */
 export function writePeerQueryOutcome(outcome: PeerQueryOutcome): string {

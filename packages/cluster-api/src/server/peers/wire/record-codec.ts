@@ -81,7 +81,7 @@ export function readMembership(reader: WireReader): Membership {
     else if (name === 'nodes' && !nodes) nodes = readNodes(reader);
     else throw new WireError(`a membership has an unknown or repeated field: ${name.slice(0, 40)}`);
   }
-  if (!configs || !nodes) throw new WireError('a membership lacks its configs or its nodes');
+  if (!configs || !nodes) throw new WireError('a membership is missing its configs or its nodes');
   return { configs, nodes };
 }
 
@@ -98,7 +98,7 @@ function readNodes(reader: WireReader): Map<NodeId, NodeRecord> {
   const nodes = new Map<NodeId, NodeRecord>();
   for (let pairs = reader.map(); pairs > 0; pairs -= 1) {
     const id = parseNodeId(reader.string());
-    if (nodes.has(id)) throw new WireError(`a membership names node ${id} twice`);
+    if (nodes.has(id)) throw new WireError(`a membership lists node ${id} twice`);
     nodes.set(id, readNodeRecord(reader));
   }
   return nodes;
@@ -113,7 +113,7 @@ function readNodeRecord(reader: WireReader): NodeRecord {
     record[name] = reader.string();
   }
   const { addr, ...others } = record;
-  if (addr === undefined) throw new WireError('a node record lacks its addr');
+  if (addr === undefined) throw new WireError('a node record is missing its addr');
   return { addr, ...others };
 }
 

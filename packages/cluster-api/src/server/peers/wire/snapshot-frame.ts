@@ -3,10 +3,10 @@ import { type InstallSnapshot, type SnapshotMeta, type Term, term, unreachable }
 import { readMessage, readSnapshotMeta, writeMessage, writeSnapshotMeta } from './message-codec.ts';
 
 /**
- * Frames from the sender of a snapshot. `id` identifies a transfer on its connection, and is repeated in each answer.
+ * Frames from the sender of a snapshot. `id` identifies a transfer on its connection, and is repeated in each response.
  */
 export type SnapshotRequest =
-  /** Begins or resumes a transfer. The answer says how much the receiver already has. */
+  /** Begins or resumes a transfer. The response says how much the receiver already has. */
   | {
       readonly type: 'offer';
       readonly id: number;
@@ -31,9 +31,7 @@ export type SnapshotRequest =
 
 /** Frames from the receiver. */
 export type SnapshotAnswer =
-  /**
-   * Everything before `offset` is written: continue there. Also sent during verification, to show that it goes on.
-   */
+  /** Everything before `offset` is written: continue there. Also sent during verification, to show that it continues. */
   | { readonly type: 'progress'; readonly id: number; readonly offset: number }
   /** The receiver has passed the message of `finish` to its Raft core. */
   | { readonly type: 'done'; readonly id: number }
@@ -81,7 +79,7 @@ export function writeSnapshotFrame(frame: SnapshotFrame): unknown[] {
   }
 }
 
-/** Throws a {@link WireError} unless a whole, well-formed frame comes next. */
+/** Throws a {@link WireError} unless a complete, well-formed frame comes next. */
 export function readSnapshotFrame(reader: WireReader): SnapshotFrame {
   const fields = reader.array();
   const kind = reader.integer();
@@ -112,7 +110,7 @@ export function readSnapshotFrame(reader: WireReader): SnapshotFrame {
 function readInstallSnapshot(reader: WireReader): InstallSnapshot {
   const message = readMessage(reader);
   if (message.type !== 'installSnapshot')
-    throw new WireError(`a snapshot ends with an installSnapshot, not a ${message.type}`);
+    throw new WireError(`a snapshot transfer must end with an installSnapshot, not a ${message.type}`);
   return message;
 }
 

@@ -1,6 +1,6 @@
 import type { WireReader } from '@metad/kv-store/internal';
 
-/** What delays the commits of a node if it is the leader, in whole milliseconds. */
+/** The delays that would slow down commits if this node were the leader, in whole milliseconds. */
 export interface Delays {
   /** One fsync of its log. */
   readonly disk: number;
