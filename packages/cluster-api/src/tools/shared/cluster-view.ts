@@ -4,16 +4,16 @@ import type { ClusterStatus, InvitedLearner, Silence } from '@metad/metad-api/cl
 // barrier has passed lately, whether an fsync returns, and why a member gave no status. member-checks.ts and health.ts
 // evaluate the view. A status may come from any release, so the newer fields can be missing.
 
-/** One member of the cluster, as the answers of all members show it. */
+/** One member of the cluster, as the responses of all members show it. */
 export interface Member {
   readonly id: number;
   readonly address: string;
-  /** `leader`, `follower`, `candidate`, `learner` or `quarantined`. If the member did not answer, also `voter`. */
+  /** `leader`, `follower`, `candidate`, `learner` or `quarantined`. If the member did not respond, also `voter`. */
   readonly role: string;
   readonly isVoter: boolean;
-  /** Whether the node that was asked has a connection to this member. */
+  /** Whether the queried node has a connection to this member. */
   readonly isConnected: boolean;
-  /** Null: the member did not answer. */
+  /** Null: the member did not respond. */
   readonly status: ClusterStatus | null;
   /** Why the member gave no status. Null if it gave one. */
   readonly noAnswer: Silence | null;
@@ -23,31 +23,31 @@ export interface Member {
   readonly isStale: boolean;
   /** Why the member has set its state aside. It then serves nothing until its repair, but still votes. */
   readonly damage: string | null;
-  /** Whether the member can take part in a commit, as far as the answers show. */
+  /** Whether the member can take part in a commit, as far as the responses show. */
   readonly isWorking: boolean;
 }
 
 /**
- * A learner that joined by an invitation. It has links with voters only, and the node that was asked may be a learner.
+ * A learner that joined by an invitation. It has links with voters only, and the queried node may be a learner.
  * So here `isConnected` does not describe the link with that node, but is the opposite of `isAbsent`.
  */
 export interface InvitedMember extends Member {
   readonly invitation: string;
   /** Whether its invitation would admit a new learner now. */
   readonly admits: boolean;
-  /** Whether it has no link with the leader. If the leader gave no status, the link with another voter counts. */
+  /** Whether it has no link with the leader. If the leader gave no status, the link with another voter is used. */
   readonly isAbsent: boolean;
-  /** Null: it is not absent, or no voter answered. */
+  /** Null: it is not absent, or no voter responded. */
   readonly absentMs: number | null;
   /** Null: it is never removed for absence. */
   readonly removeAfterMs: number | null;
 }
 
-/** The cluster as one node sees it, after that node has asked the other members for their status. */
+/** The cluster as one node sees it, after that node has queried the other members for their status. */
 export interface ClusterView {
-  /** The status of the node that metadctl or the console has asked. */
+  /** The status of the node that metadctl or the console has queried. */
   readonly asked: ClusterStatus;
-  /** The leader's status. Null if none of the members that answered is the leader. */
+  /** The leader's status. Null if none of the members that responded is the leader. */
   readonly leader: ClusterStatus | null;
   /** The voters, and the learners that were added by hand. */
   readonly members: readonly Member[];
@@ -66,7 +66,7 @@ export interface ClusterView {
   readonly faultTolerance: number;
 }
 
-/** Joins the answers of the members. The view has no members when the node has no cluster yet. */
+/** Joins the responses of the members. The view has no members when the node has no cluster yet. */
 export function viewOf(asked: ClusterStatus, others: readonly ClusterStatus[]): ClusterView {
   const { configs, nodes } = asked.membership_config.membership;
   const statuses = [asked, ...others];
@@ -100,7 +100,7 @@ export function viewOf(asked: ClusterStatus, others: readonly ClusterStatus[]): 
 
 /**
  * Returns by how many the voters for which `counts` is true exceed the smallest majority. Negative if they are no
- * majority. During a change of the voters, the worse result of the old and the new voters counts.
+ * majority. During a change of the voters, the worse result of the old and the new voters is used.
  */
 export function spareVoters(
   { asked, members }: Pick<ClusterView, 'asked' | 'members'>,
@@ -126,7 +126,7 @@ function memberOf(
   const isReportedLeader = leader === null && asked.current_leader === id;
   const role = roleOf({ status, noAnswer, isVoter, isReportedLeader });
   const hasHiddenStatus = isStatusHidden({ noAnswer, isConnected });
-  // If the leader has a link with the member, it runs, and only the node that was asked is cut off from it.
+  // If the leader has a link with the member, it runs, and only the queried node is cut off from it.
   const runsElsewhere = !isConnected && noAnswer?.cause !== 'down' && leader?.links[id] === true;
   const votesUnseen = hasHiddenStatus || (isConnected && damage !== null);
   return {
@@ -156,7 +156,7 @@ function damageOf(
 ): string | null {
   if (status !== null) return status.damage ?? null;
   return statuses.some(({ repairing, silent }) => repairing?.includes(id) || silent?.[id]?.damage)
-    ? 'its state is damaged, and its /ready says why'
+    ? 'its state is damaged, and its /ready endpoint gives the reason'
     : null;
 }
 
@@ -167,7 +167,7 @@ function invitedOf(
 ): InvitedMember {
   const { id, noAnswer } = member;
   const isAbsent = voter.links[id] !== true;
-  // If the node that was asked has no link with the learner, its lag and staleness come from the leader's status.
+  // If the queried node has no link with the learner, its lag and staleness come from the leader's status.
   const usesLeaderStatus = !isAbsent && noAnswer?.cause === 'noLink';
   return {
     ...member,
@@ -239,7 +239,7 @@ function countUnreplicated(id: number, leader: ClusterStatus | null): number | n
 
 /**
  * Whether a member that gave this status is stale. Nodes before release 0.4.0 don't say so themselves. Such a node
- * counts as stale if it knows no leader, or if it lags and has stopped answering the leader.
+ * counts as stale if it knows no leader, or if it lags and has stopped responding to the leader.
  */
 function isStaleBy(status: ClusterStatus, leader: ClusterStatus | null): boolean {
   if (typeof status.stale === 'boolean') return status.stale;
@@ -250,7 +250,7 @@ function isStaleBy(status: ClusterStatus, leader: ClusterStatus | null): boolean
 /** The default time after which a node is stale. */
 const UNHEARD_NANOS = 5e9;
 
-/** Whether the member has stopped answering the leader, as a member does while its disk hangs or is full. */
+/** Whether the member has stopped responding to the leader, as a member does while its disk hangs or is full. */
 function isUnheard(id: number, leader: ClusterStatus | null): boolean {
   if (!leader?.heartbeat) return false;
   const nanosOf = (node: number): number => {
@@ -262,7 +262,7 @@ function isUnheard(id: number, leader: ClusterStatus | null): boolean {
 
 /**
  * Whether the status is only inferred from the member's link. A member that runs release 0.1.0 with a cluster token
- * can't be asked for its status. Its lag stays unknown.
+ * can't be queried for its status. Its lag stays unknown.
  */
 function isInferred(status: ClusterStatus | null): boolean {
   return status !== null && 'inferred' in status;
@@ -280,7 +280,7 @@ export function describeTolerance({ faultTolerance, hasQuorum, members }: Cluste
   if (!hasQuorum) {
     const voters = members.filter(({ isVoter }) => isVoter);
     const working = voters.filter(({ isWorking }) => isWorking).length;
-    return `there is no quorum, with only ${working} of ${voters.length} voters at work`;
+    return `there is no quorum, with only ${working} of ${voters.length} voters working`;
   }
   if (faultTolerance === 0) return 'the cluster stops if another voter fails';
   return `the cluster can lose ${faultTolerance} more ${faultTolerance === 1 ? 'voter' : 'voters'}`;

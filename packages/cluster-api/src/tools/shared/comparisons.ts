@@ -4,7 +4,7 @@ import { type ClusterView, listNodes, type Member, spareVoters } from './cluster
 import { checkMembers, DAMAGED, type Fault, isServing, type MemberCheck } from './member-checks.ts';
 import { formatSpan, plural, printable } from './text.ts';
 
-// Evaluates the comparisons of the nodes' rows, for health, `status`, `check data` and the console.
+// Evaluates the consistency checks of the nodes' rows, for health, `status`, `check data` and the console.
 
 /** The first feature level at which nodes compare their rows. */
 export const COMPARISON_LEVEL = 6;
@@ -14,12 +14,12 @@ export const DISPUTE_REMEDY = 'follow "Nodes have different data" in docs/operat
 /** For how long a repair is a warning. The alert MetadStateRepaired lasts as long. */
 const RECENT_REPAIR_MS = 86_400_000;
 
-/** A member, with the result of one comparison. */
+/** A member, with the result of one consistency check. */
 export type Compared = Member & ComparedNode;
 
 const ABSENT: ComparedNode = { verdict: 'absent', hash: null, unconfirmed_copy_of: null };
 
-/** Joins a comparison with the present members. One that has joined since counts as absent. */
+/** Joins a consistency check with the present members. One that has joined since counts as absent. */
 export function compared<M extends Member>(
   members: readonly M[],
   { nodes }: Comparison,
@@ -32,8 +32,8 @@ export function having<Node extends ComparedNode>(verdict: Node['verdict'], node
 }
 
 /**
- * Returns the newest comparison that a trusted member knows: a node that was cut off or quarantined still reports an
- * older one. Of several views of it, the one with the most reports counts.
+ * Returns the newest consistency check that a trusted member knows: a node that was cut off or quarantined still
+ * reports an older one. Of several views of it, the one with the most reports is used.
  */
 export function lastComparisonOf({ asked, members }: ClusterView): Comparison | null {
   const known = [asked, ...members.map(({ status }) => status)].flatMap((status) => status?.comparison ?? []);
@@ -75,29 +75,34 @@ function describeGroups(nodes: readonly Compared[]): string {
     .join('; ');
 }
 
-/** Formats the age of a comparison. It has no seconds, so that `status --watch` does not print it again and again. */
+/**
+ * Formats the age of a consistency check. It has no seconds, so that `status --watch` does not print it again and
+ * again.
+ */
 export function ageOf({ time }: Comparison): string {
   const ms = Date.now() - Date.parse(time);
   return ms < 60_000 ? 'just now' : `${formatSpan(ms)} ago`;
 }
 
-/** Says in a few words what a comparison has found: `3 nodes agree; absent: node 4`. */
+/** Says in a few words what a consistency check has found: `3 nodes agree; absent: node 4`. */
 export function summarizeComparison(comparison: Comparison, view: ClusterView): string {
   const members = compared(view.members, comparison);
   const all = [...members, ...compared(view.invited, comparison)];
   const agreeing = having('agrees', all);
   const found = {
     equal: plural(agreeing.length, 'node agrees', 'nodes agree'),
-    alone: `${listNodes(agreeing)} had nobody to compare with`,
+    alone: `${listNodes(agreeing)} had no other node to compare with`,
     outvoted: `${listNodes(having('outvoted', all)) || 'a former member'} differed from the others`,
-    disputed: `no majority confirmed ${listNodes(having('disputed', members)) || listNodes(dissentersOf(comparison, view))}`,
+    disputed: `no majority confirmed the data of ${listNodes(having('disputed', members)) || listNodes(dissentersOf(comparison, view))}`,
     incomplete: 'too few voters took part',
   }[resultOf(comparison, view)];
   const absent = having('absent', members);
   return absent.length === 0 ? found : `${found}; absent: ${listNodes(absent)}`;
 }
 
-/** Returns a fault if members are damaged, or if the last comparison has found a difference that still exists. */
+/**
+ * Returns a fault if members are damaged, or if the last consistency check has found a difference that still exists.
+ */
 export function findDataFault(view: ClusterView): Fault | null {
   const comparison = lastComparisonOf(view);
   const checks = comparison === null ? [DAMAGED] : [DAMAGED, stillOutvoted(comparison)];
@@ -122,7 +127,7 @@ export function remedyWithoutWitnesses(comparison: Comparison | null, view: Clus
   const model = whole.find(({ isConnected }) => isConnected);
   if (model === undefined) return `start ${listNodes(whole)}, and run metadctl check health again`;
   if (new Set(whole.flatMap(({ hash }) => hash ?? [])).size > 1) return DISPUTE_REMEDY;
-  return `run metadctl check data --trust ${model.id}, as too few voters are whole to confirm a repair`;
+  return `run metadctl check data --trust ${model.id}, because too few voters are intact to confirm a repair`;
 }
 
 /** Returns a fault if learners differ from a lone voter. */
@@ -140,26 +145,27 @@ function findDispute(comparison: Comparison, view: ClusterView): Fault | null {
   if (resultOf(comparison, view) !== 'disputed' || dissentersOf(comparison, view).length > 0) return null;
   const groups = describeGroups(compared(view.members, comparison));
   return {
-    fault: `no majority confirms the data, so clients may get wrong answers (${groups})`,
+    fault: `no majority of the voters has the same data, so clients may get wrong responses (${groups})`,
     remedy: DISPUTE_REMEDY,
   };
 }
 
 /**
- * Finds the members that the comparison has outvoted, and that are not repaired yet. Each node judges only itself, by
- * the hashes that it has received. So an outvoted node that has missed some of them goes on serving its wrong data.
+ * Finds the members that the consistency check has outvoted, and that are not repaired yet. Each node judges only
+ * itself, by the hashes that it has received. So an outvoted node that has missed some of them goes on serving its
+ * wrong data.
  */
 function stillOutvoted({ index, nodes }: Comparison): MemberCheck {
-  // A node that reports no comparison has restarted since, and counts as mended. If it had found itself outvoted, it
-  // would still be damaged after the restart, and `DAMAGED` would report it.
+  // A node that reports no consistency check has restarted since, and is considered repaired. If it had found itself
+  // outvoted, it would still be damaged after the restart, and `DAMAGED` would report it.
   const isMended = ({ comparison: own, last_repair: repair }: ClusterStatus) =>
     !own || (own.index === index && Date.parse(repair?.time ?? '') >= Date.parse(own.time));
   return {
     has: ({ id, role, status }) =>
       nodes[id]?.verdict === 'outvoted' && role !== 'quarantined' && (status === null || !isMended(status)),
     describe: ({ nodes: names }) => ({
-      fault: `the data of ${names} differed from those of the majority in the last comparison`,
-      remedy: `make sure that ${names} runs and has links with the voters, and run metadctl check data`,
+      fault: `the data of ${names} differed from those of the majority in the last consistency check`,
+      remedy: `make sure that ${names} is running and connected to the voters, and run metadctl check data`,
     }),
   };
 }
@@ -191,15 +197,15 @@ const UNCOMPARED: readonly MemberCheck[] = [
   {
     has: ({ isVoter, status }) => isVoter && typeof status?.unconfirmed_copy_of === 'number',
     describe: ({ nodes }) => ({
-      fault: `no comparison has confirmed the snapshot that ${nodes} has installed, so it can't outvote other voters`,
-      remedy: 'run metadctl check data while all voters run',
+      fault: `no consistency check has confirmed the snapshot that ${nodes} has installed, so that data can't be used to decide that another voter is damaged`,
+      remedy: 'run metadctl check data while all voters are running',
     }),
   },
   {
     has: ({ status }) => status?.comparison_overdue === true,
     describe: ({ nodes }) => ({
-      fault: `no comparison has confirmed the data of ${nodes} in time, so damage there would go unnoticed`,
-      remedy: 'run metadctl check data while all voters run',
+      fault: `no consistency check has confirmed the data of ${nodes} in time, so damage there would go unnoticed`,
+      remedy: 'run metadctl check data while all voters are running',
     }),
   },
 ];

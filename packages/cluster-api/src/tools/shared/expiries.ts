@@ -10,28 +10,28 @@ const WORDINGS: Readonly<Record<Expiry['kind'], Wording>> = {
   certificate: ({ name, when, nodes }) => ({
     fault: `${nodes}: the certificate in ${name} ${when}`,
     remedy: name.startsWith('tls_cert')
-      ? 'run metadctl cluster renew. Without packages, copy a certificate from metadctl cert node --force to the node'
-      : 'make a new certificate, and copy it to the node. No restart is needed',
+      ? 'run metadctl cluster renew. If metad was not installed from a package, create a certificate with metadctl cert node --force and copy it to the node'
+      : 'create a new certificate, and copy it to the node. No restart is needed',
   }),
   authority: ({ name, when, nodes }) => ({
-    fault: `${nodes}: the certificate authority ${name} ${when}, and with it all that it has signed`,
+    fault: `${nodes}: the certificate authority ${name} ${when}, which invalidates every certificate that it has signed`,
     remedy:
-      'rotate the authority, as docs/operations/certificates.md says. If nothing uses it, remove it from tls_ca',
+      'rotate the authority, as described in docs/operations/certificates.md. If nothing uses it, remove it from tls_ca',
   }),
   invitation: ({ name, when }) => ({
-    fault: `the invitation ${name} ${when}; after that no learner can join with it, or come back`,
-    remedy: `give its group a new one from metadctl member invite, then run metadctl member revoke ${name}`,
+    fault: `the invitation ${name} ${when}; after that no learner can use it to join or rejoin the cluster`,
+    remedy: `give the learners that use it a new invitation from metadctl member invite, then run metadctl member revoke ${name}`,
   }),
   credential: ({ name, when }) => {
     const gateway = /^gateway (.+)/.exec(name)?.[1];
     if (gateway !== undefined)
       return {
         fault: `the key of the gateway ${gateway} ${when}; after that its VMs get no metadata`,
-        remedy: `install a new file from metadctl gateway add ${gateway}, with the same --network and --managed_bridges as before. If nobody needs it, run metadctl gateway remove ${gateway}`,
+        remedy: `install a new configuration file from metadctl gateway add ${gateway}, with the same --network and --managed_bridges as before. If the gateway is no longer needed, run metadctl gateway remove ${gateway}`,
       };
     return {
       fault: `the credential ${name} ${when}`,
-      remedy: `give its user a new one from metadctl token create ${name}. If nobody needs it, run metadctl token revoke ${name}`,
+      remedy: `give its user a new token from metadctl token create ${name}. If the credential is no longer needed, run metadctl token revoke ${name}`,
     };
   },
 };

@@ -7,7 +7,7 @@ import { printable, ruleText } from './text.ts';
 // Texts for the API's explanation of what a client sees and why. `metadctl explain` and the console's host page show
 // them.
 
-/** The most values that the API explains in one answer. */
+/** The most values that the API explains in one response. */
 export const MAX_VALUES = 1000;
 
 /** Returns the highest branches that a client's rules allow, except those that its mapping shows at `/self`. */
@@ -33,8 +33,8 @@ export function reasonOf({ rule, target, reason }: ExplainedLeaf): string {
 /** Says in one sentence with which status the node refuses the client, and why. */
 export function describeClientRefusal({ cause, status, certain, reason }: Refusal): string {
   // Its requests may not even reach a node.
-  if (cause === 'network' && certain) return printable(`It gets none of its metadata: ${reason}.`);
-  return printable(`It gets ${status}${certain ? ' for each request:' : ''} ${reason}.`);
+  if (cause === 'network' && certain) return printable(`The client gets none of its metadata: ${reason}.`);
+  return printable(`The client gets ${status}${certain ? ' for each request:' : ''} ${reason}.`);
 }
 
 /** Formats the path that a client reads, with the path of the data behind it if that differs. */

@@ -29,27 +29,27 @@ const PROBLEMS: Readonly<
   silent: {
     label: 'silent',
     remedy: (name) =>
-      `run metad-gateway status on its hypervisor: it may be stopped, reach no member, or have a key that is newer than a restored backup. If it is off on purpose, run metadctl gateway off ${name}`,
+      `run metad-gateway status on its hypervisor: the gateway may be stopped, may be unable to reach any node, or may have a key that is missing from a restored backup. If it is off on purpose, run metadctl gateway off ${name}`,
   },
   unguarded: {
     label: 'no guard',
     remedy: () =>
-      'see why in journalctl -u metad-gateway on its hypervisor, and check that no other program owns the nftables table metad-gateway',
+      'find the cause with journalctl -u metad-gateway on its hypervisor, and check that no other program owns the nftables table metad-gateway',
   },
   key: {
     label: 'invalid key',
     remedy: (name) =>
-      `install a new file from metadctl gateway add ${name} on its hypervisor, with the same --network and --managed_bridges as before. If that is retired, stop metad-gateway there`,
+      `install a new configuration file from metadctl gateway add ${name} on its hypervisor, with the same --network and --managed_bridges as before. If the hypervisor is retired, stop metad-gateway there`,
   },
   connection: {
     label: 'no new connection',
     remedy: (name) =>
-      `see the reasons in metadctl gateway show ${name}. Check "ca" in its file, the nodes' certificates, and the firewall. Do that before you restart it or a node`,
+      `see the reasons in metadctl gateway show ${name}. Check "ca" in the gateway's configuration file, the nodes' certificates, and the firewall before you restart the gateway or a node`,
   },
   clusters: {
     label: 'several clusters',
     remedy: (name) =>
-      `stop the nodes that a restore has left behind. metadctl gateway show ${name} lists them`,
+      `stop the old nodes that are still running from before a restore. metadctl gateway show ${name} lists them`,
   },
   duplicate: {
     label: 'duplicate NIC',
@@ -58,7 +58,7 @@ const PROBLEMS: Readonly<
   },
   shared: {
     label: 'shared file',
-    remedy: () => 'give each hypervisor a file of its own from metadctl gateway add',
+    remedy: () => 'give each hypervisor its own configuration file from metadctl gateway add',
   },
   warnings: {
     label: 'warnings',
@@ -67,17 +67,17 @@ const PROBLEMS: Readonly<
   restore: {
     label: 'waits after a restore',
     remedy: (name) =>
-      `see the differences in metadctl gateway show ${name}, and repeat the lost changes, with --force where a VLAN has changed its network. To see what dropping them would do, run metadctl gateway assign ${name} --accept --dry-run`,
+      `see the differences in metadctl gateway show ${name}, and repeat the assignment changes that the restore has lost (use --force if a VLAN has moved to another network). To preview discarding those changes instead, run metadctl gateway assign ${name} --accept --dry-run`,
   },
   assignment: {
     label: 'refused assignment',
     remedy: (name) =>
-      `take that part back with metadctl gateway assign ${name} --withdraw NETWORK or --prefer none, or install a file that allows it`,
+      `revert the refused part of the assignment with metadctl gateway assign ${name} --withdraw NETWORK or --prefer none, or install a gateway configuration file that allows it`,
   },
   unserved: {
     label: 'unserved VMs',
     remedy: (name) =>
-      `see the reasons in metadctl gateway show ${name}. If the gateway does not have their network, run metadctl gateway assign ${name} --network NETWORK=BRIDGE, or install a file that has it. If they need no metadata, see docs/operations/gateways.md#unserved-vms`,
+      `see the reasons in metadctl gateway show ${name}. If the network of these VMs is not assigned to the gateway, run metadctl gateway assign ${name} --network NETWORK=BRIDGE, or install a configuration file that lists the network. If the VMs need no metadata, see docs/operations/gateways.md#unserved-vms`,
   },
 };
 
@@ -124,8 +124,8 @@ export async function readGatewayFindings(
   } catch (error) {
     if (isStatusUnavailable(error)) return [];
     if (!(error instanceof MetadError)) throw error;
-    const fault = `their condition could not be read: ${printable(error.message)}`;
-    return [warningOf('gateways', { fault, remedy: 'check again, or ask another node' })];
+    const fault = `the status of the gateways could not be read: ${printable(error.message)}`;
+    return [warningOf('gateways', { fault, remedy: 'check again, or query another node' })];
   }
 }
 
@@ -136,7 +136,10 @@ function findFaults(gateways: readonly GatewayStatus[]): Fault[] {
     const others = found.slice(MAX_WARNINGS);
     if (others.length === 0) return faults;
     const fault = `${plural(others.length, 'more gateway')} with the problem "${labelOf({ kind })}": ${listNames(others)}`;
-    return [...faults, { fault, remedy: 'find them in metadctl gateway list, and do the same for each' }];
+    return [
+      ...faults,
+      { fault, remedy: 'find them in metadctl gateway list, and apply the remedy for that problem to each' },
+    ];
   });
 }
 
@@ -144,7 +147,7 @@ function findEnrollmentFaults(networks: readonly NetworkEnrollment[]): Fault[] {
   const faults = networks.flatMap(({ network, hosts, limit, nearLimit, refused, examples }) => {
     const ofLimit = {
       fault: `the network ${network} has ${hosts} of at most ${limit} enrolled hosts`,
-      remedy: `run metadctl host prune, or metadctl network set ${network} --enroll-limit N`,
+      remedy: `remove unused hosts with metadctl host prune, or raise the limit with metadctl network set ${network} --enroll-limit N`,
     };
     const ofVms = examples.map(({ vm, problem, remedy }) => ({
       fault: printable(
@@ -159,7 +162,10 @@ function findEnrollmentFaults(networks: readonly NetworkEnrollment[]): Fault[] {
     ? faults
     : [
         ...faults,
-        { fault: `${plural(more, 'more problem')} of enrollment`, remedy: 'mend these, and check again' },
+        {
+          fault: `${plural(more, 'more problem')} with enrollment`,
+          remedy: 'fix the listed problems, and check again to see the others',
+        },
       ];
 }
 
@@ -221,7 +227,7 @@ export function factsOf(gateway: GatewayStatus): [label: string, text: string][]
     ['Marked as off', markedOff === null ? '-' : ago(markedOff)],
     ['Last contact', heard],
     ['Addresses', printable(addresses.join(' ')) || '-'],
-    ['Release', counts === null && lastContactMs !== null ? 'not reported, as by release 0.6.0' : release],
+    ['Release', counts === null && lastContactMs !== null ? 'not reported (probably 0.6.0)' : release],
     ['Key', printable(shortDigest(key ?? '-'))],
     ['CA', ca],
     ['Guard', guard],
@@ -236,6 +242,8 @@ function describeAssignment({ assignment }: GatewayStatus): string {
   if (assignment === undefined) return '-';
   const { state, revision, applied } = assignment;
   const last =
-    applied > 0 ? `it has revision ${applied}` : 'the gateway must have release 0.8.0, and reach a voter';
+    applied > 0
+      ? `the gateway still uses revision ${applied}`
+      : 'the gateway needs release 0.8.0 or later, and a connection to a voter';
   return `revision ${revision} is ${printable(state)}${state === 'pending' ? `; ${last}` : ''}`;
 }

@@ -24,26 +24,26 @@ const CAUSES: Readonly<
   tokenMissing: {
     reason: 'a session token is required, and they send none',
     remedy: (network) =>
-      `let them use tokens, or undo the change of the session mode, as with metadctl network set ${network} --session reported`,
+      `configure the guests to use session tokens, or stop requiring tokens, for example with metadctl network set ${network} --session reported`,
   },
   tokenInvalid: {
-    reason: 'their session tokens have expired or are not theirs, and they get no new ones',
-    remedy: () => 'let them ask for a new token after a 401',
+    reason: 'their session tokens have expired or belong to other guests, and they are not renewing them',
+    remedy: () => 'configure the guests to request a new token after a 401 response',
   },
   proxy: {
     reason: 'their proxy is no longer among the proxies of the network',
     remedy: (network) =>
-      `add it again with metadctl network set ${network}. metadctl requests --unknown shows its address`,
+      `add the proxy again with metadctl network set ${network}. metadctl requests --unknown shows its address`,
   },
   neutron: {
     reason: "the requests of Neutron's proxy are no longer accepted",
     remedy: (network) =>
-      `check that the network ${network} has neutron, and that all nodes have the right neutron_secret. metadctl requests --unknown says which is wrong`,
+      `check that the network ${network} has the neutron setting turned on, and that all nodes have the right neutron_secret. metadctl requests --unknown says which is wrong`,
   },
   gateway: {
     reason: 'the key of their gateway is revoked, or has expired',
     remedy: () =>
-      'install a new file from metadctl gateway add on the hypervisor. metadctl requests --unknown shows its address',
+      'install a new configuration file from metadctl gateway add on the hypervisor. metadctl requests --unknown shows its address',
   },
   noAccess: {
     reason: 'their mappings and rules do not allow what they read',
@@ -51,7 +51,7 @@ const CAUSES: Readonly<
   },
   noBootFiles: {
     reason: 'they have no boot files',
-    remedy: () => `give them some with metadctl host edit NAME --cloud-init FOLDER. ${SEE_REQUESTS}`,
+    remedy: () => `add boot files with metadctl host edit NAME --cloud-init FOLDER. ${SEE_REQUESTS}`,
   },
   unregistered: {
     reason: 'their addresses no longer have a mapping or rules',
@@ -59,12 +59,12 @@ const CAUSES: Readonly<
       'find the change with metadctl history, and undo it. If the machines are retired, stop them',
   },
   unavailable: {
-    reason: "the nodes that they ask are unavailable, or further behind than the network's maxLag",
+    reason: "the nodes that they query are unavailable, or further behind than the network's maxLag",
     remedy: (network) =>
       `repair the nodes that are stale, or raise the maxLag of the network ${network}. ${SEE_REQUESTS}`,
   },
   overloaded: {
-    reason: 'they exceed the limits for clients',
+    reason: 'they exceed the client limits of the nodes',
     remedy: () => `raise the limits, or add a node that serves reads. ${SEE_REQUESTS}`,
   },
 };
@@ -82,26 +82,29 @@ export async function readGuestFaults(
     const { networks } = await fleet.guests({ signal, timeoutMs: TIMEOUT_MS });
     const lockouts = networks.filter(({ lockedOut }) => lockedOut).map(describeLockout);
     const failures = networks.filter(({ failed = 0 }) => failed > 0).map(describeFailures);
-    return [...firstOf(lockouts, 'are locked out'), ...firstOf(failures, 'have failed guests')];
+    return [
+      ...firstOf(lockouts, 'more networks have locked-out guests'),
+      ...firstOf(failures, 'more networks have guests that could not apply a change'),
+    ];
   } catch (error) {
     if (!(error instanceof MetadError)) throw error;
-    // An older node lacks this route. It answers 404 to an admin, and 403 to other credentials.
+    // An older node does not have this route. It returns 404 to an admin, and 403 to other credentials.
     if (error.kind === 'notFound' || error.kind === 'forbidden') return [];
     return [
       {
-        fault: `they could not be counted: ${printable(error.message)}`,
-        remedy: 'check again, or ask another node',
+        fault: `the status of the guests could not be read: ${printable(error.message)}`,
+        remedy: 'check again, or query another node',
       },
     ];
   }
 }
 
-function firstOf(faults: readonly Fault[], trouble: string): readonly Fault[] {
+function firstOf(faults: readonly Fault[], overflowText: string): readonly Fault[] {
   const more = faults.length - MAX_NAMED_NETWORKS;
   if (more <= 0) return faults;
   return [
     ...faults.slice(0, MAX_NAMED_NETWORKS),
-    { fault: `more networks ${trouble}: ${more}`, remedy: 'see GET /v1/guests, which lists them' },
+    { fault: `${overflowText}: ${more}`, remedy: 'see GET /v1/guests, which lists them' },
   ];
 }
 
@@ -112,11 +115,11 @@ function describeLockout(guests: NetworkGuests): Fault {
   const share =
     shareByUnit(guests, (tally) => [tally.refused, tally.served + tally.refused]) ||
     `${refused} of ${served + refused} addresses`;
-  const fault = `network ${network}: ${share} that have asked are refused`;
+  const fault = `network ${network}: ${share} that sent requests are refused`;
   const [commonest] = causes;
   // A later release may know more causes.
   if (commonest === undefined || !Object.hasOwn(CAUSES, commonest.cause))
-    return { fault, remedy: 'see why in metadctl requests' };
+    return { fault, remedy: 'run metadctl requests to see the reasons' };
   const { reason, remedy } = CAUSES[commonest.cause];
   const part = commonest.count < refused ? `, ${commonest.count} of them` : '';
   return { fault: `${fault}${part} because ${reason}`, remedy: remedy(network) };
@@ -136,7 +139,7 @@ function describeFailures(guests: NetworkGuests): Fault {
   return {
     fault: printable(`network ${network}: ${share} could not apply a change${step}${suspicion}`),
     remedy:
-      "find them in the console or with GET /v1/roster?state=failed, and read their agents' logs. metadctl requests NAME shows the version",
+      "find them in the console or with GET /v1/roster?state=failed, and read their agents' logs. metadctl requests NAME shows the version that failed",
   };
 }
 

@@ -60,7 +60,7 @@ const TESTS: Readonly<Record<string, (view: ClusterView) => Fault | null>> = {
   strays: findForeignNodes,
 };
 
-/** Runs all tests. They all pass only if the cluster takes writes, and each of `members` answers and is current. */
+/** Runs all tests. They all pass only if the cluster takes writes, and each of `members` responds and is current. */
 export function testCluster(view: ClusterView): Finding[] {
   const nonMember = findNonMemberFault(view);
   // The node's list of members is out of date, so the other tests would blame the wrong nodes.
@@ -70,7 +70,7 @@ export function testCluster(view: ClusterView): Finding[] {
     return [
       findingOf('connections', {
         fault: `node ${view.asked.id} is in quarantine, and can't read the status of the others without a cluster token`,
-        remedy: 'name another member in --endpoints',
+        remedy: 'specify another member in --endpoints',
       }),
       findingOf('quarantine', checkMembers([QUARANTINED], view)),
     ];
@@ -85,17 +85,17 @@ export function findingOf(test: string, found: Fault | null): Finding {
   return { test, passed: found === null, ...found };
 }
 
-/** Returns a fault if the node that was asked is no longer a member: it was removed, or left behind by a restore. */
+/** Returns a fault if the queried node is no longer a member: it was removed, or left behind by a restore. */
 export function findNonMemberFault({ asked: { id, removed, left_behind } }: ClusterView): Fault | null {
   if (left_behind)
     return {
-      fault: `node ${id} is left from an earlier cluster: its voters belong to another one now, as after a restore`,
+      fault: `node ${id} is left over from an earlier cluster: its voters now belong to a different cluster, for example after a restore`,
       remedy: `start node ${id} ${START_EMPTY}, and run metadctl member add ${id} ADDRESS with a voter in --endpoints`,
     };
   if (!removed) return null;
   return {
     fault: `node ${id} was removed from the cluster`,
-    remedy: `name a member in --endpoints. Stop node ${id}, or add it again with metadctl member add`,
+    remedy: `specify a current member in --endpoints. Stop node ${id}, or add it again with metadctl member add`,
   };
 }
 
@@ -106,17 +106,17 @@ export function findLeaderFault(view: ClusterView): Fault | null {
   const unresponsiveLeaders = members.filter(({ role, isConnected }) => role === 'leader' && isConnected);
   const cause = checkMembers([...STATUS_HIDDEN, ...UNREACHABLE], view, unresponsiveLeaders);
   if (cause !== null)
-    return { ...cause, fault: `${listNodes(unresponsiveLeaders)} leads, but ${cause.fault}` };
+    return { ...cause, fault: `${listNodes(unresponsiveLeaders)} is the leader, but ${cause.fault}` };
   return {
-    fault: `node ${asked.id} finds none, so nothing can be written through it`,
+    fault: `node ${asked.id} finds no leader, so nothing can be written through it`,
     remedy: view.hasQuorum
-      ? 'wait some seconds for an election. If none succeeds, repair the network between the voters'
+      ? 'wait a few seconds for an election. If no leader is elected, repair the network between the voters'
       : quorumRemedy(view),
   };
 }
 
 /**
- * Returns a fault if the cluster can't take writes: it lacks a quorum or a working leader, or the state or too many
+ * Returns a fault if the cluster can't take writes: it has no quorum or no working leader, or the state or too many
  * disks are full.
  */
 function findWriteFault(view: ClusterView): Fault | null {
@@ -131,7 +131,7 @@ function findWriteFault(view: ClusterView): Fault | null {
   }
   if (leader.stale && !isStuck({ status: leader }))
     return {
-      fault: `node ${leader.id} leads, but confirms no writes`,
+      fault: `node ${leader.id} is the leader, but can't commit writes`,
       remedy: `check the disk and the network of node ${leader.id}, or run metadctl transfer-leader`,
     };
   const { state_bytes: used, max_state_bytes: limit } = leader;
@@ -142,7 +142,7 @@ function findWriteFault(view: ClusterView): Fault | null {
     };
   if (spareVoters(view, ({ isWorking, status }) => isWorking && !status?.disk_short) >= 0) return null;
   const full = checkMembers([FULL_DISK], view, members.filter(isVoter));
-  return full && { ...full, fault: `too few voters have room: the disk is ${full.fault}` };
+  return full && { ...full, fault: `too few voters have enough free space to accept writes: ${full.fault}` };
 }
 
 /** Returns a fault if the cluster could not survive the failure of another voter. */
@@ -159,8 +159,9 @@ function findToleranceFault(view: ClusterView): Fault | null {
       ? notWorking
       : members.filter((member) => member.isVoter && (member.isStale || member.damage !== null));
   if (missing.length > 0) return { fault, remedy: bringBackRemedy(missing) };
-  if (voters.length === 2) return { fault, remedy: 'add nodes with metadctl member add until three vote' };
-  return { fault, remedy: 'check again in some seconds: a voter has just stopped answering the leader' };
+  if (voters.length === 2)
+    return { fault, remedy: 'add nodes with metadctl member add until the cluster has three voters' };
+  return { fault, remedy: 'check again in a few seconds: a voter has just stopped responding to the leader' };
 }
 
 /**
@@ -180,7 +181,9 @@ function bringBackRemedy(voters: readonly Member[]): string {
   const others = voters.filter((voter) => !down.includes(voter));
   return [
     ...(down.length > 0 ? [`start ${listNodes(down)}`] : []),
-    ...(others.length > 0 ? [`repair ${listNodes(others)}, as check health says in its other tests`] : []),
+    ...(others.length > 0
+      ? [`repair ${listNodes(others)}, as advised by the other tests of metadctl check health`]
+      : []),
   ].join(', and ');
 }
 
@@ -188,7 +191,7 @@ function quorumRemedy({ asked, members }: ClusterView): string {
   const missing = members.filter((member) => member.isVoter && !member.isWorking);
   if (missing.every(({ status }) => status !== null)) return bringBackRemedy(missing);
   return (
-    `${bringBackRemedy(missing)}. If they run, node ${asked.id} is cut off: repair its network. If their addresses have ` +
+    `${bringBackRemedy(missing)}. If those nodes are running, node ${asked.id} is cut off: repair its network. If their addresses have ` +
     'changed, run metadctl member move. If a majority is lost for good, restore a backup'
   );
 }
@@ -198,7 +201,10 @@ function findMixedReleases({ members }: ClusterView): Fault | null {
   const releases = [...Map.groupBy(answering, ({ status }) => status?.release)];
   if (releases.length < 2) return null;
   const list = releases.map(([release, nodes]) => `${release} (${listNodes(nodes)})`).join(', ');
-  return { fault: `the nodes run different ones: ${list}`, remedy: 'upgrade all nodes to the newest' };
+  return {
+    fault: `the nodes run different releases: ${list}`,
+    remedy: 'upgrade all nodes to the newest release',
+  };
 }
 
 /** Returns a fault if nodes of other clusters try to connect to members of this one. The status calls them `strays`. */
@@ -208,9 +214,9 @@ function findForeignNodes({ members }: ClusterView): Fault | null {
   );
   return joinFaults(
     [...foreignNodes].map(([id, host]) => ({
-      fault: `node ${id} on ${host} belongs to another cluster, and takes nodes of this one for its members`,
+      fault: `node ${id} on ${host} belongs to another cluster, but tries to connect to nodes of this cluster as its peers`,
       remedy:
-        `stop node ${id}, if a restore has left it behind with old data. To use it here, start it ${START_EMPTY}, and ` +
+        `stop node ${id} if it is left over from before a restore. To add it to this cluster, start it ${START_EMPTY}, and ` +
         `run metadctl member add ${id} ADDRESS. If its cluster is still in use, correct the addresses of the members there`,
     })),
   );
@@ -223,7 +229,7 @@ export function warningsOf(view: ClusterView, guestFaults: readonly Fault[] = []
     view.leader === null ? null : checkMembers(STATUS_HIDDEN, view, view.members.filter(isUnexplained));
   const hiddenStatusWarning = hiddenStatusFault && {
     ...hiddenStatusFault,
-    fault: `${hiddenStatusFault.fault}. Only the leader vouches for them`,
+    fault: `${hiddenStatusFault.fault}. Their health is inferred from the leader's status`,
   };
   return [
     ...guestFaults.map((fault) => warningOf('guests', fault)),
@@ -253,23 +259,28 @@ function warningsAbout({ id, status, role }: Member, { asked, members }: Cluster
     warningOf(test, { fault: `node ${id}: ${fault}`, remedy });
   const warnings = (status.exposures ?? []).map(({ fault, remedy }) => warn('security', fault, remedy));
   if (status.dropped_log_lines) {
-    const fault = `${status.dropped_log_lines} lines were dropped since the start`;
+    const fault = `${status.dropped_log_lines} log lines were dropped since the node started`;
     warnings.push(warn('log', fault, 'check the program that reads its log, such as journald'));
   }
   if (status.config_invalid) {
-    const fault = 'its settings, keys or tokens have changed, and would fail at the next start';
+    const fault =
+      'its settings, keys or tokens have changed, and are now invalid, so the node would fail at the next start';
     warnings.push(
-      warn('config', fault, `correct the file that the log of node ${id} names, before a restart`),
+      warn(
+        'config',
+        fault,
+        `find the invalid file in the log of node ${id}, and correct it before you restart the node`,
+      ),
     );
   }
   const skewMs = status.clock_skew_ms ?? 0;
   if (hasWrongClock({ status })) {
     const fault = `its clock is ${Math.round(Math.abs(skewMs) / 1000)} s ${skewMs > 0 ? 'ahead of' : 'behind'} the cluster's time`;
     warnings.push(
-      warn('clocks', fault, `check NTP on node ${id}. If its clock is right, check it on the voters`),
+      warn('clocks', fault, `check NTP on node ${id}. If its clock is right, check NTP on the voters`),
     );
   }
-  // The test `connections` covers the links of the node that was asked. Each other link is reported once, by the end
+  // The test `connections` covers the links of the queried node. Each other link is reported once, by the end
   // with the lower id.
   const isOtherReachable = (other: Member) =>
     other.id !== asked.id && other.status !== null && other.isConnected;
@@ -278,7 +289,7 @@ function warningsAbout({ id, status, role }: Member, { asked, members }: Cluster
   );
   if (id !== asked.id && role !== 'quarantined' && unlinked.length > 0)
     warnings.push(
-      warn('links', `it has no link with ${listNodes(unlinked)}`, 'repair the network between them'),
+      warn('links', `it has no connection to ${listNodes(unlinked)}`, 'repair the network between them'),
     );
   return warnings;
 }

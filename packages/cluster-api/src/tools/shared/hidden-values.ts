@@ -103,7 +103,7 @@ function emptiedBranches(removed: ReadonlySet<string>, paths: readonly string[])
 }
 
 function comesBackWarning(path: string): string {
-  return `${printable(path)} has a hidden value, which this credential may not remove; clients can read it again once no value is below it`;
+  return `${printable(path)} has a hidden value, which this credential may not remove; clients can read that value again once all values below the path are deleted`;
 }
 
 /** Returns the nearest of `paths` that is at or above `path`. */
@@ -144,7 +144,7 @@ async function findPathOutsideRoots(
   return null;
 }
 
-/** Returns a test for the rights of the client's credential. Asks the node only if there are paths to test. */
+/** Returns a test for the rights of the client's credential. Queries the node only if there are paths to test. */
 async function readRights(
   client: MetadManageClient,
   paths: readonly string[],
@@ -161,7 +161,7 @@ async function readScopes(client: MetadManageClient, options: ManageReadOptions)
   try {
     return (await client.credentials.whoami(options)).scopes;
   } catch (error) {
-    // A node of release 0.2.0 lacks the route. It answers 403 to a limited credential.
+    // A node of release 0.2.0 does not have the route. It returns 403 to a limited credential.
     if (!(error instanceof MetadError) || (error.status !== 403 && error.status !== 404)) throw error;
     return error.status === 404 ? { admin: true } : {};
   }

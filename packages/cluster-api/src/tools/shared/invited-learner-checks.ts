@@ -31,11 +31,12 @@ const anyOf =
   (learner, view) =>
     checks.some(({ has }) => has(learner, view));
 
-const WAIT_OR_CHECK = 'wait for those that have just started. Check the disks and the network of the others';
+const WAIT_OR_CHECK =
+  'wait for learners that have just started. Check the disks and the network of the others';
 
 const EXPIRING: LearnerCheck = {
   name: 'with a certificate that expires soon or has expired',
-  // Skip a certificate authority that the asked node reports too: expiries.ts already warns of it.
+  // Skip a certificate authority that the queried node reports too: expiries.ts already warns of it.
   has: ({ status }, { asked }) =>
     (status?.expiries ?? []).some(
       ({ kind, name }) => kind !== 'authority' || !asked.expiries?.some((own) => own.name === name),
@@ -49,9 +50,13 @@ const LEARNER_CHECKS: readonly LearnerCheck[] = [
     name: 'absent',
     has: ({ isAbsent }) => isAbsent,
     remedy:
-      'start them, or run metadctl member remove ID. Those that run say in their logs why they stay away. metadctl status shows when the leader removes them by itself',
+      'start them, or run metadctl member remove ID. If a learner is running, its log says why it cannot connect. metadctl status shows when the leader will remove them automatically',
   },
-  { name: 'damaged', has: anyOf(DAMAGED), remedy: 'wait for their repair. Their logs say what it waits for' },
+  {
+    name: 'damaged',
+    has: anyOf(DAMAGED),
+    remedy: 'wait for these learners to repair themselves. Their logs say what the repair is waiting for',
+  },
   {
     name: 'connected, but without a valid status',
     has: ({ noAnswer }) => noAnswer !== null && noAnswer.cause !== 'noLink',
@@ -64,15 +69,15 @@ const LEARNER_CHECKS: readonly LearnerCheck[] = [
   { name: 'stale', has: ({ isStale }) => isStale, remedy: WAIT_OR_CHECK },
   { name: 'far behind', has: anyOf(FAR_BEHIND), remedy: WAIT_OR_CHECK },
   {
-    name: 'on another release than the voters',
+    name: 'on a different release from the voters',
     has: ({ status }, { members }) =>
       status !== null && !members.some((one) => one.isVoter && one.status?.release === status.release),
     remedy: 'start them with the release that the voters run',
   },
   {
-    name: 'with files that would fail at the next start',
+    name: 'with invalid configuration files that would prevent a restart',
     has: ({ status }) => status?.config_invalid === true,
-    remedy: 'correct the files that their logs name',
+    remedy: 'correct the files that their logs report as invalid',
   },
   { name: 'repaired in the last day', has: wasRepairedLately, remedy: 'check their disks and their memory' },
   { name: 'with a wrong clock', has: hasWrongClock, remedy: 'check NTP on their machines' },
@@ -120,15 +125,16 @@ export function findRefusedFaults({ members }: ClusterView): Fault[] {
       fault: printable(
         `the cluster refuses ${names.slice(0, MAX_REFUSED_NAMES).join(', ')}${more}: ${reason}`,
       ),
-      // "That advice" refers to `reason`, which the refusing voter has worded, and which may say what to do.
-      remedy: 'follow that advice, or stop metad there. A refused learner serves nothing',
+      // "The reported cause" refers to `reason`, which the refusing voter has worded, and which may say what to do.
+      remedy:
+        'fix the reported cause, or stop metad on the refused learners. A refused learner serves nothing',
     };
   });
 }
 
 /**
- * Whether the learner lags or is stale, but can be expected to catch up: it is present, has no stuck thread, no damage and
- * no bad disk, and has not stopped answering.
+ * Whether the learner lags or is stale, but can be expected to catch up: it is present, has no stuck thread, no damage
+ * and no bad disk, and has not stopped responding.
  */
 export function isCatchingUp(learner: InvitedMember, view: ClusterView): boolean {
   const { status, lag, isAbsent, isStale } = learner;
@@ -151,14 +157,14 @@ export function chooseRows(
   return invited.length <= MAX_ROWS ? invited : invited.filter(needsAttention).slice(0, MAX_ROWS);
 }
 
-/** Counts the learners by state: `100 invited learners: 96 well, 3 absent, 1 stale`. */
+/** Counts the learners by state: `100 invited learners: 96 healthy, 3 absent, 1 stale`. */
 export function summarizeInvited(view: ClusterView): string {
   const groups = Map.groupBy(
     view.invited,
     (learner) =>
-      firstProblemOf(learner, view)?.name ?? (isCatchingUp(learner, view) ? 'catching up' : 'well'),
+      firstProblemOf(learner, view)?.name ?? (isCatchingUp(learner, view) ? 'catching up' : 'healthy'),
   );
-  const counts = ['well', 'catching up', ...LEARNER_CHECKS.map(({ name }) => name)].flatMap((name) =>
+  const counts = ['healthy', 'catching up', ...LEARNER_CHECKS.map(({ name }) => name)].flatMap((name) =>
     groups.has(name) ? [`${groups.get(name)?.length} ${name}`] : [],
   );
   return `${countInvited(view)}: ${counts.join(', ')}`;
@@ -173,13 +179,14 @@ export function describeMissingStatus(learner: InvitedMember, { asked }: Cluster
   const { isAbsent, noAnswer } = learner;
   if (isAbsent) return describeAbsence(learner);
   if (noAnswer === null) return null;
-  if (noAnswer.cause === 'noLink') return `no link with node ${asked.id}; the leader has its status`;
-  return `connected, but ${noAnswer.detail ?? 'does not answer'}`;
+  if (noAnswer.cause === 'noLink')
+    return `not connected to node ${asked.id}; query the leader for its status`;
+  return `connected, but ${noAnswer.detail ?? 'does not respond'}`;
 }
 
 /**
  * Says how long a learner has been absent, and when it is removed at the earliest. The removal can come later: a new
- * leader counts afresh, and removals are spaced out.
+ * leader restarts the timer, and removals are spaced out.
  */
 function describeAbsence({ absentMs, removeAfterMs }: InvitedMember): string {
   if (absentMs === null) return 'absent';

@@ -44,7 +44,7 @@ export function findBackupFaults(view: ClusterView): Fault[] {
       const { fault, remedy } = faultOf(place, view, ` in ${printable(place.name)}`);
       return {
         fault,
-        remedy: `${remedy}. If the place is no longer used, run metadctl backup-place retire NAME`,
+        remedy: `${remedy}. If this backup location is no longer used, run metadctl backup-place retire NAME`,
       };
     });
   const last = lastBackupOf(view);
@@ -58,14 +58,15 @@ export function findBackupFaults(view: ClusterView): Fault[] {
 function faultOf(last: LastBackup, { asked }: ClusterView, where = ''): Fault {
   if (last.cluster !== asked.cluster)
     return {
-      fault: `this cluster was restored, and has no backup of its own${where}`,
-      remedy: 'a restore drops all credentials, so give the job that makes the backups a new one, and run it',
+      fault: `this cluster was restored, and has not yet been backed up${where}`,
+      remedy:
+        'give the backup job a new credential, because a restore drops all credentials, and then run the job',
     };
   const when = last.age_ms === 0 ? `is dated ${last.time}` : `is ${formatSpan(last.age_ms)} old`;
   return {
-    fault: `the last one${where} ${when}, but one is expected every ${formatSpan(last.every_seconds * 1000)}`,
+    fault: `the last backup${where} ${when}, but one is expected every ${formatSpan(last.every_seconds * 1000)}`,
     remedy:
-      'read the log of the job that makes them, as with journalctl -u metad-backup. If they are meant to be rarer, ' +
+      'read the log of the backup job, for example with journalctl -u metad-backup. If backups are meant to be less frequent, ' +
       'pass --every to metadctl backup',
   };
 }

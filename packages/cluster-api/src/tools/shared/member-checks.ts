@@ -3,7 +3,7 @@ import { formatBytes, printable } from './text.ts';
 
 // Lists each problem that a member of the cluster can have, with its remedy. health.ts makes its tests of these checks,
 // and metadctl uses them to say why it is waiting for a member. In a list of checks, the order matters: the first match
-// counts.
+// is used.
 
 /** What is wrong, and what the operator should do. Both are sentence parts, without a final full stop. */
 export interface Fault {
@@ -84,7 +84,9 @@ export const START_EMPTY = 'with --standby and a new, empty data directory (keep
  * packages. A learner, or a voter installed otherwise, needs the manual `steps`.
  */
 function replaceRemedy({ id, learner }: AffectedMembers, steps: string): string {
-  return learner === '' ? `run metadctl cluster replace ${id} [ADDRESS]. Without packages, ${steps}` : steps;
+  return learner === ''
+    ? `run metadctl cluster replace ${id} [ADDRESS]. If metad was not installed from a package, ${steps}`
+    : steps;
 }
 
 function rebuildRemedy(affected: AffectedMembers): string {
@@ -109,15 +111,15 @@ function isSilent(member: Member): boolean {
   return member.status === null && !isStatusHidden(member) && member.noAnswer?.damage === undefined;
 }
 
-/** The reasons why the node that was asked has no status from a member, or no link with it. */
+/** The reasons why the queried node has no status from a member, or no link with it. */
 export const UNREACHABLE: readonly MemberCheck[] = [
   {
     has: hasNoAnswerCause('otherCluster'),
     describe: (affected, { asked }) => ({
-      fault: `a node of another cluster answers at the address of ${affected.nodes}`,
+      fault: `a node of another cluster responds at the address of ${affected.nodes}`,
       remedy:
-        `decide which cluster stays. To keep that of node ${asked.id}, ${rebuildRemedy(affected)}. ` +
-        `To keep the other one, as after a restore, stop node ${asked.id} and add it there with an empty data directory`,
+        `decide which cluster to keep. To keep the cluster of node ${asked.id}, ${rebuildRemedy(affected)}. ` +
+        `To keep the other cluster, for example after a restore, stop node ${asked.id} and add it to that cluster with an empty data directory`,
     }),
   },
   {
@@ -126,7 +128,7 @@ export const UNREACHABLE: readonly MemberCheck[] = [
       const { nodes, id, address, learner, members } = affected;
       const found = detailsOf(affected, ({ noAnswer }) => noAnswer?.detail);
       return {
-        fault: `node ${found} answers at the address of ${nodes}`,
+        fault: `node ${found} responds at the address of ${nodes}`,
         remedy:
           `run metadctl member replace ${id} ${members.length === 1 ? found : 'NEW_ID'} ${address}${learner}. ` +
           `If ${nodes} has only moved, run metadctl member move ${id}=HOST:PORT instead`,
@@ -136,33 +138,33 @@ export const UNREACHABLE: readonly MemberCheck[] = [
   {
     has: hasNoAnswerCause('otherDisk'),
     describe: (affected) => ({
-      fault: `${affected.nodes} runs on another data directory than the one that joined the cluster`,
-      remedy: `start ${affected.nodes} on its own data directory. If that is lost, ${rebuildRemedy(affected)}`,
+      fault: `${affected.nodes} is not using the data directory with which it joined the cluster`,
+      remedy: `start ${affected.nodes} with its original data directory. If that directory is lost, ${rebuildRemedy(affected)}`,
     }),
   },
   {
-    // `noToken`: the asked node has no cluster token, and the member has answered 401. Either the member has a cluster
-    // token, which explains the missing link. Or it demands a credential, and the link is missing for an unknown
-    // reason. With a link, `noToken` only hides the status (`STATUS_HIDDEN`).
+    // `noToken`: the queried node has no cluster token, and the member has returned 401. Either the member has a
+    // cluster token, which explains the missing link. Or it demands a credential, and the link is missing for an
+    // unknown reason. With a link, `noToken` only hides the status (`STATUS_HIDDEN`).
     has: ({ noAnswer, isConnected }) => noAnswer?.cause === 'noToken' && !isConnected,
     describe: ({ nodes }, { asked }) => ({
-      fault: `node ${asked.id} has no link with ${nodes}, and has no cluster token to ask why`,
-      remedy: `see at /ready of ${nodes} whether it is in quarantine. If not, compare its cluster token with that of node ${asked.id}`,
+      fault: `node ${asked.id} has no connection to ${nodes}, and can't query the cause without a cluster token`,
+      remedy: `check the /ready endpoint of ${nodes} to see whether it is in quarantine. If not, compare its cluster token with that of node ${asked.id}`,
     }),
   },
   {
     has: ({ noAnswer }) => noAnswer?.cause === 'failed' && noAnswer.damage === undefined,
     describe: (affected, { asked }) => ({
       fault: `node ${asked.id} can't talk to ${affected.nodes}: ${detailsOf(affected, ({ noAnswer }) => noAnswer?.detail)}`,
-      remedy: `compare the cluster token and the certificates of ${affected.nodes} with those of node ${asked.id}. Their logs say more`,
+      remedy: `compare the cluster token and the certificates of ${affected.nodes} with those of node ${asked.id}. Their logs have the details`,
     }),
   },
   {
     has: hasNoAnswerCause('timeout'),
     describe: (affected, { asked }) => ({
-      fault: `node ${asked.id} gets no answer from ${affected.nodes}`,
+      fault: `node ${asked.id} gets no response from ${affected.nodes}`,
       remedy:
-        `check that the machine of ${affected.nodes} runs, and that the network passes packets both ways. ` +
+        `check that the machine of ${affected.nodes} is running, and that the network passes packets both ways. ` +
         `Resume or restart a process that is paused or hangs. ${ifLostRemedy(affected)}`,
     }),
   },
@@ -174,7 +176,7 @@ export const UNREACHABLE: readonly MemberCheck[] = [
     has: ({ isConnected, role }, { asked }) =>
       !isConnected && role !== 'quarantined' && asked.state !== 'Shutdown',
     describe: ({ nodes }, { asked }) => ({
-      fault: `node ${asked.id} has no link with ${nodes}, although both ends run`,
+      fault: `node ${asked.id} has no connection to ${nodes}, although both ends are running`,
       remedy: `repair the network between node ${asked.id} and ${nodes}. If one refuses the other, their logs say why`,
     }),
   },
@@ -184,7 +186,7 @@ export const QUARANTINED: MemberCheck = {
   has: ({ role }) => role === 'quarantined',
   describe: (affected) => ({
     fault: [
-      `the data of ${affected.nodes} differs from that of the others, or was set back`,
+      `the data of ${affected.nodes} differs from that of the other nodes, or was rolled back`,
       ...affected.members.flatMap(({ id, damage }) => (damage ? `node ${id}: ${printable(damage)}` : [])),
     ].join('; '),
     remedy: rebuildRemedy(affected),
@@ -223,7 +225,7 @@ const HANGING_DISK: MemberCheck = {
 export const FULL_DISK: MemberCheck = {
   has: ({ status }) => status?.disk_short === true,
   describe: ({ nodes, members }) => ({
-    fault: `nearly full on ${nodes} (${members.map(({ status }) => formatBytes(status?.disk_free_bytes ?? 0)).join(', ')} free)`,
+    fault: `the disk is nearly full on ${nodes} (${members.map(({ status }) => formatBytes(status?.disk_free_bytes ?? 0)).join(', ')} free)`,
     remedy: `remove other files from the disk of ${nodes}, enlarge it, or delete data`,
   }),
 };
@@ -253,7 +255,7 @@ const LARGE_LAG = 10_000;
 
 export const FAR_BEHIND: MemberCheck = {
   has: (member) => (member.lag ?? 0) > LARGE_LAG && isServing(member),
-  describe: ({ nodes }) => ({ fault: `${nodes} is far behind`, remedy: WAIT_OR_CHECK(nodes) }),
+  describe: ({ nodes }) => ({ fault: `${nodes} is far behind the leader`, remedy: WAIT_OR_CHECK(nodes) }),
 };
 
 export function awaitsSnapshot({ id }: Member, { leader }: ClusterView): boolean {
@@ -282,7 +284,7 @@ export const STALE: readonly MemberCheck[] = [
   ...[STUCK, ...BAD_DISK].map(({ has, describe }) => staleBy(has, (...args) => describe(...args).remedy)),
   staleBy(
     (_, { leader, hasQuorum }) => leader === null || !hasQuorum,
-    () => 'give the cluster a leader with a quorum first',
+    () => 'first make sure that the cluster has a quorum and a leader',
   ),
   staleBy(
     ({ status }, { leader }) => status !== null && leader !== null && status.links[leader.id] === false,

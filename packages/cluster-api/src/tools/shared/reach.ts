@@ -14,7 +14,7 @@ export function describeReach({ hosts, addresses, ranges, exact }: Reach, hedge 
     ...(addresses > 0 ? [counted(addresses, 'address without a host', 'addresses without a host')] : []),
     ...(ranges > 0 ? [counted(ranges, 'range')] : []),
   ];
-  return `This reaches ${exact ? '' : `${hedge} `}${new Intl.ListFormat('en').format(parts)}.`;
+  return `This change affects ${exact ? '' : `${hedge} `}${new Intl.ListFormat('en').format(parts)}.`;
 }
 
 /**
@@ -38,7 +38,7 @@ function reachesNobody({ hosts, addresses, ranges, exact }: Reach): boolean {
   return exact && hosts + addresses + ranges === 0;
 }
 
-export const MORE_EFFECTS = 'More mappings or rules change. Their gains and losses are not shown.';
+export const MORE_EFFECTS = 'More mappings or rules change, but their effects on access are not shown.';
 
 /** Names the host, address or range that gains or loses values, in the words of the list of changes. */
 export function subjectOf({ host, address, range }: AccessEffect): string {

@@ -3,14 +3,16 @@ import type { HostVm } from '@metad/metad-api/client';
 /** Says whether the guest of a host can reboot without the cluster. `vm` is absent if no gateway reports one. */
 export function describeReboot(vm: HostVm | undefined): string {
   if (vm === undefined) return 'unknown: its VM is stopped, or its gateway or this node does not report it';
-  if (vm.reboot === 'safe') return 'safe: after one boot with this instance id, cloud-init needs no node';
+  if (vm.reboot === 'safe')
+    return 'safe: after one boot with this instance id, cloud-init does not need the cluster for a reboot';
   return `${vm.reboot === 'at-risk' ? 'at risk' : 'unknown'}: ${vm.cause}`;
 }
 
 const DRIVES = {
-  snippet: 'has the snippet, which fetches the boot files at the first boot',
-  plain: 'lacks the snippet, so the guest never asks for boot files; add it as in docs/operations/drives.md',
-  unknown: 'content unknown; a cloud-init drive needs the snippet of docs/operations/drives.md',
+  snippet: 'has the metad snippet, which fetches the boot files at the first boot',
+  plain:
+    'does not have the metad snippet, so the guest never requests boot files; add the snippet as described in docs/operations/drives.md',
+  unknown: 'content unknown; a cloud-init drive needs the metad snippet from docs/operations/drives.md',
 };
 
 /** Empty if the VM has no cloud-init drive. */

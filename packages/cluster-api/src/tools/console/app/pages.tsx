@@ -26,7 +26,7 @@ interface Section {
   /** The routes that belong to this section. */
   readonly routes: readonly Route['type'][];
   readonly isOffered: (scopes: CredentialScopes) => boolean;
-  /** The scopes that `isOffered` requires, in words for a user who lacks them. */
+  /** The scopes that `isOffered` requires, in words for a user without them. */
   readonly needs: string;
 }
 
@@ -37,7 +37,7 @@ export const SECTIONS: readonly Section[] = [
     link: LINKS.guests,
     routes: ['guests'],
     isOffered: maySeeHosts,
-    needs: 'the scope rules, or read for all paths',
+    needs: 'the scope "rules", or the scope "read" for all paths',
   },
   {
     title: 'Cluster',
@@ -45,7 +45,7 @@ export const SECTIONS: readonly Section[] = [
     link: LINKS.cluster,
     routes: ['cluster'],
     isOffered: (scopes) => hasScope(scopes, 'metrics'),
-    needs: 'the scope metrics',
+    needs: 'the scope "metrics"',
   },
   {
     title: 'Hosts',
@@ -53,7 +53,7 @@ export const SECTIONS: readonly Section[] = [
     link: LINKS.hosts(),
     routes: ['hosts', 'host', 'client', 'addHost'],
     isOffered: maySeeHosts,
-    needs: 'the scope rules, or read for all paths',
+    needs: 'the scope "rules", or the scope "read" for all paths',
   },
   {
     title: 'Profiles',
@@ -61,7 +61,7 @@ export const SECTIONS: readonly Section[] = [
     link: LINKS.profiles,
     routes: ['profiles', 'profile'],
     isOffered: maySeeHosts,
-    needs: 'the scope rules, or read for all paths',
+    needs: 'the scope "rules", or the scope "read" for all paths',
   },
   {
     title: 'Networks',
@@ -69,7 +69,7 @@ export const SECTIONS: readonly Section[] = [
     link: LINKS.networks,
     routes: ['networks'],
     isOffered: maySeeHosts,
-    needs: 'the scope rules, or read for all paths',
+    needs: 'the scope "rules", or the scope "read" for all paths',
   },
   {
     title: 'Gateways',
@@ -77,7 +77,7 @@ export const SECTIONS: readonly Section[] = [
     link: LINKS.gateways,
     routes: ['gateways', 'gateway'],
     isOffered: maySeeHosts,
-    needs: 'the scope rules, or read for all paths',
+    needs: 'the scope "rules", or the scope "read" for all paths',
   },
   {
     title: 'Data',
@@ -85,7 +85,7 @@ export const SECTIONS: readonly Section[] = [
     link: LINKS.data('/'),
     routes: ['data'],
     isOffered: maySeeData,
-    needs: 'the scope read',
+    needs: 'the scope "read"',
   },
   {
     title: 'History',
@@ -93,7 +93,7 @@ export const SECTIONS: readonly Section[] = [
     link: LINKS.history(),
     routes: ['history', 'version'],
     isOffered: (scopes) => maySeeData(scopes) || maySeeHosts(scopes),
-    needs: 'the scope read or rules',
+    needs: 'the scope "read" or "rules"',
   },
 ];
 
@@ -103,7 +103,7 @@ export function sectionOf({ type }: Route, scopes: CredentialScopes): Section | 
   return SECTIONS.find(({ routes }) => routes.includes(type));
 }
 
-/** Shows the page of a route, or says which scopes the token lacks for it. */
+/** Shows the page of a route, or says which scopes the token is missing for it. */
 export function Page({ route: given }: { readonly route: Route }) {
   const { scopes } = useSession();
   const section = sectionOf(given, scopes);
@@ -111,7 +111,7 @@ export function Page({ route: given }: { readonly route: Route }) {
     return (
       <>
         <PageHead title="No pages for this token" />
-        <Forbidden needs="one of the scopes read, rules and metrics" />
+        <Forbidden needs='one of the scopes "read", "rules" and "metrics"' />
       </>
     );
   if (section !== undefined && !section.isOffered(scopes))
@@ -164,7 +164,7 @@ export function Page({ route: given }: { readonly route: Route }) {
         <>
           <PageHead title="Not found" />
           <Empty icon="search" title="This link leads nowhere">
-            <p>It may have been cut off. Choose a section in the navigation.</p>
+            <p>The link may be incomplete. Choose a section in the navigation.</p>
           </Empty>
         </>
       );

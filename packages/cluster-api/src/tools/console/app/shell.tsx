@@ -130,18 +130,18 @@ function Account({ onSignOut }: { readonly onSignOut: () => void }) {
   );
 }
 
-/** A banner above every page while the node has no quorum or does not answer. */
+/** A banner above every page while the node has no quorum or does not respond. */
 function ContactNotice({ contact }: { readonly contact: Contact }) {
   if (contact === 'live') return null;
   return contact === 'alone' ? (
     <Notice tone="warn" title="This node has no quorum">
       <p>
-        You see its own data, which may be outdated, and nothing can be saved. Start a majority of the voters,
-        or open the console of another node.
+        You are seeing this node's local data, which may be outdated, and nothing can be saved. Start a
+        majority of the voters, or open the console of another node.
       </p>
     </Notice>
   ) : (
-    <Notice tone="bad" title="This node does not answer">
+    <Notice tone="bad" title="This node does not respond">
       <p>
         The console keeps trying, and keeps what you typed. Check the node and your tunnel or proxy, or open
         the console of another node. After a restore of the cluster, reload this page.

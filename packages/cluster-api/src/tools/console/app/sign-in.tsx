@@ -41,7 +41,7 @@ export function SignIn({
           <Notice tone="bad" title="The token is wrong, expired or revoked">
             <p>
               Enter another one.
-              {hasDrafts() && ' Your unsaved changes are kept for a token of the same name.'}
+              {hasDrafts() && ' Your unsaved changes are kept if you sign in with a token of the same name.'}
             </p>
           </Notice>
         ) : (
@@ -66,7 +66,8 @@ export function SignIn({
             onInput={(event) => setToken(event.currentTarget.value)}
           />
           <small>
-            The manage token, or a scoped one from <code>metadctl token</code>. It stays in this tab.
+            The manage token, or a scoped token from <code>metadctl token</code>. The token is stored only in
+            this browser tab.
           </small>
         </div>
         <button type="submit" class="primary" disabled={isBusy}>

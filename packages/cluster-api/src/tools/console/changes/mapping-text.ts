@@ -6,7 +6,8 @@ import { findLengthError, MAX_LIST_CHARACTERS } from '../parts/limits.ts';
 // A mapping says which data a client sees at each key of its `/self`. It is edited as lines of KEY=PATH. Only the lines
 // that differ are applied, so that other keys keep a colleague's changes.
 
-export const MAPPING_HINT = 'One KEY=PATH on each line. Of several paths, later ones win.';
+export const MAPPING_HINT =
+  'One KEY=PATH on each line. KEY=/A,/B merges several paths, and later paths override earlier ones.';
 
 /** Formats a mapping as the text that the user edits. */
 export function mappingText({ mapping }: Pick<Grant, 'mapping'>): string {
@@ -40,7 +41,7 @@ export function changedKeys(
   if (repeatedKey !== undefined)
     return {
       keys: [],
-      fault: `${printable(repeatedKey.slice(1, 100))} has two lines. For layers, write KEY=/A,/B.`,
+      fault: `${printable(repeatedKey.slice(1, 100))} appears on two lines. To merge several paths into one key, write KEY=/A,/B.`,
     };
   const removed = [...mapping.keys()]
     .filter((key) => !names.includes(key))

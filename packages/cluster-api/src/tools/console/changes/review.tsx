@@ -130,8 +130,8 @@ async function previewPlan(planOf: Props['plan'], context: PlanContext) {
     differences: [...plan.differences, ...(preview === null ? [] : unplannedDifferences(listed, preview))],
     warnings: [
       ...new Set([...(plan.warnings ?? []), ...warningsIn(preview)]),
-      ...(preview?.truncated ? ['This has more changes than the preview lists.'] : []),
-      ...(preview?.undo === false ? ['This is too large to be undone.'] : []),
+      ...(preview?.truncated ? ['This write has more changes than the preview lists.'] : []),
+      ...(preview?.undo === false ? ['This change is too large to be undone.'] : []),
     ],
     preview,
     send: 'batch' in plan ? (options: WriteOptions) => client.batch(plan.batch, options) : plan.send,

@@ -33,7 +33,12 @@ export function Charts({ node }: { readonly node: number }) {
     <div class="charts">
       <Chart title="Reads/s" scope={`node ${node}`} times={times} values={ratesOf(samples, 'reads')} />
       <Chart title="Writes/s" scope="cluster" times={times} values={ratesOf(samples, 'writes')} />
-      <Chart title="Waits" scope={`node ${node}`} times={times} values={samples.map(({ waits }) => waits)} />
+      <Chart
+        title="Watches"
+        scope={`node ${node}`}
+        times={times}
+        values={samples.map(({ waits }) => waits)}
+      />
     </div>
   );
 }

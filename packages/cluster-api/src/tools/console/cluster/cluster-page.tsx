@@ -64,7 +64,8 @@ export function ClusterPage() {
             <Empty icon="cluster" title="This node has no cluster yet">
               <p>
                 {printable(
-                  view.asked.waits_for ?? 'It waits to be added. Run metadctl member add at a member.',
+                  view.asked.waits_for ??
+                    'The node is waiting to be added. Run metadctl member add against a member of the cluster.',
                 )}
               </p>
             </Empty>
@@ -76,7 +77,7 @@ export function ClusterPage() {
 }
 
 /**
- * The content of the page. With `isViewOutdated`, the node no longer answers, so nothing is shown that could look
+ * The content of the page. With `isViewOutdated`, the node no longer responds, so nothing is shown that could look
  * healthy.
  */
 function Overview({
@@ -91,7 +92,9 @@ function Overview({
     <>
       {isViewOutdated ? (
         <Card title="Health" actions={<Badge tone="bad">unknown</Badge>}>
-          <p class="padded">Node {view.asked.id} does not answer. The members had these cluster addresses:</p>
+          <p class="padded">
+            Node {view.asked.id} does not respond. The members had these cluster addresses:
+          </p>
           <Facts
             rows={view.members.map(({ id, address }) => [`Node ${id}`, <Text key={id} of={address} />])}
           />
@@ -149,23 +152,23 @@ function Members({ view }: { readonly view: ClusterView }) {
   );
 }
 
-/** The row of tiles: leader, fault tolerance, members that answer, last comparison, last backup and release. */
+/** The row of tiles: leader, fault tolerance, members that respond, last consistency check, last backup and release. */
 function Summary({ view }: { readonly view: ClusterView }) {
   const { leader, members, invited, voters, faultTolerance, asked } = view;
   const all = [...members, ...invited];
-  // An invited learner that has no link with this node counts as answering if it has a link with the leader.
+  // An invited learner that has no link with this node counts as responding if it has a link with the leader.
   const answering = all.filter(
     ({ noAnswer, isConnected }) => noAnswer === null || (noAnswer.cause === 'noLink' && isConnected),
   ).length;
   const learners = all.filter(({ isVoter }) => !isVoter).length;
-  // The leader may be known, although it does not answer.
+  // The leader may be known, although it does not respond.
   const leaderId = leader?.id ?? asked.current_leader;
   const backup = lastBackupOf(view);
   const overduePlaces = backupPlacesOf(view).filter(({ overdue }) => overdue).length;
   const overdueNote = backup?.overdue
     ? 'overdue, '
     : overduePlaces > 0
-      ? `${count(overduePlaces, 'place')} overdue; `
+      ? `${count(overduePlaces, 'location')} overdue; `
       : '';
   // Each tile is a name, a value, a note and a CSS class for the value's colour.
   const tiles = [
@@ -174,19 +177,19 @@ function Summary({ view }: { readonly view: ClusterView }) {
       : [
           'Leader',
           `Node ${leaderId}`,
-          leader === null ? 'it does not answer' : `in term ${leader.current_term}`,
+          leader === null ? 'not responding' : `in term ${leader.current_term}`,
           leader === null ? 'warn' : '',
         ],
     leaderId === null
-      ? ['Failures it can stand', '0', 'it needs a majority of the voters', 'bad']
+      ? ['Fault tolerance', '0', 'the cluster needs a majority of the voters', 'bad']
       : [
-          'Failures it can stand',
+          'Fault tolerance',
           String(faultTolerance),
           describeTolerance(view),
           !view.hasQuorum ? 'bad' : faultTolerance === 0 ? 'warn' : '',
         ],
     [
-      'Members that answer',
+      'Members responding',
       `${answering} of ${all.length}`,
       `${count(voters.length, 'voter')}, ${count(learners, 'learner')}`,
       answering < all.length ? 'warn' : '',
@@ -219,7 +222,7 @@ const TONE_OF_RESULT = { equal: '', alone: '', incomplete: 'warn', outvoted: 'wa
 
 function comparisonTile(view: ClusterView): string[] {
   const comparison = lastComparisonOf(view);
-  const name = 'Last comparison';
+  const name = 'Last data check';
   if (comparison !== null)
     return [
       name,
@@ -231,7 +234,7 @@ function comparisonTile(view: ClusterView): string[] {
   return [
     name,
     'None',
-    isAvailable ? 'none since the nodes started' : `it needs feature level ${COMPARISON_LEVEL}`,
+    isAvailable ? 'none since the nodes started' : `requires feature level ${COMPARISON_LEVEL}`,
     '',
   ];
 }
@@ -268,7 +271,7 @@ function MemberRow({ member, view }: { readonly member: Member; readonly view: C
         </td>
       ) : status === null ? (
         <td colSpan={6} class="bad">
-          {member.isConnected ? 'connected, but does not answer' : 'not connected'}
+          {member.isConnected ? 'connected, but does not respond' : 'not connected'}
         </td>
       ) : (
         <>

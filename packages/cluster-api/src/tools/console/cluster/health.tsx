@@ -16,7 +16,7 @@ const GATEWAYS = { everyMs: 5000, isCostly: true };
 /** The text for each test when it passes. */
 const PASSED: Readonly<Record<string, string>> = {
   leader: 'There is a leader',
-  writes: 'The cluster takes writes',
+  writes: 'The cluster accepts writes',
   connections: 'All members are connected',
   current: 'No member is stale',
   quarantine: 'No member is in quarantine',
@@ -24,7 +24,7 @@ const PASSED: Readonly<Record<string, string>> = {
   failures: 'Enough voters are running',
   lag: 'No member is far behind',
   disks: 'No disk hangs or is nearly full',
-  releases: 'The members run one release',
+  releases: 'All members run the same release',
   threads: 'No thread is stuck',
   strays: 'No node of another cluster connects',
   gateways: 'Gateways',
@@ -77,7 +77,7 @@ export function Health({ view }: { readonly view: ClusterView }) {
               {note && `: ${note}`}
             </li>
           ))}
-        {view.invited.length > 0 && <li class="muted">These tests leave out invited learners.</li>}
+        {view.invited.length > 0 && <li class="muted">These tests do not cover invited learners.</li>}
       </ul>
     </Card>
   );

@@ -31,7 +31,8 @@ export function Invitations({ isHidden }: { readonly isHidden: boolean }) {
   });
   const refresh = (): void => setChanges((last) => last + 1);
   const revoke = (id: string): void => {
-    if (!confirm(`Revoke the invitation ${id}? Its learners stay members.`)) return;
+    if (!confirm(`Revoke the invitation ${id}? Learners that have already joined with it remain members.`))
+      return;
     setError(null);
     client.cluster.revokeInvitation(id).then(refresh, setError);
   };
@@ -48,7 +49,8 @@ export function Invitations({ isHidden }: { readonly isHidden: boolean }) {
           const valid = all.filter(({ state }) => state === 'valid');
           return valid.length === 0 ? (
             <p class="padded muted">
-              None is valid. With one, a learner joins by itself, and serves metadata without voting.
+              There are no valid invitations. With an invitation, a learner joins the cluster by itself, and
+              serves metadata without voting.
             </p>
           ) : (
             <Table
@@ -127,7 +129,7 @@ function InviteDialog({ onCreated, onClose }: Readonly<Record<'onCreated' | 'onC
   if (state.created) return <NewInvitationDialog invitation={state.created} onClose={onClose} />;
   const send = (
     <button type="submit" form="invite" class="primary" disabled={state.isBusy}>
-      Make the invitation
+      Create the invitation
     </button>
   );
   return (
@@ -135,39 +137,47 @@ function InviteDialog({ onCreated, onClose }: Readonly<Record<'onCreated' | 'onC
       <form id="invite" class="stack" onSubmit={submitting(invite)}>
         <Field
           label="Learners"
-          hint="How many may join, or unlimited."
+          hint="How many learners may join: a number, or unlimited."
           fault={
-            uses === null || /^[1-9]\d{0,14}$/.test(uses) ? null : 'Enter a number from 1, or unlimited.'
+            uses === null || /^[1-9]\d{0,14}$/.test(uses)
+              ? null
+              : 'Enter a positive whole number, or unlimited.'
           }
           {...bind('uses')}
         />
         <Field
           label="Expires"
-          hint="A time such as 1h or 90d, a date such as 2027-01-31, or never."
+          hint="A duration such as 1h or 90d, a date such as 2027-01-31, or never."
           {...bind('expires')}
         />
         <Field
           label="Removal after"
-          hint="How long one of them may be absent, such as 15m, or never."
+          hint="How long a learner may be disconnected before it is removed, such as 15m, or never."
           {...bind('removeAfter')}
         />
         <Check
-          label="They pass on the reports of guests"
+          label="The learners may forward the reports of guests"
           checked={form.reports}
           onChange={(reports) => setForm({ ...form, reports })}
         />
         <Check
-          label="They pass on requests for identity tokens"
+          label="The learners may forward requests for identity tokens"
           checked={form.tokens}
           onChange={(tokens) => setForm({ ...form, tokens })}
         />
       </form>
       {(form.reports || form.tokens) && (
-        <Notice tone="warn" title="Root on such a learner can do that in the name of any host" />
+        <Notice
+          tone="warn"
+          title="Anyone with root access to such a learner can send these requests in the name of any host"
+        />
       )}
       {isKind(state.error, 'unknownOutcome') ? (
-        <Notice tone="bad" title="No answer arrived">
-          <p>An invitation may have been made, but its secret is lost. Revoke it, and make another.</p>
+        <Notice tone="bad" title="No response arrived">
+          <p>
+            An invitation may have been created, but its secret is lost. Revoke the invitation, and create
+            another.
+          </p>
         </Notice>
       ) : (
         <Failure error={state.error} />
@@ -190,12 +200,17 @@ function NewInvitationDialog({
       closing="Close"
       onClose={onClose}
     >
-      <Notice tone="warn" title="Whoever has it can join and read all data. It is never shown again." />
+      <Notice
+        tone="warn"
+        title="Anyone who has this invitation can join the cluster and read all data. It is never shown again."
+      />
       <div class="command">
         <Block label="Invitation" of={invitation} />
         <Copy text={invitation} label="Copy the invitation" />
       </div>
-      <p>Save it in a file on the new machine, and start the learner with an empty data directory:</p>
+      <p>
+        Save the invitation in a file on the new machine, and start the learner with an empty data directory:
+      </p>
       <div class="row">
         <Command text="metad --invitation_file FILE" />
       </div>

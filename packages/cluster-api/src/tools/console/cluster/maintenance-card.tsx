@@ -28,7 +28,7 @@ export function MaintenanceCard({ hasGatewayWarnings }: { readonly hasGatewayWar
   const read = useClusterView(REFRESH_MS);
   if (contact === 'lost') return null;
   return (
-    <Card title="Upkeep" actions={<a href={LINKS.cluster}>Open Cluster</a>}>
+    <Card title="Maintenance" actions={<a href={LINKS.cluster}>Open Cluster</a>}>
       <Loaded read={read.error === undefined ? read : { ...read, value: undefined }}>
         {(view) => {
           const failed = testCluster(view).filter(({ passed }) => !passed);
@@ -50,7 +50,7 @@ export function MaintenanceCard({ hasGatewayWarnings }: { readonly hasGatewayWar
               )}
               <Backup view={view} />
               {unknown.length > 0 ? (
-                <Line tone="muted" text={`what expires at ${listNodes(unknown)} is not known`} />
+                <Line tone="muted" text={`the expiry dates on ${listNodes(unknown)} are not known`} />
               ) : (
                 expiries.length === 0 && <Line text="no certificate, invitation or credential expires soon" />
               )}

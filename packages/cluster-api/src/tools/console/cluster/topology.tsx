@@ -52,7 +52,7 @@ export function Topology({ view }: { readonly view: ClusterView }) {
   const healthRank = (member: Member): number => Number(toneOf(member, view) === 'plain');
   const chosen = learners.toSorted((a, b) => healthRank(a) - healthRank(b)).slice(0, MAX_LEARNERS);
   const drawn = grid(learners.filter((learner) => chosen.includes(learner)));
-  // Each learner gets a line to the leader. If no leader answers, it goes to the console's node, if that is a voter.
+  // Each learner gets a line to the leader. If no leader responds, it goes to the console's node, if that is a voter.
   const learnerSource = voters.find(({ member }) => member.id === (view.leader ?? view.asked).id);
   const pairs = [
     ...voters.flatMap((one, i) => voters.slice(i + 1).map((other) => [one, other] as const)),
@@ -120,14 +120,14 @@ function linkClass(a: Member, b: Member): string {
 }
 
 /**
- * Returns the note for a member that is absent, is slow or does not answer, or else null. `noLink` gets no note: it only
- * means that the console's node has no link with this invited learner, and so could not ask it.
+ * Returns the note for a member that is absent, is slow or does not respond, or else null. `noLink` gets no note: it
+ * only means that the console's node has no link with this invited learner, and so could not query it.
  */
 function noteOf(member: Member): string | null {
   if (isInvited(member) && member.isAbsent) return 'absent';
   const slow = slownessOf(member);
   if (slow !== null) return `slow ${slow.cause}`;
-  return member.noAnswer === null || member.noAnswer.cause === 'noLink' ? null : 'no answer';
+  return member.noAnswer === null || member.noAnswer.cause === 'noLink' ? null : 'no response';
 }
 
 /** One member's circle and labels. The id of an invited learner has nine digits, so only the last three are shown. */

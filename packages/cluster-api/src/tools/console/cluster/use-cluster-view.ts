@@ -2,7 +2,7 @@ import { type ClusterView, viewOf } from '../../shared/cluster-view.ts';
 import { useSession } from '../state/session.ts';
 import { type Read, useRead } from '../state/use-read.ts';
 
-/** Polls the status of all members. It needs the scope `metrics`. For each poll, the node asks all other members. */
+/** Polls the status of all members. It needs the scope `metrics`. For each poll, the node queries all other members. */
 export function useClusterView(everyMs: number): Read<ClusterView> {
   const { client } = useSession();
   return useRead(

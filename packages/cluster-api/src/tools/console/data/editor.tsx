@@ -122,7 +122,7 @@ export function Editor({ draft, present = draft.base, onChange, onSaved }: Props
     <>
       <div class="padded stack">
         {hasConflict && !write.isBusy && (
-          <Notice tone="warn" title="This has changed since you began">
+          <Notice tone="warn" title="This path has changed since you began editing">
             <Differences of={present.isComplete ? theirs : []} first={10} />
             <p>
               Your text is kept.{' '}
@@ -179,7 +179,7 @@ export function Editor({ draft, present = draft.base, onChange, onSaved }: Props
             </h3>
             {batch && <Reach batch={batch} differences={mine} path={path} />}
             {overridden.length > 0 && (
-              <Notice tone="warn" title="You both changed the same lines, and yours replace theirs">
+              <Notice tone="warn" title="Somebody else has changed the same lines, and yours replace theirs">
                 <p>Check the differences of {shortened(overridden.join(', '))}.</p>
               </Notice>
             )}
@@ -247,7 +247,10 @@ function HiddenValue({ path }: { readonly path: string }) {
   if (!above) return null;
   return (
     <Notice tone="warn" title={`${shortened(above)} is a value`}>
-      <p>Values below it hide it from clients, but it stays stored. Delete it first if it is a secret.</p>
+      <p>
+        If you create values below that path, its own value is hidden from clients but stays stored. If that
+        value is a secret, delete it first.
+      </p>
     </Notice>
   );
 }

@@ -24,7 +24,8 @@ import { UncoveredValues, useUncovered, withUncovered } from './uncovered-values
 
 const TABS = ['Content', 'Readers', 'History'] as const;
 /**
- * After a save, the rollout (which hosts have received the change) lists at most this many hosts that lack the change.
+ * After a save, the rollout (which hosts have received the change) lists at most this many hosts that do not have the
+ * change.
  */
 const MAX_PENDING_HOSTS = 5;
 
@@ -43,7 +44,7 @@ export function PathPanel({ path }: { readonly path: string }) {
           <p>The tree has the paths that your token may read.</p>
         </Empty>
       ) : (
-        <Forbidden needs={`the scope read for ${shortened(path)}`} />
+        <Forbidden needs={`the scope "read" for ${shortened(path)}`} />
       )}
     </section>
   );
@@ -151,7 +152,7 @@ function StoredValues({
         <p>
           {path === ROOT
             ? 'Add a value with New, or with metadctl put.'
-            : 'If it was deleted, its history can bring it back.'}
+            : 'If the path was deleted, you can undo the deletion in the History tab.'}
         </p>
         {onCreate && (
           <button type="button" class="primary" onClick={onCreate}>
@@ -235,7 +236,7 @@ function DeleteDialog({
       {!isComplete && (
         <Notice
           tone="warn"
-          title={`The branch has more than these ${count(values.size, 'value')}. All of them are deleted.`}
+          title={`The branch has more than these ${count(values.size, 'value')}. The whole branch will be deleted.`}
         />
       )}
       <Differences of={removed} first={12} />
@@ -271,7 +272,7 @@ function NameDialog({ branch, onClose }: { readonly branch: string; readonly onC
       <form id="new-name" onSubmit={submitting(begin)}>
         <Field
           label="Name"
-          hint="A slash makes branches, as in web/port."
+          hint="A slash creates nested branches, as in web/port."
           limit={MAX_PATH_CHARACTERS}
           value={name}
           onInput={setName}

@@ -11,7 +11,7 @@ export const MAX_NAMES = 10_000;
 /** The first names in a branch. The name of a sub-branch ends with a slash. */
 export interface Listing {
   readonly names: readonly string[];
-  /** How many names were asked for. */
+  /** How many names were requested. */
   readonly limit: number;
   /** The newest version of the state that the client knew when it read the names. */
   readonly version: number;

@@ -40,7 +40,10 @@ export function UncoveredValues({ read: { value, error } }: { readonly read: Rea
     <>
       {differences.length > 0 && (
         <Notice tone="warn" title={`This also deletes ${count(differences.length, 'hidden value')}`}>
-          <p>Clients could otherwise read them again.</p>
+          <p>
+            These values are hidden by the values that you are deleting. Clients could otherwise read them
+            again.
+          </p>
           <Differences of={differences} first={10} />
         </Notice>
       )}

@@ -15,7 +15,7 @@ export function Effects({ of }: { readonly of: Pick<WritePreview, 'effects' | 'e
       {effects.map((effect) => (
         <section key={subjectOf(effect)} class="effects" aria-label={subjectOf(effect)}>
           <p class="muted">
-            Present values that <Text of={subjectOf(effect)} /> may read:
+            How the access of <Text of={subjectOf(effect)} /> to existing values changes:
           </p>
           <GainsAndLosses gains={effect.gains} losses={effect.losses} />
         </section>
@@ -26,7 +26,7 @@ export function Effects({ of }: { readonly of: Pick<WritePreview, 'effects' | 'e
   if (effects.length <= MAX_UNFOLDED) return all;
   return (
     <details>
-      <summary>What each gains and loses</summary>
+      <summary>Access that each client gains and loses</summary>
       <div class="stack">{all}</div>
     </details>
   );

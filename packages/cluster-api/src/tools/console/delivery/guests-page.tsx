@@ -38,7 +38,7 @@ export function GuestsPage() {
     { everyMs: REQUESTS_REFRESH_MS },
   );
   const gatewayWarnings = useGatewayFindings().filter(({ warning }) => warning);
-  // When the node no longer answers, the last states are dropped, so that the page does not look healthy.
+  // When the node no longer responds, the last states are dropped, so that the page does not look healthy.
   const states = read.error === undefined && contact !== 'lost' ? read.value : undefined;
   // 409: the cluster is below feature level 3, and so has no records of hosts.
   const isLegacyCluster = countsRead.error instanceof MetadError && countsRead.error.status === 409;
@@ -51,6 +51,10 @@ export function GuestsPage() {
           </span>
         )}
       </PageHead>
+      <p class="muted">
+        A guest is a running VM, and a host is metad's record of that VM, not a hypervisor. This page shows
+        whether the guest of each host gets its metadata.
+      </p>
       {gatewayWarnings.length > 0 && <GatewayWarnings of={gatewayWarnings} />}
       <WithoutHost of={states?.withoutHost ?? []} />
       {isLegacyCluster || countsRead.value?.hosts === 0 ? (
@@ -70,7 +74,9 @@ export function GuestsPage() {
         </Loaded>
       )}
       {(countsRead.value?.ranges ?? 0) > 0 && (
-        <p class="muted">Guests that only a range serves are not counted here.</p>
+        <p class="muted">
+          Guests that have no host and are served through an address range are not counted here.
+        </p>
       )}
       {hasScope(scopes, 'metrics') && <MaintenanceCard hasGatewayWarnings={gatewayWarnings.length > 0} />}
       {haveCountsArrived && <UnknownClients />}
@@ -115,13 +121,13 @@ function WithoutHost({ of }: { readonly of: FleetStates['withoutHost'] }) {
 
 /**
  * One tile for each state, which links to the hosts in that state. `silent` has two meanings here: it is a state of
- * hosts, and `states.silent` lists the nodes that did not answer.
+ * hosts, and `states.silent` lists the nodes that did not respond.
  */
 function Totals({ states }: { readonly states: FleetStates | undefined }) {
   const of = states?.total;
   const meaningOf = (state: StateFilter): string =>
     state === 'silent' && states?.silent.length
-      ? 'may have asked a node that is missing here'
+      ? 'may have sent requests to an unreachable node'
       : STATES[state].meaning;
   return (
     <ul class="tiles totals" aria-label="All hosts by state">

@@ -37,7 +37,11 @@ export function StatusNotice({ of }: { readonly of: HostStanding }) {
   return (
     <Notice
       tone={isRefused ? 'bad' : 'warn'}
-      title={isRefused ? 'Its guest is refused' : 'Its guest could not apply a change'}
+      title={
+        isRefused
+          ? "The requests of this host's guest are refused"
+          : "This host's guest could not apply a change"
+      }
     >
       <p>
         <bdi>{shortened(explainGuestStatus(of))}</bdi>
@@ -50,11 +54,11 @@ export function StatusNotice({ of }: { readonly of: HostStanding }) {
 export function RebootNotice({ of }: { readonly of: HostVm }) {
   if (of.reboot !== 'at-risk') return null;
   return (
-    <Notice tone="warn" title="Its reboots depend on the cluster">
+    <Notice tone="warn" title="This VM's reboots depend on the cluster">
       <p>
         The reason is that {of.cause}. So {REBOOT_RISK}.
       </p>
-      <p>To protect it, {of.remedy}.</p>
+      <p>To protect the VM, {of.remedy}.</p>
     </Notice>
   );
 }
@@ -62,7 +66,7 @@ export function RebootNotice({ of }: { readonly of: HostVm }) {
 export function ConditionNotice({ of }: { readonly of: HostCondition }) {
   if (of.remedy === null) return null;
   return (
-    <Notice tone={of.vm ? 'warn' : 'info'} title={`Its VM: ${conditionLabel(of)}`}>
+    <Notice tone={of.vm ? 'warn' : 'info'} title={`VM status: ${conditionLabel(of)}`}>
       <p class="warning">{asSentence(printable(of.message))}</p>
       <p class="warning">Remedy: {printable(of.remedy)}</p>
     </Notice>

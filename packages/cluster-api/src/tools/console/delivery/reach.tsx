@@ -40,7 +40,9 @@ export function Reach({
   if (value === undefined)
     return (
       <p class={error === undefined ? 'reach muted' : 'reach warn'} role="status">
-        {error === undefined ? 'Asking whom this reaches…' : `The preview failed: ${messageOf(error)}`}
+        {error === undefined
+          ? 'Checking which hosts this change affects…'
+          : `The preview failed: ${messageOf(error)}`}
       </p>
     );
   const { preview, readers } = value;
@@ -52,7 +54,7 @@ export function Reach({
       <WriteImpact preview={preview} differences={differences}>
         {distinctReaders.length > 0 && (
           <p>
-            Present readers of <Text of={path ?? ''} />:{' '}
+            Current readers of <Text of={path ?? ''} />:{' '}
             {distinctReaders.map(([name, reader], i) => (
               <span key={name}>
                 {i > 0 && ', '}

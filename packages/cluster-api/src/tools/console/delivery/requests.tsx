@@ -7,7 +7,7 @@ import { useRead } from '../state/use-read.ts';
 
 /**
  * The interval for reads of the request log. Other reads repeat when the version of the state changes, but a guest's
- * request changes no state. For each read, the node asks all members.
+ * request changes no state. For each read, the node queries all members.
  */
 export const REQUESTS_REFRESH_MS = 3000;
 const MAX_REQUESTS = 20;
@@ -28,7 +28,7 @@ export function Requests({ of }: { readonly of: Pick<RequestOptions, 'host' | 'a
             <Failure error={read.error} />
             <UnreachableNodes of={silent} />
             {requests.length === 0 ? (
-              <p class="padded muted">No node remembers a request.</p>
+              <p class="padded muted">No node has a request from this client in its request log.</p>
             ) : (
               <Table label="Requests" heads={['When', 'From', 'Request', 'Status', 'Node', 'Count', 'Note']}>
                 {requests.map((request, i) => (
@@ -39,8 +39,8 @@ export function Requests({ of }: { readonly of: Pick<RequestOptions, 'host' | 'a
             {(truncated || gaps.length > 0) && (
               <footer class="muted">
                 {truncated
-                  ? 'There are older ones.'
-                  : 'Some may be missing: a node has restarted, was removed or had no room.'}
+                  ? 'Older requests are not shown.'
+                  : 'Some requests may be missing, because a node has restarted, was removed, or reached the limit of its request log.'}
               </footer>
             )}
           </>

@@ -16,15 +16,18 @@ const REFRESH_MS = 1000;
 const ACTIVE_SECONDS = 600;
 
 const STATES: Readonly<Record<AppliedState, { readonly tone: Tone; readonly meaning: string }>> = {
-  applied: { tone: 'good', meaning: 'They say that they have applied the change' },
+  applied: { tone: 'good', meaning: 'These hosts report that they have applied the change' },
   failed: {
     tone: 'bad',
-    meaning: 'They say that they could not apply the change, or it has locked them out',
+    meaning: 'These hosts report that they could not apply the change, or the change has locked them out',
   },
-  delivered: { tone: 'good', meaning: 'They were sent the change' },
-  behind: { tone: 'warn', meaning: 'They read a changed value, and were not sent the change' },
-  unknown: { tone: 'accent', meaning: 'A node may have lost their requests' },
-  idle: { tone: 'plain', meaning: 'They have not asked for a changed value' },
+  delivered: { tone: 'good', meaning: 'These hosts were sent the change' },
+  behind: {
+    tone: 'warn',
+    meaning: 'These hosts have read a value that has since changed, and have not been sent the change',
+  },
+  unknown: { tone: 'accent', meaning: 'The requests of these hosts may be missing from the request logs' },
+  idle: { tone: 'plain', meaning: 'These hosts have not requested any of the changed values' },
 };
 const ORDER = Object.keys(STATES) as AppliedState[];
 /**
@@ -33,7 +36,7 @@ const ORDER = Object.keys(STATES) as AppliedState[];
  */
 const UNAPPLIED = {
   tone: 'plain',
-  meaning: 'They were sent the change, and have not said that they have applied it',
+  meaning: 'These hosts were sent the change, but have not reported that they have applied it',
 } as const;
 
 /**
@@ -82,8 +85,8 @@ export function Rollout({ version, limit }: { readonly version: number; readonly
             {!rollout.exact && (
               <p class="muted">
                 {(rollout.unkept ?? version) === version
-                  ? 'The changes of this version are not kept, so it concerns every host.'
-                  : `The changes of the later version ${rollout.unkept} are not kept, and may have replaced these.`}
+                  ? 'The history does not record what this version changed, so this report assumes that it affects every host.'
+                  : `The history does not record what the later version ${rollout.unkept} changed. It may have overwritten the changes of this version.`}
               </p>
             )}
             <Check label="Show whether the hosts have applied it" checked={applied} onChange={setChoice} />
@@ -99,7 +102,7 @@ export function Rollout({ version, limit }: { readonly version: number; readonly
             <div class="readers">
               <Table
                 label="Hosts that lack the change"
-                heads={['Host', 'State', 'Last asked', 'For', 'Has version', 'Note']}
+                heads={['Host', 'State', 'Last request', 'Path', 'Has version', 'Note']}
               >
                 {rollout.hosts.map((one) => (
                   <PendingHostRow key={one.host ?? one.address ?? one.range} host={one} />
@@ -107,7 +110,7 @@ export function Rollout({ version, limit }: { readonly version: number; readonly
               </Table>
             </div>
           )}
-          {rollout.truncated && <p class="padded muted">These are the first {limit}.</p>}
+          {rollout.truncated && <p class="padded muted">Only the first {limit} hosts are shown.</p>}
         </>
       )}
     </Loaded>
@@ -118,7 +121,7 @@ export function Rollout({ version, limit }: { readonly version: number; readonly
 function Bar({ rollout: { counts } }: { readonly rollout: RolloutResult<AppliedState> }) {
   const byClaims = counts.applied !== undefined;
   const present = ORDER.filter((state) => counts[state]);
-  if (present.length === 0) return <p class="muted">This version concerns no host.</p>;
+  if (present.length === 0) return <p class="muted">This version affects no host.</p>;
   return (
     <div class={byClaims ? 'rollout by-claims' : 'rollout'}>
       <div class="bar" aria-hidden="true">
@@ -151,7 +154,8 @@ function ClaimNotes({ rollout }: { readonly rollout: RolloutResult<AppliedState>
   if (failingBefore === 0) return null;
   return (
     <p class="warn">
-      {plural(failingBefore, 'host was', 'hosts were')} failing before this version. An undo won't mend that.
+      {plural(failingBefore, 'host was', 'hosts were')} failing before this version. Undoing this version
+      won't fix those failures.
     </p>
   );
 }

@@ -6,20 +6,20 @@ import type { Tone } from '../parts/layout.tsx';
 
 /** The colour of each state, and a text that follows a number of hosts. */
 export const STATES: Readonly<Record<StateFilter, { readonly tone: Tone; readonly meaning: string }>> = {
-  served: { tone: 'good', meaning: 'got an answer in the last 10 minutes' },
+  served: { tone: 'good', meaning: 'got a response in the last 10 minutes' },
   refused: { tone: 'bad', meaning: 'got an error at the last read' },
-  silent: { tone: 'plain', meaning: 'did not ask in the last 10 minutes' },
+  silent: { tone: 'plain', meaning: 'sent no request in the last 10 minutes' },
   failed: { tone: 'warn', meaning: 'could not apply a change' },
 };
 
 /** Why a guest is refused. */
 export const REASONS: Readonly<Record<RefusalCause, string>> = {
   tokenMissing: 'a session token is required, and none is sent',
-  tokenInvalid: 'the session token has expired, or is that of another host',
-  proxy: 'the proxy is no longer one of the network',
+  tokenInvalid: 'the session token has expired, or belongs to another host',
+  proxy: 'the proxy is no longer listed in the settings of the network',
   neutron: "OpenStack's proxy is no longer accepted",
   gateway: "the gateway's key is revoked, or has expired",
-  noAccess: 'the mapping and rules allow nothing that is read',
+  noAccess: 'the mapping and rules allow none of the requested paths',
   noBootFiles: 'this host has no boot files',
   unregistered: 'the address had no mapping or rules',
   unavailable: 'the node is unavailable, or too far behind',

@@ -16,7 +16,7 @@ const MAX_CLIENTS = 50;
 const FIRST_CLIENTS = 3;
 
 /**
- * The card with the clients that have asked for metadata, but have no host, mapping, rules or range. Like
+ * The card with the clients that have requested metadata, but have no host, mapping, rules or range. Like
  * `metadctl requests --unknown`. It shows nothing while there are none.
  */
 export function UnknownClients() {
@@ -36,9 +36,12 @@ export function UnknownClients() {
     </button>
   );
   return (
-    <Card title="Addresses that asked and belong to nobody" actions={toggle}>
+    <Card title="Requests from unregistered addresses" actions={toggle}>
       <UnreachableNodes of={found.silent} />
-      <Table label="Unknown addresses" heads={['Address', 'Last asked', 'For', 'Refused because', 'Remedy']}>
+      <Table
+        label="Unknown addresses"
+        heads={['Address', 'Last request', 'Path', 'Refused because', 'Remedy']}
+      >
         {requests.slice(0, showsAll ? undefined : FIRST_CLIENTS).map((request) => (
           <UnknownClientRow key={`${request.identified} ${request.address}`} request={request} />
         ))}

@@ -50,7 +50,9 @@ export function WriteImpact({
           <strong class="changed">Changes more than a preview lists</strong>
         )}
       </p>
-      <p>{reach ? describeReach(reach) : 'Your token may not see whom this reaches.'}</p>
+      <p>
+        {reach ? describeReach(reach) : 'Your token is not allowed to see which hosts this change affects.'}
+      </p>
       {refused > 0 && (
         <p class="bad">
           <strong>{`${reach?.refusedExact ? '' : 'At least '}${count(refused, 'guest')} would be refused.`}</strong>

@@ -70,7 +70,7 @@ export function GatewayPage({ name }: { readonly name: string }) {
                 </Table>
                 {gateway.assigned.length > MAX_NETWORKS && (
                   <footer class="muted">
-                    The first of {count(gateway.assigned.length, 'network')}.{' '}
+                    Showing the first {MAX_NETWORKS} of {count(gateway.assigned.length, 'network')}.{' '}
                     <code>metadctl gateway show</code> lists all.
                   </footer>
                 )}

@@ -9,7 +9,7 @@ import { comparePaths, count, GatewayLink, Text } from '../parts/text.tsx';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 
-/** Gateways are polled, because a change of their status makes no new version. Each read asks all members. */
+/** Gateways are polled, because a change of their status makes no new version. Each read queries all members. */
 export const GATEWAYS_POLL = { everyMs: 3000, isCostly: true };
 const MAX_ROWS = 100;
 
@@ -31,9 +31,12 @@ export function GatewaysPage() {
       {unresponsive.length > 0 && (
         <Notice
           tone="warn"
-          title={`No answer from ${listNodes(unresponsive.map(({ node }) => ({ id: node })))}`}
+          title={`No response from ${listNodes(unresponsive.map(({ node }) => ({ id: node })))}`}
         >
-          <p>A gateway that reaches no other node is not heard here.</p>
+          <p>
+            A gateway that is connected only to unreachable nodes may appear silent here although it is
+            running.
+          </p>
         </Notice>
       )}
       <div class="card">
@@ -65,7 +68,8 @@ export function GatewaysPage() {
                 </Table>
                 {matching.length > MAX_ROWS && (
                   <footer class="muted">
-                    The first of {count(matching.length, 'gateway')}. The search finds others.
+                    Showing the first {MAX_ROWS} of {count(matching.length, 'gateway')}. Use the search to
+                    find the others.
                   </footer>
                 )}
               </>

@@ -15,7 +15,7 @@ const short = (name: string): string => shortened(name, MAX_NAME_CHARACTERS);
 
 /**
  * Describes a version in one sentence, such as `alice removed web-1`. It never quotes values, which may be secrets.
- * `reversed` is the version that this one has taken back; see `findReversed`.
+ * `reversed` is the version that this one has reverted; see `findReversed`.
  */
 export function describeVersion(entry: HistoryEntry, reversed?: number): string {
   const { author, changed, records = [], erased = [], owners = {} } = entry;
@@ -40,8 +40,9 @@ export function describeVersion(entry: HistoryEntry, reversed?: number): string 
     ([verb, groups]) =>
       `${isEnrollment && verb === 'added' ? 'enrolled' : verb} ${LIST.format(groups.map((group) => objectOf(withHosts(group), records)))}`,
   );
-  if (erased.length > 0) clauses.push(`changed ${count(erased.length, 'value')} whose past is erased`);
-  if (clauses.length === 0) return `${who} made all guests read again`;
+  if (erased.length > 0)
+    clauses.push(`changed ${count(erased.length, 'value')} whose history has been erased`);
+  if (clauses.length === 0) return `${who} made all guests read their metadata again`;
   return `${who} ${reversed === undefined ? '' : `reversed version ${reversed}: `}${clauses.join('; ')}`;
 }
 

@@ -93,12 +93,16 @@ function NoChanges({
   const path = canonicalPath(name);
   // The node leaves out what the token may not read, so it would look as if nobody had changed the path.
   if (kind === 'data' && !maySeePartOf(scopes, path))
-    return <Forbidden needs={`the scope read for ${shortened(path)}`} />;
+    return <Forbidden needs={`the scope "read" for ${shortened(path)}`} />;
   const cause =
     kind === 'all' && author === '' ? 'Changes appear here as they are made.' : 'No version matches.';
   return (
     <Empty icon="history" title="No changes to show">
-      <p>{hasOlder ? 'There may be older ones.' : `${cause} A node keeps only the newest versions.`}</p>
+      <p>
+        {hasOlder
+          ? 'Older versions may match. Choose Older to search them.'
+          : `${cause} A node keeps only the newest versions.`}
+      </p>
     </Empty>
   );
 }

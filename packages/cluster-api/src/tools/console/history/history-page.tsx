@@ -11,7 +11,7 @@ import { Entry, HistoryList } from './history-list.tsx';
 import { readEntry } from './read-history.ts';
 import { UndoDialog } from './undo-dialog.tsx';
 
-/** The rollout lists at most this many hosts that lack the change. */
+/** The rollout lists at most this many hosts that do not have the change. */
 const MAX_PENDING_HOSTS = 100;
 
 /** The label of the filter's name field, for each kind of change. */

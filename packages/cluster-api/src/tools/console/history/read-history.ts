@@ -40,7 +40,7 @@ export async function readHistory(
   return joinPages(pages, options.limit);
 }
 
-/** Reads all parts of one version that the token may read. Null if the history lacks that version. */
+/** Reads all parts of one version that the token may read. Null if the history does not have that version. */
 export async function readEntry(
   client: MetadManageClient,
   version: number,

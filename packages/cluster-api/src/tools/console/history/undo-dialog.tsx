@@ -20,7 +20,7 @@ import { readEntry } from './read-history.ts';
 /** The options of an undo that override a refusal of the node, with their labels. */
 const OVERRIDES = [
   ['overwrite', 'Overwrite later changes of the same paths'],
-  ['expose', 'Restore it even if newer rules or mappings show it to other hosts'],
+  ['expose', 'Restore the data even if newer rules or mappings expose it to other hosts'],
 ] as const;
 
 /** Previews the undo of a version, and sends it. If a later change conflicts with the undo, it offers the overrides. */
@@ -101,7 +101,7 @@ export function UndoDialog({
         {({ entry, preview }) => {
           if (isKind(refusal, 'preconditionFailed'))
             return (
-              <Notice tone="warn" title="A later change is in the way">
+              <Notice tone="warn" title="A later change conflicts with this undo">
                 <p>{messageOf(refusal)}</p>
               </Notice>
             );
@@ -111,12 +111,12 @@ export function UndoDialog({
             <>
               <WriteImpact preview={preview} differences={changes ?? []} />
               <p>
-                It reverses this: <bdi>{describeVersion(entry)}</bdi>.
+                This reverts the following change: <bdi>{describeVersion(entry)}</bdi>.
               </p>
               {countChanges(entry) > countChanges(listed) && (
                 <Notice
                   tone="warn"
-                  title="This version changed more than the list shows. All of it is undone."
+                  title="This version changed more than the list shows. The undo reverts the whole version."
                 />
               )}
               <Warnings of={warningsIn(preview)} />

@@ -38,7 +38,7 @@ const COLUMNS: Readonly<Record<string, (host: RosterHost) => string>> = {
 /**
  * Returns all hosts that match the filter as CSV, in the filter's order. It reads them in the stored order and sorts
  * them here, because in any other order each page takes a scan of all hosts. A page comes without the hosts' states
- * (`surveyed` is null) while the node still waits for the other members' answers. Such a page is read again.
+ * (`surveyed` is null) while the node still waits for the other members' responses. Such a page is read again.
  */
 export async function exportHosts(
   client: MetadManageClient,

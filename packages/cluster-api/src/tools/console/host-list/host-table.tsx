@@ -47,7 +47,7 @@ export function HostTable({
   const heads = [
     headOf('name', 'Name'),
     headOf('state', 'State'),
-    headOf('asked', 'Last asked'),
+    headOf('asked', 'Last request'),
     headOf('address', 'Addresses'),
     headOf('tenant', 'Tenant'),
     'Keys in /self',
@@ -114,7 +114,7 @@ function HostRow({
         {files.join(', ') || (!profiles && <span class="muted">–</span>)}
         {profiles && (
           <div class="muted">
-            those of <ProfileLinks of={profiles} />
+            from <ProfileLinks of={profiles} />
           </div>
         )}
       </td>
@@ -139,7 +139,7 @@ function State({ of }: { readonly of: HostStanding }) {
 
 /**
  * The time of a host's last request. `isComplete` says that no request can be missing, so that a host without a request
- * has never asked. `waiting`: it has an open long poll or stream.
+ * has never sent a request. `waiting`: it has an open long poll or stream.
  */
 function Asked({
   of: { asked, status, waiting },
@@ -148,12 +148,12 @@ function Asked({
   readonly of: HostActivity;
   readonly isComplete: boolean;
 }) {
-  if (waiting) return <Badge tone="good">waits now</Badge>;
+  if (waiting) return <Badge tone="good">watching</Badge>;
   if (asked === null)
     return isComplete ? (
       <span class="muted">never</span>
     ) : (
-      <span class="muted" title="A node is silent, or has lost requests">
+      <span class="muted" title="A node does not respond, or its request log is incomplete">
         unknown
       </span>
     );

@@ -70,11 +70,15 @@ export function HostsPage({
           {read.value?.total !== undefined && count(read.value.total, isFiltered ? 'matching host' : 'host')}
           {read.value?.surveyed && (
             <>
-              , with their states of <Ago iso={read.value.surveyed} />
+              , with their states as of <Ago iso={read.value.surveyed} />
             </>
           )}
         </span>
       </PageHead>
+      <p class="muted">
+        A host is metad's record of one VM, not a hypervisor. The Guests page summarizes whether these same
+        VMs get their metadata.
+      </p>
       {filter.state === 'refused' && (
         <LikelyCauses hosts={read.value?.hosts ?? []} network={filter.network} />
       )}
@@ -114,7 +118,11 @@ function Results({
   if (hosts.length > 0)
     return (
       <>
-        {explain && <p class="padded">These hosts have longer addresses. You can also {explain}.</p>}
+        {explain && (
+          <p class="padded">
+            No host has exactly this address, so these are partial matches. You can also {explain}.
+          </p>
+        )}
         <HostTable hosts={hosts} filter={filter} />
       </>
     );
@@ -167,7 +175,9 @@ function Clients() {
         ))}
       </Table>
       {clients.length === PAGE_HOSTS && (
-        <footer class="muted">There may be more. Search for a whole address.</footer>
+        <footer class="muted">
+          There may be more. Search for a full address to find one that is not listed.
+        </footer>
       )}
     </Card>
   );

@@ -69,7 +69,7 @@ export function LikelyCauses({
   return (
     <>
       {causes.length > 0 && (
-        <Card title="Changes that may refuse these hosts">
+        <Card title="Changes that may have caused these refusals">
           <ol class="history">
             {causes.map((entry) => (
               <Entry key={entry.version} entry={entry} isBrief onUndo={() => setUndoing(entry)} />

@@ -45,7 +45,7 @@ export function AddHostPage(given: AddHostParameters) {
   return (
     <>
       <PageHead title="Add a host" parent={['Hosts', LINKS.hosts()]} />
-      {hasScope(scopes, 'rules') ? <Form {...given} /> : <Forbidden needs="the scope rules" />}
+      {hasScope(scopes, 'rules') ? <Form {...given} /> : <Forbidden needs='the scope "rules"' />}
     </>
   );
 }
@@ -166,7 +166,7 @@ function Form({ address, like: linkedLike, name: linkedName, uuid }: AddHostPara
           <Field
             label="user-data"
             placeholder="#cloud-config"
-            hint={`The boot file for cloud-init. ${profiles ? 'It replaces that of the profiles.' : 'Without it, a VM that waits for this host starts unconfigured.'}`}
+            hint={`The boot file for cloud-init. ${profiles ? 'It replaces the user-data of the profiles.' : 'Without it, a VM that is waiting to be registered boots unconfigured.'}`}
             rows={6}
             keepsCarriageReturns
             limit={MAX_FILE_CHARACTERS}
@@ -178,7 +178,7 @@ function Form({ address, like: linkedLike, name: linkedName, uuid }: AddHostPara
           <Field
             label="Like the host"
             placeholder="web-1"
-            hint="Optional. It gets the mapping, rules, profiles, tenant and session mode of that host, but not its own boot files."
+            hint="Optional. Copies the mapping, rules, profiles, tenant and session mode of an existing host, but not that host's own boot files."
             fault={like !== '' && original === null ? 'There is no host with this name.' : null}
             limit={MAX_NAME_CHARACTERS}
             {...bind('like')}
@@ -199,14 +199,14 @@ function Form({ address, like: linkedLike, name: linkedName, uuid }: AddHostPara
             label="Forbidden paths"
             placeholder="/roles/web/secret"
             hint="Optional. One on each line."
-            fault={paths.every((path) => path.startsWith('/')) ? null : 'A path starts with /.'}
+            fault={paths.every((path) => path.startsWith('/')) ? null : 'A path must start with /.'}
             rows={2}
             limit={MAX_LIST_CHARACTERS}
             {...bind('forbidden')}
           />
         </PathCompletion>
       </FormCard>
-      <Card title="It will get">
+      <Card title="The host will get">
         <div class="padded">
           {name === '' ? (
             <p class="muted">Enter a name to see its mapping and its rules.</p>

@@ -55,7 +55,9 @@ export function BootFiles({
   return (
     <Card title="Boot files" actions={actions}>
       {file === undefined ? (
-        <p class="padded muted">None. With user-data, cloud-init sets the machine up at its first boot.</p>
+        <p class="padded muted">
+          There are no boot files. Add user-data, so that cloud-init configures the machine at its first boot.
+        </p>
       ) : (
         <Parts {...source} file={file} />
       )}
@@ -121,7 +123,8 @@ function Parts(source: FileSource & { readonly file: BootFile }) {
   return (
     <>
       <p class="padded muted">
-        These {parts.length} files add up. Their lists are joined, and for other values the later file wins.
+        These {parts.length} files are merged. Their lists are concatenated, and for other values the later
+        file wins.
       </p>
       {parts.map((part, i) => (
         <Content key={part.key} owner={owner} of={part} file={file} label={`${file}, part ${i + 1}`} />
@@ -179,7 +182,7 @@ async function readFile(
   if (served?.bootFiles !== undefined && served.answer.status === 200) {
     const { document } = served.answer;
     return typeof document === 'string'
-      ? { text: document, origin: `As it is served at ${path}.` }
+      ? { text: document, origin: `Shown as it is served at ${path}.` }
       : { text: null, origin: `${BINARY} It is served at ${path}.` };
   }
   if (!mayAccess(scopes, 'read', bootPathOf(owner)))
@@ -187,5 +190,5 @@ async function readFile(
   const stored = await readStoredFile(client, owner, file, options);
   if (!stored.found) return { text: null, origin: 'This file is missing.' };
   const text = textIn(stored.value);
-  return { text, origin: text === null ? BINARY : 'As it is stored.' };
+  return { text, origin: text === null ? BINARY : 'Shown as it is stored.' };
 }

@@ -24,7 +24,7 @@ export function copyGrant(
     ([key, target]) => [key, typeof target === 'string' ? relocate(target) : target.map(relocate)] as const,
   );
   if (rules === null) return { mapping: new Map(targets), rules };
-  // Derived rules (see shared/derived-rules.ts) are not copied, but made anew at the end.
+  // Derived rules (see shared/derived-rules.ts) are not copied, but generated again at the end.
   const writtenRules = withoutDerivedRules(rules);
   const copied = writtenRules.map(({ path, mode }) => ({ path: relocate(path), mode }));
   const allowsOriginalData = ({ path, mode }: AccessRule): boolean =>

@@ -61,7 +61,7 @@ export function FileEditor({
       )}
       <Field
         label={file}
-        hint="It is stored exactly as it is."
+        hint="The file is stored exactly as you enter it."
         rows={Math.min(Math.max(text.split('\n', 30).length + 1, 6), 26)}
         keepsCarriageReturns
         limit={MAX_FILE_CHARACTERS}

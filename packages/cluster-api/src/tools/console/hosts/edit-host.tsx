@@ -105,14 +105,14 @@ export function HostEditor({
       />
       {listed.length > 0 && (
         <Check
-          label="Merge: add its own user-data and vendor-data to theirs"
+          label="Merge: add the host's own user-data and vendor-data to those of its profiles"
           checked={merge ?? base.merge ?? false}
           onChange={(next) => onChange({ ...draft, merge: next })}
         />
       )}
       <MappingField
         label="Keys in /self"
-        hint={`${MAPPING_HINT} The rules follow the paths.`}
+        hint={`${MAPPING_HINT} The access rules are updated to match these paths.`}
         fault={fault}
         rows={Math.min(base.mapping.size + 2, 12)}
         value={draft.keys}

@@ -110,7 +110,7 @@ function Refusals({ address }: Pick<ExplainQuery, 'address'>) {
   return (
     <Notice
       tone={isCertain ? 'warn' : 'info'}
-      title={isCertain ? 'It gets none of this' : 'It may be refused'}
+      title={isCertain ? 'The client gets none of this data' : 'The client may be refused'}
     >
       {refusals.map((refusal) => (
         <p key={refusal.cause}>{describeClientRefusal(refusal)}</p>
@@ -136,11 +136,11 @@ function textOf(document: unknown): string {
 
 function Nothing({ because }: { readonly because?: Refusal | undefined }) {
   return (
-    <Empty icon="lock" title="It sees nothing here">
+    <Empty icon="lock" title="The client sees nothing here">
       <p>
         {because
           ? describeClientRefusal(because)
-          : 'It gets 404: there is no value at this path that it may read.'}
+          : 'The client gets 404: there is no value at this path that it may read.'}
       </p>
     </Empty>
   );
@@ -195,7 +195,7 @@ function ExplainedValues({ explanation }: { readonly explanation: Explanation })
       <>
         <Block label="Response" of={textOf(answer.document)} />
         <footer class="muted">
-          This comes from its boot files. No rule applies to them.
+          This response comes from the host's boot files. Access rules do not apply to boot files.
           {Object.entries(profileFiles).map(([file, profiles]) => (
             <div key={file} class="muted">
               {file} comes from <ProfileLinks of={profiles} />.
@@ -236,9 +236,9 @@ function ExplainedValues({ explanation }: { readonly explanation: Explanation })
         </Table>
       </div>
       <footer class="muted">
-        It sees {visible} of {count(leaves.length, 'value')} here.
+        The client sees {visible} of {count(leaves.length, 'value')} here.
         {(truncated || answer.truncated) && ' There are more: enter a longer path to see them.'}
-        {answer.status === 413 && ' The whole response is too large, so it gets 413.'}
+        {answer.status === 413 && ' The whole response is too large, so the client gets 413.'}
       </footer>
     </>
   );

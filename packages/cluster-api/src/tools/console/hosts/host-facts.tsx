@@ -89,7 +89,11 @@ export function Mapping({
   });
   return (
     <Card title="Mapping">
-      {rows.length === 0 ? <p class="padded muted">None, so its /self is empty.</p> : <Facts rows={rows} />}
+      {rows.length === 0 ? (
+        <p class="padded muted">This host has no mapping, so its /self is empty.</p>
+      ) : (
+        <Facts rows={rows} />
+      )}
     </Card>
   );
 }
@@ -107,7 +111,7 @@ export function Report({ report: { boot, password, allowed } }: { readonly repor
         <p class="padded muted">
           {allowed
             ? 'None yet. The guest reports at the end of its boot, if its user-data has phone_home.'
-            : 'No network of this host allows reports. The page Networks turns them on.'}
+            : 'No network of this host allows reports. You can turn them on for a network on the Networks page.'}
         </p>
       ) : (
         <Facts

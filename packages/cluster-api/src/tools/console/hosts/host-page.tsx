@@ -108,7 +108,7 @@ export function HostPage({ name, path }: { readonly name: string; readonly path:
             ) : (
               <>
                 <Empty icon="hosts" title="There is no such host">
-                  <p>If it was removed, its history can bring it back.</p>
+                  <p>If the host was removed, you can undo the removal in the history below.</p>
                 </Empty>
                 <OrphanedRulesDraft host={name} />
                 {fileEditor}
@@ -185,18 +185,21 @@ function Host({
     <>
       <Warnings title="Guests may ignore a part of the boot files" of={warnings} />
       {hasDifferingAddresses(host) && (
-        <Notice tone="warn" title="The addresses of this host differ">
+        <Notice tone="warn" title="The addresses of this host differ in their mappings or rules">
           <p>
-            This page shows the chosen address. To make them equal, run{' '}
+            This page shows the chosen address. To give all addresses the same mapping and rules, run{' '}
             <code>metadctl host edit NAME --like ADDRESS</code>.
           </p>
         </Notice>
       )}
       {host.next !== undefined && (
-        <Notice tone="warn" title="A released address of this host had other rules or keys">
+        <Notice
+          tone="warn"
+          title="A released address of this host had a different mapping or different rules"
+        >
           <p>
-            The next address in its network sees no more than it did. See <code>metadctl host show NAME</code>
-            .
+            The host's next address in that network will get no more access than the released address had. See{' '}
+            <code>metadctl host show NAME</code>.
           </p>
         </Notice>
       )}
@@ -206,7 +209,10 @@ function Host({
           {address === undefined ? (
             <div class="card">
               <Empty icon="hosts" title="This host has no address">
-                <p>So it sees nothing yet. Edit the host to give it one, or let a DHCP hook bind one.</p>
+                <p>
+                  Its guest can't read any metadata yet. Edit the host to add an address, or let a DHCP hook
+                  bind one.
+                </p>
               </Empty>
             </div>
           ) : (

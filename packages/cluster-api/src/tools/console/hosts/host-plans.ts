@@ -86,7 +86,7 @@ export async function readHost(name: string, { client, signal }: PlanContext): P
 export async function readExisting(name: string, context: PlanContext): Promise<Host> {
   const host = await readHost(name, context);
   if (exists(host)) return host;
-  throw new Error(`Somebody has removed ${name}. The history can bring it back`);
+  throw new Error(`Somebody has removed ${name}. You can undo the removal on the History page`);
 }
 
 /**
@@ -107,7 +107,8 @@ export async function planHost(change: HostEdit, context: PlanContext): Promise<
   if (isNew && exists(before)) throw new Error('A host with this name exists. Choose another name');
   const { owners, alreadyOwned } = await readOwners(change, context);
   const template = newHost?.like ? await readHost(newHost.like, context) : null;
-  if (template?.record === null) throw new Error(`There is no host ${newHost?.like} to make this one like`);
+  if (template?.record === null)
+    throw new Error(`There is no host ${newHost?.like} to copy the settings from`);
   const edit = (grant: Grant) =>
     editGrant(grant, { path: mappingEdits, forbid: newHost?.forbiddenPaths ?? [] });
   const initialGrant = isNew ? initialGrantOf(name, template?.record ?? null) : undefined;
@@ -150,7 +151,9 @@ export async function planHost(change: HostEdit, context: PlanContext): Promise<
     ...(await newNetworkWarnings([...owners.keys()], context)),
     ...(grantsDiffer(addressGrants) ? [`The addresses of ${name} differ in their mappings or rules.`] : []),
     ...(template && grantsDiffer(template.addressGrants)
-      ? [`The addresses of ${template.name} differ. This host is like the first.`]
+      ? [
+          `The addresses of ${template.name} differ in their mappings or rules. The new host copies those of the first address.`,
+        ]
       : []),
   ];
   // The write also fails if the template has changed since it was copied.
@@ -224,7 +227,7 @@ async function readOwners({ name, added, takesOver }: HostEdit, context: PlanCon
       : readAddressWithoutHost(address, { isLegacyCluster: false }, context));
     if (exists(owner) && !takesOver)
       throw new Error(
-        `${address} ${host ? `belongs to the host ${host}` : 'has a mapping or rules of its own'}. Choose another address, or let the form take it over`,
+        `${address} ${host ? `belongs to the host ${host}` : 'has a mapping or rules of its own'}. Choose another address, or select the option to take addresses from their present owners`,
       );
     owners.set(address, owner);
   }
@@ -259,7 +262,7 @@ export async function withDataRemoved(
     warnings:
       others.length === 0
         ? []
-        : [`Others still read ${path}, such as ${others.slice(0, MAX_NAMED_READERS).join(', ')}.`],
+        : [`Other clients can still read ${path}, such as ${others.slice(0, MAX_NAMED_READERS).join(', ')}.`],
     batch: { ...plan.batch, do: [...plan.batch.do, deletionOf(path)] },
   };
 }

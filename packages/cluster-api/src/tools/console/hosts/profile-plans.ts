@@ -16,7 +16,7 @@ export interface ProfileDraft {
 export const PROFILES_FIELD = {
   label: 'Profiles',
   placeholder: 'base web',
-  hint: 'Optional. It gets their boot files, and their data at /self/profile. Later ones win, and its own files win over all.',
+  hint: 'Optional. The host gets the boot files of these profiles, and their data at /self/profile. Later profiles override earlier ones, and files of the host itself override all profiles.',
   limit: MAX_LIST_CHARACTERS,
 };
 
@@ -24,7 +24,7 @@ export const PROFILES_FIELD = {
 export async function readExistingProfile(name: string, { client, signal }: PlanContext) {
   const state = await client.profiles.get(name, { signal });
   if (state.found) return { name, before: state.value, version: state.version };
-  throw new Error(`Somebody has removed the profile ${name}. The history can bring it back`);
+  throw new Error(`Somebody has removed the profile ${name}. You can undo the removal on the History page`);
 }
 
 /** Plans to add a profile, or to change its settings. */

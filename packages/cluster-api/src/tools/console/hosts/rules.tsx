@@ -93,7 +93,9 @@ export function Rules({ host, grant: { rules }, draft, setDraft }: RulesEditing)
     <Card title="Rules" actions={edit}>
       <RuleList rules={rules} />
       {rules !== null && host.profiles && (
-        <footer class="muted">It may read its profiles wherever no rule matches.</footer>
+        <footer class="muted">
+          The host may also read the data of its profiles, unless a rule forbids it.
+        </footer>
       )}
     </Card>
   );
@@ -107,9 +109,10 @@ function RuleList({
   readonly rules: Grant['rules'];
   readonly action?: (rule: AccessRule) => ComponentChildren;
 }) {
-  if (rules === null) return <p class="padded muted">None, so it may read what its mapping shows.</p>;
+  if (rules === null)
+    return <p class="padded muted">There are no rules, so the host may read all paths in its mapping.</p>;
   if (rules.length === 0)
-    return <p class="padded muted">The list is empty, so no rule lets it read anything.</p>;
+    return <p class="padded muted">The list is empty, so no rule lets the host read anything.</p>;
   const writtenRules = new Set(withoutDerivedRules(rules));
   return (
     <ol class="rules">
@@ -118,7 +121,7 @@ function RuleList({
           <span class="muted">{i + 1}</span>
           {rule.mode === ALLOW ? <Badge tone="good">allow</Badge> : <Badge tone="bad">forbid</Badge>}
           <Text of={rule.path} />
-          {writtenRules.has(rule) ? action?.(rule) : <span class="muted">follows from a rule with *</span>}
+          {writtenRules.has(rule) ? action?.(rule) : <span class="muted">derived from a rule with *</span>}
         </li>
       ))}
     </ol>
@@ -213,7 +216,9 @@ function Editor({
       </PathCompletion>
       <div class="padded stack">
         {isUnchanged && (
-          <p class="muted">These are its present rules. Add or remove one to see what it gains and loses.</p>
+          <p class="muted">
+            These are the host's current rules. Add or remove a rule to preview how its access changes.
+          </p>
         )}
         {canSave && (
           <Reach
@@ -234,7 +239,7 @@ function Editor({
         {(hasDifferingAddresses(host) || host.next !== undefined) && (
           <Notice
             tone="warn"
-            title="All addresses get these rules. The preview is only for the chosen one."
+            title="All addresses get these rules. The preview covers only the selected address."
           />
         )}
         {hasConflict && (
@@ -255,7 +260,7 @@ function Editor({
           {typed !== '' &&
             (hasValidPath
               ? 'Allow or forbid the typed path before you save.'
-              : (lengthError ?? 'A path starts with /.'))}
+              : (lengthError ?? 'A path must start with /.'))}
         </span>
         <button type="button" onClick={() => mayDiscard(!isUnchanged || typed !== '') && setDraft(null)}>
           {isUnchanged ? 'Close' : 'Discard'}
@@ -290,7 +295,7 @@ function Preview(change: RuleChange) {
         <>
           <GainsAndLosses gains={listOf(gains)} losses={listOf(losses)} />
           {unchecked.length > 0 && (
-            <Notice tone="warn" title="It may gain or lose more">
+            <Notice tone="warn" title="The host may gain or lose access to more values">
               <p>
                 The preview checks up to {count(MAX_VALUES, 'value')} of a branch. It is incomplete for{' '}
                 {shortened(unchecked.join(', '))}.

@@ -148,7 +148,8 @@ function controlOf(setting: NetworkSetting, text: string, set: (text: string) =>
 
 function findNumberFault(type: 'seconds' | 'count', text: string): string | null {
   if (text === '') return null;
-  if (type === 'seconds') return /^\d+(\.\d+)?$/.test(text) ? null : 'Enter a number of seconds, or nothing.';
+  if (type === 'seconds')
+    return /^\d+(\.\d+)?$/.test(text) ? null : 'Enter a number of seconds, or leave the field empty.';
   const isValid = /^\d+$/.test(text) && Number(text) >= 1 && Number(text) <= MAX_COUNT;
-  return isValid ? null : `Enter a whole number from 1 to ${MAX_COUNT}, or nothing.`;
+  return isValid ? null : `Enter a whole number from 1 to ${MAX_COUNT}, or leave the field empty.`;
 }

@@ -83,7 +83,7 @@ export function RangeEditor({
         <Field
           label="Range"
           placeholder="10.0.8.0/24"
-          hint="Write 10.0.8.0/24@red for another network."
+          hint="Write 10.0.8.0/24@red for a range in a network named red."
           limit={MAX_NAME_CHARACTERS}
           value={draft.range}
           onInput={(text) => onChange({ ...draft, range: text })}

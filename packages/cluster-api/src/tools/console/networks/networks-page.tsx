@@ -91,7 +91,7 @@ export function NetworksPage() {
   return (
     <>
       <PageHead title="Networks" actions={add}>
-        <span class="muted">each has its own addresses and ranges</span>
+        <span class="muted">separate address spaces, each with its own addresses and ranges</span>
       </PageHead>
       {draft && <NetworkEditor draft={draft} onChange={setDraft} />}
       <div class="card">
@@ -123,8 +123,9 @@ export function NetworksPage() {
                 </Table>
                 {(matching.length > MAX_ROWS || counts.truncated) && (
                   <footer class="muted">
-                    The first of {counts.truncated && 'more than '}
-                    {count(matching.length, 'network')}. The search finds others.
+                    Showing the first {Math.min(matching.length, MAX_ROWS)} of{' '}
+                    {counts.truncated && 'more than '}
+                    {count(matching.length, 'network')}. Use the search to find others.
                   </footer>
                 )}
               </>
@@ -142,7 +143,7 @@ export function NetworksPage() {
           onDone={() => setClearing(null)}
           onClose={() => setClearing(null)}
         >
-          <p class="muted">Its hosts and ranges stay.</p>
+          <p class="muted">The hosts and ranges of the network are not removed.</p>
         </Review>
       )}
     </>

@@ -62,7 +62,8 @@ export function Ranges({ network }: { readonly network: string | undefined }) {
             <>
               {items.length === 0 ? (
                 <p class="padded muted">
-                  None. A range gives one mapping to all its addresses that have no host.
+                  There are no ranges. A range, such as 10.0.8.0/24, gives one mapping to all its addresses
+                  that belong to no host.
                 </p>
               ) : (
                 <Table

@@ -7,5 +7,5 @@ export const MAX_LIST_CHARACTERS = 32 * 1024;
 /** Returns an error message if the text is longer than the limit, or else null. */
 export function findLengthError(text: string, limit: number): string | null {
   if (text.length <= limit) return null;
-  return `This has ${text.length.toLocaleString('en')} characters, and the console takes at most ${limit.toLocaleString('en')}.`;
+  return `This text has ${text.length.toLocaleString('en')} characters, but the console accepts at most ${limit.toLocaleString('en')}.`;
 }

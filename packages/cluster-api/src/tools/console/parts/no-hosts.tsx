@@ -8,14 +8,14 @@ export function NoHosts({ isLegacyCluster }: { readonly isLegacyCluster: boolean
   return isLegacyCluster ? (
     <Empty icon="hosts" title="Hosts need feature level 3">
       <p>
-        Upgrade all nodes. Until then, search the hosts for a whole address to see what its mapping and rules
-        give it.
+        Upgrade all nodes. Until then, search for a full address on the Hosts page to see what that address
+        can read.
       </p>
     </Empty>
   ) : (
     <Empty icon="hosts" title="There are no hosts yet">
       <p>
-        A host is a machine with its addresses. With the scope rules, add one on the page Hosts or with{' '}
+        If your token has the scope "rules", you can add a host on the Hosts page or with{' '}
         <code>metadctl host add</code>.
       </p>
     </Empty>

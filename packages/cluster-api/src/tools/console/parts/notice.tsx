@@ -41,7 +41,7 @@ export function Empty({ icon, title, children }: Message & { readonly icon: Icon
 /** Stands in for content that the token may not see. `needs` names the missing scopes. */
 export function Forbidden({ needs }: { readonly needs: string }) {
   return (
-    <Empty icon="lock" title="Your token may not see this">
+    <Empty icon="lock" title="Your token is not allowed to see this">
       <p>
         This needs {needs}. Sign in with another token, or ask an administrator for one from{' '}
         <code>metadctl token</code>.
@@ -56,18 +56,21 @@ const ADVICE: Readonly<Record<MetadError['kind'], readonly [title: string, advic
     'Check the connection to the node, and that it has a quorum.',
   ],
   unknownOutcome: [
-    'No answer arrived',
-    'The change may have been applied. Try again: it is applied only once.',
+    'No response arrived',
+    'The change may have been applied. It is safe to try again, because the change is applied only once.',
   ],
-  forbidden: ['The node refuses this', 'Your token may lack a scope. A proxy must pass the Host header on.'],
+  forbidden: [
+    'The node refuses this request',
+    'Your token may be missing a scope. If you use a proxy, check that it forwards the Host header.',
+  ],
   preconditionFailed: [
-    'Somebody else was faster',
-    'Nothing was changed. Look at the present state, and decide again.',
+    'Somebody else has changed this in the meantime',
+    'Your change was not applied. Review the current state, and try again.',
   ],
-  invalid: ['The node does not accept this', ''],
+  invalid: ['The node does not accept this request', ''],
   notFound: ['Not found', ''],
-  keyReused: ['The node does not accept this', 'Try again.'],
-  stateFull: ['The state is full', 'Delete data, or raise max_state_size.'],
+  keyReused: ['The node does not accept this request', 'Try again.'],
+  stateFull: ['The cluster has reached its storage limit', 'Delete data, or raise max_state_size.'],
   gone: ['That version is no longer kept', 'A backup may still have it.'],
 };
 
@@ -82,7 +85,7 @@ export function messageOf(error: unknown): string {
 /** Shows an error with advice for its kind. It shows nothing if `error` is null or undefined. */
 export function Failure({ error }: { readonly error: unknown }) {
   if (error === null || error === undefined) return null;
-  const [title, advice] = error instanceof MetadError ? ADVICE[error.kind] : ['That does not work', ''];
+  const [title, advice] = error instanceof MetadError ? ADVICE[error.kind] : ['The operation failed', ''];
   return (
     <Notice tone="bad" title={title}>
       <p>{messageOf(error)}</p>
@@ -108,8 +111,8 @@ export function Warnings({ of, title }: { readonly of: readonly string[]; readon
 }
 
 /**
- * Warns that these members of the cluster did not answer the node's query, so the guests' requests in their logs are
- * missing from the page.
+ * Warns that these members of the cluster did not respond to the node's query, so the guests' requests in their logs
+ * are missing from the page.
  */
 export function UnreachableNodes({ of }: { readonly of: readonly SilentNode[] }) {
   if (of.length === 0) return null;
@@ -117,7 +120,7 @@ export function UnreachableNodes({ of }: { readonly of: readonly SilentNode[] })
   return (
     <Notice
       tone="warn"
-      title={`No answer from ${of.length === 1 ? 'node' : 'nodes'} ${nodes}. The requests there are missing here.`}
+      title={`No response from ${of.length === 1 ? 'node' : 'nodes'} ${nodes}. Requests that guests sent there are missing from this page.`}
     >
       {of.slice(0, MAX_REASONS).map(({ node, reason }) => (
         <p key={node}>

@@ -52,7 +52,9 @@ export function Block({ of, label }: { readonly of: string; readonly label: stri
       <Secret of={of}>
         <pre>{printableLines(shown)}</pre>
         {of === '' && <p class="muted">(empty)</p>}
-        {left > 0 && <p class="muted">… and {count(left, 'more character')}. metadctl shows all.</p>}
+        {left > 0 && (
+          <p class="muted">… and {count(left, 'more character')}. Use metadctl to see the full text.</p>
+        )}
       </Secret>
     </section>
   );

@@ -57,14 +57,14 @@ export function ProfileEditor({
       )}
       <Field
         label="Tenant"
-        hint="Optional. Giving the profile to a host of another tenant warns."
+        hint="Optional. You get a warning if you give this profile to a host of another tenant."
         limit={MAX_NAME_CHARACTERS}
         value={draft.tenant}
         onInput={(text) => onChange({ ...draft, tenant: text })}
       />
       {scopes.admin === true && (
         <Check
-          label="Merge: add its user-data and vendor-data to earlier ones"
+          label="Merge: add this profile's user-data and vendor-data to those of earlier profiles"
           checked={merge ?? merges}
           onChange={(next) => onChange({ ...draft, merge: next })}
         />

@@ -62,7 +62,7 @@ export function ProfilePage({ name }: { readonly name: string }) {
             {profile === null ? (
               <>
                 <Empty icon="profiles" title="There is no such profile">
-                  <p>If it was removed, its history can bring it back.</p>
+                  <p>If the profile was removed, you can undo the removal in the history below.</p>
                 </Empty>
                 {fileEditor}
               </>
@@ -112,7 +112,10 @@ function Details({ of: { name, tenant, merge, hosts } }: { readonly of: ManagedP
       <Facts
         rows={[
           ['Tenant', tenant && <Text key="tenant" of={tenant} />],
-          ['Merge', merge ? 'Its files add to those of earlier profiles.' : null],
+          [
+            'Merge',
+            merge ? 'Its user-data and vendor-data are merged with those of earlier profiles.' : null,
+          ],
           ['Data', <DataLink key="data" path={profilePathOf(name)} />],
           [
             'Networks',
@@ -147,7 +150,11 @@ function Values({ path }: { readonly path: string }) {
           <Text key={at} of={text} />,
         ])}
       />
-      {!value.isComplete && <footer class="muted">The first {MAX_VALUES}. The page Data has all.</footer>}
+      {!value.isComplete && (
+        <footer class="muted">
+          Showing the first {MAX_VALUES} values. See the Data page for the others.
+        </footer>
+      )}
     </Card>
   );
 }

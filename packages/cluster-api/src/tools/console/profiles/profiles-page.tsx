@@ -52,7 +52,8 @@ export function ProfilesPage() {
                 </Table>
                 {cursor !== null && (
                   <footer class="muted">
-                    The first {count(items.length, 'profile')}. metadctl lists all.
+                    Showing the first {count(items.length, 'profile')}. Run metadctl profile list to see all
+                    of them.
                   </footer>
                 )}
               </>

@@ -10,9 +10,9 @@ const CALL_TIMEOUT_MS = 15_000;
 
 /**
  * The state of the connection to the node.
- * - `live`: the node answers, and a quorum confirms that its data are current.
- * - `alone`: the node answers, but gets no such confirmation.
- * - `lost`: the node does not answer.
+ * - `live`: the node responds, and a quorum confirms that its data are current.
+ * - `alone`: the node responds, but gets no such confirmation.
+ * - `lost`: the node does not respond.
  */
 export type Contact = 'live' | 'alone' | 'lost';
 
@@ -22,9 +22,9 @@ export interface SessionStatus extends OwnCredential {
 }
 
 /**
- * The connection to the one node that served the page. Its status poll asks `/v1/whoami` each second for the version of
- * the cluster's state, the token's scopes and a quorum. When the answer changes, each `useRead` without an interval of
- * its own reads again.
+ * The connection to the one node that served the page. Its status poll queries `/v1/whoami` each second for the version
+ * of the cluster's state, the token's scopes and a quorum. When the response changes, each `useRead` without an
+ * interval of its own reads again.
  *
  * The console uses no long polls. Each would download a whole branch for each change, and hold one of the six
  * connections that a browser allows for all tabs.

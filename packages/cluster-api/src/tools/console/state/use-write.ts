@@ -19,7 +19,7 @@ export interface Write {
 
 /**
  * The hook by which forms write. `request` must describe the write fully. If the user repeats an equal request after a
- * lost answer, it gets the same idempotency key, so the cluster applies it only once.
+ * lost response, it gets the same idempotency key, so the cluster applies it only once.
  */
 export function useWrite(request: unknown): Write {
   const { session } = useSession();

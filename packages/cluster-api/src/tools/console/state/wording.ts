@@ -8,11 +8,11 @@ import { detailsOf, type RemedyTexts, textOf, warningTexts } from '../../shared/
 
 /** Replaces the API's advice, which names HTTP parameters, by advice in terms of the console. */
 const REMEDIES: RemedyTexts = {
-  takeOver: 'release it first, or take it over',
-  overwrite: 'choose below whether to overwrite that',
-  expose: 'check them, then choose below whether to restore it',
+  takeOver: 'release the address first, or take it over',
+  overwrite: 'choose below whether to overwrite the later change',
+  expose: 'check those later changes, then choose below whether to restore the data',
   readHistory: '',
-  useRange: 'ranges are on the page Networks',
+  useRange: 'you can add a range on the Networks page',
   sessionOff: 'turn its session tokens off',
 };
 

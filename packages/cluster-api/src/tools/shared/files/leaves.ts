@@ -36,7 +36,8 @@ export class Leaves {
         keys.push(key);
         // As in the API, a key may be a relative path.
         const below = canonicalPath(path === ROOT ? `/${key}` : `${path}/${key}`);
-        if (!isAtOrBelow(below, base)) fail(`the key ${JSON.stringify(key)} leads out of ${base}`);
+        if (!isAtOrBelow(below, base))
+          fail(`the key ${JSON.stringify(key)} refers to a path outside ${base}`);
         visit(below, child);
         keys.pop();
       }
@@ -57,8 +58,8 @@ export class Leaves {
   }
 
   #findProblem(path: string): string | null {
-    if (path === ROOT) return "the root can't have a value; name a path below it";
-    if (this.values.has(path)) return `${path} gets two values; keep one`;
+    if (path === ROOT) return "the root can't have a value; specify a path below it";
+    if (this.values.has(path)) return `${path} is assigned two values; keep only one`;
     if (this.branches.has(path)) return describeValueAndBranch(path);
     for (let up = parentOf(path); up !== null && !this.branches.has(up); up = parentOf(up))
       if (this.values.has(up)) return describeValueAndBranch(up);
@@ -67,5 +68,5 @@ export class Leaves {
 }
 
 function describeValueAndBranch(path: string): string {
-  return `${path} gets a value and also values below it; a slash in a key separates names, and an empty key is no name`;
+  return `${path} can't have both a value and values below it; note that a slash in a key separates path segments, and that an empty key refers to its parent`;
 }

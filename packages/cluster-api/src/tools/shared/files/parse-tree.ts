@@ -199,11 +199,13 @@ class TreeBuilder {
   #alias({ anchorStart, anchorEnd }: AliasEvent, depth: number): Tree {
     const anchor = this.#anchors.get(this.#source.text.slice(anchorStart, anchorEnd));
     if (anchor === undefined)
-      return this.#fail(`YAML reads a leading "*" as an alias, and no anchor before has this name; ${QUOTE}`);
+      return this.#fail(
+        `YAML reads a leading "*" as an alias, but no earlier anchor has this name; ${QUOTE}`,
+      );
     this.#count(anchor.values, anchor.characters);
     this.#deepest = Math.max(this.#deepest, depth + anchor.height);
     if (this.#deepest > MAX_DEPTH)
-      this.#fail(`with aliases expanded, there are more than ${MAX_DEPTH} levels`);
+      this.#fail(`with aliases expanded, there are more than ${MAX_DEPTH} levels of nesting`);
     return anchor.tree;
   }
 
@@ -264,7 +266,9 @@ class TreeBuilder {
   /** Refuses `colour: #f00`, which YAML would read as an empty value and a comment. */
   #expectNoHash({ valueEnd }: ScalarEvent): void {
     if (/^["']?: +#[^\s#]/.test(this.#source.text.slice(valueEnd, valueEnd + 80)))
-      this.#fail(`YAML reads a leading "#" as a comment; ${QUOTE}, else write a space after "#"`);
+      this.#fail(
+        `YAML reads a leading "#" as a comment; ${QUOTE}; if it is a comment, write a space after "#"`,
+      );
   }
 
   /** Skips the next event if it ends a list or a map, and returns whether it did. */
