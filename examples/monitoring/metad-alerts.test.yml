@@ -367,7 +367,7 @@ tests:
           - exp_labels: { job: metad, network: red, severity: critical }
             exp_annotations:
               summary: 1001 hosts, or addresses without a host, are refused in the network red of metad
-              action: metadctl check health names the commonest reason. metadctl history shows the last changes.
+              action: Run metadctl check health to see the most common reason, and metadctl history to see the latest changes.
               page: docs/operations/incidents.md#guests-are-locked-out
 
   - name: hosts fail to apply a change for ten minutes, and those of another network recover soon
@@ -404,7 +404,7 @@ tests:
           - exp_labels: { job: metad, network: red, unit: hosts, severity: warning }
             exp_annotations:
               summary: 3 hosts in the network red of metad could not apply a change
-              action: metadctl check health names the step. The console lists the hosts, and their agents' logs have the error.
+              action: Run metadctl check health to see which step of metad-agent failed. The console lists the hosts, and their agents' logs have the error.
               page: docs/operations/incidents.md#guests-fail-to-apply-a-change
 
   - name: gateways have problems while a node restarts, and one node alone raises no alert
@@ -434,8 +434,8 @@ tests:
         exp_alerts:
           - exp_labels: { job: metad, severity: critical }
             exp_annotations:
-              summary: "2 gateways of metad are silent: their VMs get no metadata"
-              action: metadctl gateway list names them. Start them, or mark a hypervisor that is off on purpose.
+              summary: "2 gateways of metad have stopped contacting the cluster: their VMs get no metadata"
+              action: Find the silent gateways with metadctl gateway list, and start them. If a hypervisor is off on purpose, run metadctl gateway off NAME.
               page: docs/operations/monitoring.md#gateways
 
   - name: a network refuses a VM for a while, and one node alone raises no alert

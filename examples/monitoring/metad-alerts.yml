@@ -14,7 +14,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.job }} has no leader: nothing can be written"
-          action: Start a majority of the voters. If they are lost for good, continue from the last survivor.
+          action: Start a majority of the voters. If they are lost for good, recover the cluster from a surviving node.
           page: docs/operations/incidents.md#a-lost-majority
 
       - alert: MetadNoFaultTolerance
@@ -26,8 +26,8 @@ groups:
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.job }} can't lose another voter"
-          action: Start the missing voters, or run metadctl cluster replace ID [ADDRESS] (without packages, member replace). A cluster of two needs a third.
+          summary: "{{ $labels.job }} will lose its quorum if another voter fails"
+          action: Start the missing voters, or run metadctl cluster replace ID [ADDRESS] (or metadctl member replace, if metad was not installed from a package). If the cluster has only two voters, add a third.
           page: docs/operations/add-a-node.md
 
       - alert: MetadGuestsLockedOut
@@ -39,17 +39,17 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $value }} hosts, or addresses without a host, are refused in the network {{ $labels.network }} of {{ $labels.job }}"
-          action: metadctl check health names the commonest reason. metadctl history shows the last changes.
+          action: Run metadctl check health to see the most common reason, and metadctl history to see the latest changes.
           page: docs/operations/incidents.md#guests-are-locked-out
 
       - alert: MetadGuestsFailed
-        # An agent tries again by itself, so a short failure is no alert.
+        # An agent tries again by itself, so a short failure raises no alert.
         expr: max by (job, network, unit) (metad_guests_failed) > 0
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "{{ $value }} {{ $labels.unit }} in the network {{ $labels.network }} of {{ $labels.job }} could not apply a change"
-          action: metadctl check health names the step. The console lists the hosts, and their agents' logs have the error.
+          action: Run metadctl check health to see which step of metad-agent failed. The console lists the hosts, and their agents' logs have the error.
           page: docs/operations/incidents.md#guests-fail-to-apply-a-change
 
       - alert: MetadGatewaySilent
@@ -57,8 +57,8 @@ groups:
         expr: min by (job) (metad_gateway_problems{problem="silent"}) > 0
         labels: { severity: critical }
         annotations:
-          summary: "{{ $value }} gateways of {{ $labels.job }} are silent: their VMs get no metadata"
-          action: metadctl gateway list names them. Start them, or mark a hypervisor that is off on purpose.
+          summary: "{{ $value }} gateways of {{ $labels.job }} have stopped contacting the cluster: their VMs get no metadata"
+          action: Find the silent gateways with metadctl gateway list, and start them. If a hypervisor is off on purpose, run metadctl gateway off NAME.
           page: docs/operations/monitoring.md#gateways
 
       - alert: MetadGatewayProblem
@@ -66,7 +66,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $value }} gateways of {{ $labels.job }} have the problem {{ $labels.problem }}"
-          action: metadctl gateway list names them, and metadctl gateway show has the details.
+          action: Find the gateways with metadctl gateway list, and run metadctl gateway show NAME for the details.
           page: docs/operations/monitoring.md#gateways
 
       - alert: MetadEnrollmentProblem
@@ -75,7 +75,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $value }} networks of {{ $labels.job }} have the enrollment problem {{ $labels.problem }}"
-          action: metadctl check health names the refused VMs and the networks near their limit, each with its remedy.
+          action: Run metadctl check health to list the refused VMs and the networks near their enrollment limit, each with its remedy.
           page: docs/operations/enrollment.md#warnings
 
       - alert: MetadNodeDown
@@ -84,10 +84,10 @@ groups:
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} doesn't answer Prometheus"
+          summary: "{{ $labels.instance }} doesn't respond to Prometheus"
           action: >-
-            Start the node. Its log says why it ended. If it runs, check the token and the certificates of Prometheus. If a
-            voter is lost for good, run metadctl cluster replace ID [ADDRESS] (without packages, member replace).
+            Start the node. Its log says why it exited. If it is running, check the token and the certificates of Prometheus. If a
+            voter is lost for good, run metadctl cluster replace ID [ADDRESS] (or metadctl member replace, if metad was not installed from a package).
           page: docs/operations/start-a-cluster.md#stop-restart-reload
 
       - alert: MetadNodeCutOff
@@ -97,8 +97,8 @@ groups:
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} finds no leader, although others have one"
-          action: "/ready on this node says why. Check its network, and whether it is still a member."
+          summary: "{{ $labels.instance }} finds no leader, although other nodes have one"
+          action: "The /ready endpoint of this node gives the reason. Check the node's network, and whether it is still a member."
           page: docs/operations/add-a-node.md#new-addresses
 
       - alert: MetadNodeStale
@@ -108,7 +108,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} serves stale metadata, although it knows a leader"
-          action: Look for a full or slow disk and a slow network. Stop the node if machines reach it without a proxy.
+          action: Look for a full or slow disk and a slow network. If guests connect to this node without a proxy, stop the node so that they don't read stale data.
           page: docs/operations/fail-over.md#stale-nodes
 
       - alert: MetadNodeBehind
@@ -122,37 +122,37 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Node {{ $labels.peer }} of {{ $labels.job }} is {{ $value }} log entries behind"
-          action: Check whether the node runs, and look for a full or slow disk and a slow network.
+          action: Check whether the node is running, and look for a full or slow disk and a slow network.
           page: docs/operations/limits.md#slow-and-failing-disks
 
       - alert: MetadInvitedLearnersAbsent
-        # Only the leader's links count: another voter may be the one that is cut off.
+        # Only the leader's links are considered: another voter may be the one that is cut off.
         expr: max by (job) (metad_invited_learners_absent and metad_raft_is_leader == 1) > 0
         for: 15m
         labels: { severity: info }
         annotations:
-          summary: "{{ $labels.job }} has absent invited learners: {{ $value }}"
-          action: metadctl status names them, and says when they will be removed. Start them, or run metadctl member remove.
+          summary: "{{ $labels.job }} has invited learners that are not connected to the leader: {{ $value }}"
+          action: Run metadctl status to see these learners and when they will be removed. Start them, or run metadctl member remove.
           page: docs/operations/learners.md#monitoring
 
       - alert: MetadNodeQuarantined
         expr: metad_quarantined == 1
         labels: { severity: warning }
         annotations:
-          summary: "The data of {{ $labels.instance }} differ from those of the other nodes"
-          action: For a voter, run metadctl cluster replace ID [ADDRESS]. Without packages, start it empty, and use member replace.
+          summary: "{{ $labels.instance }} is quarantined and serves nothing, because its data differ from those of the other nodes"
+          action: For a voter, run metadctl cluster replace ID [ADDRESS]. If metad was not installed from a package, start the node with --standby and an empty data directory, and run metadctl member replace.
           page: docs/operations/incidents.md#a-quarantined-node
 
       - alert: MetadDataDiffer
-        # A repair ends with a new comparison, so a difference that lasts is one that the nodes can't mend.
-        # A stale node may have missed that comparison.
+        # A repair ends with a new consistency check, so a difference that lasts is one that the nodes can't fix.
+        # A stale node may have missed that check.
         expr: >-
           max by (job) (metad_comparison_differing_nodes{invited!="true"} unless on (job, instance) metad_stale == 1) > 0
         for: 10m
         labels: { severity: critical }
         annotations:
-          summary: "The nodes of {{ $labels.job }} have different data, so clients may get wrong answers"
-          action: metadctl check data names the nodes. If no majority agrees, choose the node to trust.
+          summary: "The nodes of {{ $labels.job }} have different data, so clients may get wrong responses"
+          action: Run metadctl check data to see which nodes differ. If no majority agrees, choose the node to trust.
           page: docs/operations/incidents.md#nodes-have-different-data
 
       - alert: MetadStateDamaged
@@ -161,7 +161,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} serves nothing: its state is damaged, and not yet repaired"
-          action: metadctl check health says what the repair waits for.
+          action: Run metadctl check health to see what the automatic repair is waiting for.
           page: docs/operations/incidents.md#a-damaged-node
 
       - alert: MetadStateRepaired
@@ -169,7 +169,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} replaced its damaged state {{ $value | humanizeDuration }} ago"
-          action: metadctl check health has the reason. Unless a file was deleted, check the disk and the memory of this machine.
+          action: Run metadctl check health to see the reason. Unless a file was deleted, check the disk and the memory of this machine.
           page: docs/operations/incidents.md#a-damaged-node
 
       - alert: MetadComparisonOverdue
@@ -177,8 +177,8 @@ groups:
         for: 15m
         labels: { severity: warning }
         annotations:
-          summary: "The data of {{ $labels.instance }} have not been compared in time, so damage would go unnoticed"
-          action: Run metadctl check data. It names the nodes that do not take part.
+          summary: "The consistency check of {{ $labels.instance }} is overdue, so damage would go unnoticed"
+          action: Run metadctl check data. It lists the nodes that do not take part in the check.
           page: docs/operations/damage.md#when-nodes-compare
 
       - alert: MetadDiskFull
@@ -186,12 +186,12 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "The disk of {{ $labels.instance }} has no room for writes"
+          summary: "The disk of {{ $labels.instance }} has too little free space for writes"
           action: Remove other files, enlarge the disk, or delete data.
           page: docs/operations/incidents.md#a-full-disk
 
       - alert: MetadDiskNearlyFull
-        # A node that catches up needs room for two more copies of the state, and the log may grow to 512 MiB.
+        # A node that catches up needs free space for two more copies of the state, and the log may grow to 512 MiB.
         expr: metad_disk_free_bytes < 2 * metad_state_bytes + 1e9 unless metad_disk_short == 1
         for: 10m
         labels: { severity: warning }
@@ -220,7 +220,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
-          action: For tls_cert, run metadctl cluster renew. Without packages, or for another certificate, copy a new one to the node.
+          action: For tls_cert, run metadctl cluster renew. For any other certificate, or if metad was not installed from a package, copy a new certificate to the node.
           page: docs/operations/certificates.md#renew-them
 
       - alert: MetadExpiryDue
@@ -230,7 +230,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "At least one {{ $labels.kind }} of {{ $labels.job }} expires soon or has expired"
-          action: metadctl check health names each, and says how to replace it.
+          action: Run metadctl check health to see what expires and how to replace it.
           page: docs/operations/monitoring.md#what-expires
 
       - alert: MetadConfigInvalid
@@ -238,13 +238,13 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "The settings, keys or tokens of {{ $labels.instance }} would fail at its next start"
-          action: Correct the file that its log names. Don't restart the node before that.
+          summary: "The settings, keys or tokens of {{ $labels.instance }} are invalid, so the node would fail at its next start"
+          action: Find the invalid file in the node's log, and correct it before you restart the node.
           page: docs/operations/incidents.md#files-that-would-not-load
 
       - alert: MetadBackupOverdue
-        # One alert for each place. If no place is overdue, the last backup anywhere counts, as below feature level 6.
-        # A node that is cut off lacks the last record, or still has a retired place. An empty one has no record.
+        # One alert for each place. If no place is overdue, the last backup anywhere is used, as below feature level 6.
+        # A node that is cut off is missing the last record, or still has a retired place. An empty one has no record.
         expr: >-
           min by (job, place) (metad_backup_place_overdue unless on (job, instance) metad_stale == 1) > 0
           or on (job) min by (job) (metad_backup_overdue and metad_backup_timestamp_seconds > 0) > 0
@@ -253,7 +253,7 @@ groups:
         annotations:
           summary: "The backups of {{ $labels.job }}{{ with $labels.place }} to {{ . }}{{ end }} have stopped"
           action: >-
-            Read the log of the job that makes them, as with journalctl -u metad-backup. If the place is no longer used, run
+            Read the log of the backup job, for example with journalctl -u metad-backup. If the location is no longer used, run
             metadctl backup-place retire.
           page: docs/operations/backup-and-restore.md#watch-it
 
@@ -274,8 +274,8 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} answers {{ $value | humanizePercentage }} of all requests with an error"
-          action: The dashboard shows their status. For 429 and 503, find the client that takes too much, or add nodes.
+          summary: "{{ $labels.instance }} responds to {{ $value | humanizePercentage }} of all requests with an error"
+          action: The dashboard shows the status codes. For 429 and 503, find the client that exceeds the limits, or add nodes.
           page: docs/operations/limits.md#clients
 
       - alert: MetadNearClientLimit
@@ -285,7 +285,7 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "Clients use {{ $value | humanizePercentage }} of the waits or connections of {{ $labels.instance }}"
+          summary: "Clients use {{ $value | humanizePercentage }} of the limit on watches or connections of {{ $labels.instance }}"
           action: Raise the limit of open files (LimitNOFILE), or add a node that serves reads.
           page: docs/operations/limits.md#clients
 
@@ -315,7 +315,7 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "Every hundredth write to {{ $labels.job }} takes longer than {{ $value | humanizeDuration }}"
+          summary: "The 99th percentile of the write latency of {{ $labels.job }} is {{ $value | humanizeDuration }}"
           action: Run metadctl check health to find a slow node. The dashboard shows the delays of each node.
           page: docs/operations/incidents.md#a-slow-node
 
@@ -324,5 +324,5 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} drops log lines, audit lines included"
-          action: Check the reader of its standard output, such as journald, and the disk of the log.
+          action: Check the program that reads the node's standard output, such as journald, and the disk that stores the log.
           page: docs/operations/monitoring.md#the-log
