@@ -225,11 +225,11 @@ function describeChange(last: NodeState, next: NodeState): string {
 }
 
 /** The message for clients of a removed node. */
-export const REMOVED = 'this node was removed from its cluster: use another node';
+export const REMOVED = 'this node was removed from its cluster: ask another one';
 
-/** The message for clients of a node that has set its state aside. */
-export const DAMAGED = 'the state of this node is damaged and being repaired: use another node';
-export const DAMAGED_IN_QUARANTINE = 'this node is damaged and in quarantine: use another node';
+/** The messages for clients of a damaged node. Do not reword them: other nodes match them in member-statuses.ts. */
+export const DAMAGED = 'the state of this node is damaged and being repaired: ask another one';
+export const DAMAGED_IN_QUARANTINE = 'this node is damaged and in quarantine: ask another one';
 
 /** The message for the operator of a removed node. */
 export function removalMessage(node: NodeId, isLeftBehind = false): string {
