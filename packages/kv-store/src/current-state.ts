@@ -23,7 +23,7 @@ export interface NextState {
 }
 
 const DISPUTED =
-  'it needed a snapshot while its data were disputed, so the replaced state may be the right one';
+  'the node had to install a snapshot before a mismatch in a consistency check was resolved, so the replaced state may be the right one';
 
 interface CurrentStateOptions {
   readonly dataDir: string;
@@ -183,7 +183,10 @@ export class CurrentState {
    * a placeholder or a disputed state (see `RepairRecord.isDisputed`).
    */
   #recordChanges(state: StateMachine, last: LogId, now: number): Partial<RepairRecord> {
-    assert(compareLogId(state.applied, last) === 0, 'a snapshot has the position of its manifest');
+    assert(
+      compareLogId(state.applied, last) === 0,
+      'the last applied entry of a snapshot must match its manifest',
+    );
     const remembered = rememberedWith(this.#log, state);
     const { isDisputed } = this.#log.repairRecord;
     if (this.#aside === null && !isDisputed) return { remembered };

@@ -207,7 +207,7 @@ function checkNoLaterState(dataDir: string, log: LogStore): void {
       `${dataDir} is incomplete, because a restore was interrupted; ${restoreAdvice}`,
     );
   if (later === undefined) return;
-  const what = `log.db belongs to ${stateFileName(log.stateGeneration)}, but there is only ${stateFileName(later)}`;
+  const what = `log.db refers to the state file ${stateFileName(log.stateGeneration)}, but there is only ${stateFileName(later)}`;
   const ifRestored =
     isNewLog && later === RESTORED_GENERATION
       ? `if a restore was interrupted, ${restoreAdvice}. Otherwise, `
@@ -293,7 +293,7 @@ function checkLogHas(dataDir: string, log: LogStore, applied: LogId): void {
  */
 function checkSnapshot({ dataDir, log: { lastLog }, snapshots: { newest } }: Directory): void {
   if (newest === null || newest.last.index <= lastLog.index) return;
-  const what = `a snapshot holds entry ${newest.last.index}, but log.db ends at entry ${lastLog.index}`;
+  const what = `a snapshot includes log entry ${newest.last.index}, but log.db ends at entry ${lastLog.index}`;
   throw mismatch(dataDir, `${what}: log.db was lost, replaced or truncated`, DAMAGED_LOG_ADVICE);
 }
 

@@ -54,7 +54,7 @@ export function contradiction(log: LogStore, state: StateMachine): string | null
     return `it has feature level ${state.featureLevel}, but the cluster has reached ${featureLevel}`;
   const plain = ({ logId, membership }: StoredMembership) => [logId, encodeMembership(membership)];
   const isEqual = isDeepStrictEqual(plain(state.membership), plain(membershipAt(log, state.applied.index)));
-  return isEqual ? null : 'its membership is not the one in log.db';
+  return isEqual ? null : 'its membership differs from the cluster membership recorded in log.db';
 }
 
 /** `index` must not be before the remembered one. */

@@ -68,8 +68,8 @@ export function restoreBackup(plan: RestorePlan): {
   createDirectory(dataDir);
   const found = namingFile(dataDir, () => readdirSync(dataDir)).find((name) => NODE_FILE.test(name));
   if (found !== undefined) {
-    const advice = 'a restore does not replace data; choose another directory, or remove it';
-    throw new StoreError('io', `${dataDir} holds ${found} of a node: ${advice}`);
+    const advice = 'a restore does not replace data; choose another directory, or empty this one';
+    throw new StoreError('io', `${dataDir} already contains a node's data (${found}): ${advice}`);
   }
   try {
     return { backup, version: writeFiles(dataDir, plan) };
@@ -141,7 +141,11 @@ function resetPosition(db: Database.Database, plan: RestorePlan): Position {
   const { backup, membership, identity, afterVersion = 0 } = plan;
   db.exec(DROP_MANIFEST);
   const row = db.prepare<[], PositionRow>(READ_POSITION).raw().get();
-  if (row === undefined) throw new StoreError('damaged', `${backup} is damaged: its position is missing`);
+  if (row === undefined)
+    throw new StoreError(
+      'damaged',
+      `${backup} is damaged: its record of the last applied log entry is missing; use another backup`,
+    );
   const before = decoding(backup, () => decodePosition(row));
   const applied = { term: term(1), leader: identity.node, index: logIndex(1) };
   const next = versionAfterRestore(version(Math.max(before.version, afterVersion)));

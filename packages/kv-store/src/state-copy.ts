@@ -59,7 +59,11 @@ export class StateCopy {
    * called. Rejects with a StoreError if the copy can never catch up.
    */
   async advance(): Promise<boolean> {
-    if (this.#cannotCatchUp) throw new StoreError('io', 'the log has moved on while the state was copied');
+    if (this.#cannotCatchUp)
+      throw new StoreError(
+        'io',
+        'the copy of the state database cannot catch up, because the log was compacted or the state was replaced during the copy',
+      );
     const target = this.#parts.source.applied.index;
     const entries = this.#nextEntries(STEP_BYTES);
     const largeEntry = entries[this.state.applyUpToLarge(entries).results.length];

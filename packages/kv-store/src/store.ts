@@ -256,7 +256,7 @@ export class Store {
    * @internal
    */
   async copyState(signal: AbortSignal, { converts = false } = {}): Promise<StateCopy> {
-    assert(this.#copy === null, 'one copy of the state is made at a time');
+    assert(this.#copy === null, 'only one copy of the state can be created at a time');
     this.#copy = 'building';
     const [source, part] = [this.state, join(this.#dataDir, COPY_PART)];
     try {
@@ -333,14 +333,14 @@ export class Store {
    * @internal
    */
   adoptRepair(last: LogId, now: number): AppliedBatch | 'full' {
-    assert(this.damage !== null, 'only a state that is set aside is repaired');
+    assert(this.damage !== null, 'only a state that is marked as damaged can be repaired');
     const { compacted } = this.log;
     const logged = last.index === compacted.index ? compacted : this.log.logId(last.index);
     assert(
       logged !== undefined && compareLogId(logged, last) === 0,
-      'the log has the last entry of a repair',
+      'the log must contain the last entry of the snapshot that repairs the state',
     );
-    assert(last.index >= this.state.applied.index, 'a repair does not go back');
+    assert(last.index >= this.state.applied.index, 'a repair must not lower the applied index');
     return this.#current.repair(this.#takeReceived(last), now);
   }
 
@@ -411,5 +411,8 @@ export class Store {
 }
 
 function setAsideError(reason: string): StoreError {
-  return new StoreError('damaged', `this node has set its state aside until it is repaired: ${reason}`);
+  return new StoreError(
+    'damaged',
+    `this node cannot use its damaged state database until the database is repaired: ${reason}`,
+  );
 }

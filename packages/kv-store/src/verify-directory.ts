@@ -38,7 +38,7 @@ export function verifyDataDirectory(dataDir: string): DirectoryReport {
   if (!hasState(dataDir)) {
     throw new StoreError(
       'damaged',
-      `${dataDir} has no state: start the node, which rebuilds it if the log has all entries, or says what to do`,
+      `${dataDir} has no state database; start the node, which rebuilds the database if the Raft log has all entries, and otherwise reports how to recover`,
     );
   }
   const store = Store.open(dataDir);

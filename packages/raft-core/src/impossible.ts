@@ -17,7 +17,8 @@ const MAX_SNAPSHOT_INDEX = 2 ** 52;
  */
 export function findImpossible(state: RaftState, message: Message): string | null {
   const { term, role, log } = state;
-  if (message.term - term > MAX_TERM_JUMP) return `term ${message.term} is too far from term ${term}`;
+  if (message.term - term > MAX_TERM_JUMP)
+    return `term ${message.term} is implausibly far ahead of this node's term ${term}`;
   switch (message.type) {
     case 'appendEntries':
       return findSecondLeader(state, message) ?? findBadEntries(message);
@@ -28,12 +29,15 @@ export function findImpossible(state: RaftState, message: Message): string | nul
     case 'appendEntriesResponse':
     case 'heartbeatResponse': {
       if (role.type !== 'leader' || message.term !== term || !role.peers.has(message.from)) return null;
-      if (message.round > role.round) return `round ${message.round} has not started`;
+      if (message.round > role.round)
+        return `the response is for heartbeat round ${message.round}, which this leader has not started`;
       const isBeyond =
         message.type === 'appendEntriesResponse' &&
         message.result.type === 'accepted' &&
         message.result.matched > log.last.index;
-      return isBeyond ? `it acknowledges entries after the last one, ${log.last.index}` : null;
+      return isBeyond
+        ? `the response acknowledges entries beyond this leader's last log index ${log.last.index}`
+        : null;
     }
     default:
       return null;
@@ -45,28 +49,31 @@ function findSecondLeader({ term, role }: RaftState, message: Message): string |
   const hasOther =
     role.type === 'leader' ||
     (role.type === 'follower' && role.leader !== null && role.leader !== message.from);
-  return hasOther ? `term ${term} has another leader` : null;
+  return hasOther ? `the sender acts as the leader, but term ${term} has another leader` : null;
 }
 
 function findBadEntries({ previous, entries, term }: AppendEntries): string | null {
   let last: LogId = previous;
   for (const entry of entries) {
-    if (entry.index !== nextIndex(last.index)) return `entry ${entry.index} follows entry ${last.index}`;
-    if (entry.term < last.term) return `entry ${entry.index} is of an earlier term than the one before it`;
+    if (entry.index !== nextIndex(last.index))
+      return `the log entries are not consecutive: entry ${entry.index} follows entry ${last.index}`;
+    if (entry.term < last.term) return `entry ${entry.index} has an earlier term than the entry before it`;
     if (entry.payload.type === 'membership') {
       const problem = findBadMembership(entry.payload.membership);
       if (problem !== null) return problem;
     }
     last = entry;
   }
-  return last.term > term ? `entry ${last.index} is of a later term than its leader` : null;
+  return last.term > term ? `entry ${last.index} has a later term than the leader that sent it` : null;
 }
 
 function findBadSnapshot({ last, membership, membershipLogId }: SnapshotMeta, term: number): string | null {
   if (last.term > term || last.index === logIndex(0))
-    return 'the snapshot is of no entry of an earlier leader';
-  if (last.index > MAX_SNAPSHOT_INDEX) return `no log has an entry ${last.index}`;
-  if (membershipLogId.index > last.index) return 'the membership of the snapshot is of a later entry';
+    return 'the last entry of the snapshot has index 0, or a later term than the leader that sent it';
+  if (last.index > MAX_SNAPSHOT_INDEX)
+    return `the last log index of the snapshot is implausibly high: ${last.index}`;
+  if (membershipLogId.index > last.index)
+    return 'the membership of the snapshot comes from a log entry that the snapshot does not include';
   return findBadMembership(membership);
 }
 
@@ -77,5 +84,5 @@ function findBadMembership({ configs, nodes }: Membership): string | null {
   );
   return isWhole && (configs.length === 1 || configs.length === 2)
     ? null
-    : 'a membership has no voters, or unknown ones';
+    : 'a membership must have one or two non-empty lists of voters, without duplicate or unknown nodes';
 }

@@ -86,7 +86,7 @@ function noteAnswer(
 ): void {
   const progress = leader.peers.get(from);
   if (progress === undefined) return;
-  assert(round <= leader.round, 'a response names a round that has not started');
+  assert(round <= leader.round, 'a response must not refer to a heartbeat round that has not started');
   progress.silentTicks = 0;
   if (round <= progress.answeredRound) return;
   progress.answeredRound = round;

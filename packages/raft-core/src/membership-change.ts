@@ -63,7 +63,7 @@ export function changeMembership(present: Membership, change: MembershipChange):
 
 function addLearner(present: Membership, node: NodeId, record: NodeRecord): ChangedMembership {
   const known = present.nodes.get(node);
-  if (known?.invitation !== undefined) return invited(node, 'has no address');
+  if (known?.invitation !== undefined) return invitedHasNoAddress(node);
   if (known !== undefined && record.invitation !== undefined)
     return { type: 'conflict', message: `node ${node} is already a member` };
   for (const [other, { addr, invitation }] of present.nodes) {
@@ -88,7 +88,7 @@ function moveNodes(present: Membership, addresses: ReadonlyMap<NodeId, string>):
   for (const [node, addr] of addresses) {
     const record = nodes.get(node);
     if (record === undefined) return { type: 'learnerNotFound', node };
-    if (record.invitation !== undefined) return invited(node, 'has no address');
+    if (record.invitation !== undefined) return invitedHasNoAddress(node);
     nodes.set(node, { ...record, addr });
   }
   const users = new Map<string, NodeId>();
@@ -96,14 +96,17 @@ function moveNodes(present: Membership, addresses: ReadonlyMap<NodeId, string>):
     if (invitation !== undefined) continue;
     const other = users.get(addr);
     if (other !== undefined)
-      return { type: 'conflict', message: `${addr} would be the address of nodes ${other} and ${node}` };
+      return {
+        type: 'conflict',
+        message: `${addr} would be the address of nodes ${other} and ${node}; each member needs its own address`,
+      };
     users.set(addr, node);
   }
   return { type: 'changed', membership: { configs: present.configs, nodes } };
 }
 
-function invited(node: NodeId, limit: string): MembershipRefusal {
-  return { type: 'conflict', message: `node ${node} is an invited learner, which ${limit}` };
+function invitedHasNoAddress(node: NodeId): MembershipRefusal {
+  return { type: 'conflict', message: `node ${node} is an invited learner, which has no address` };
 }
 
 function withNode(present: Membership, node: NodeId, record: NodeRecord): Membership {
@@ -125,7 +128,8 @@ function setVoters(present: Membership, voters: readonly NodeId[]): ChangedMembe
   for (const node of next) {
     const record = present.nodes.get(node);
     if (record === undefined) return { type: 'learnerNotFound', node };
-    if (record.invitation !== undefined) return invited(node, "can't vote");
+    if (record.invitation !== undefined)
+      return { type: 'conflict', message: `node ${node} is an invited learner, which can't vote` };
   }
   const [old = []] = present.configs;
   const same = old.length === next.length && next.every((node) => old.includes(node));

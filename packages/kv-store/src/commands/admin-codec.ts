@@ -91,7 +91,8 @@ export function readAdminFields(code: unknown, next: () => unknown): AdminComman
 function readIssuer(fields: readonly unknown[]): Issuer | null {
   if (fields.length === 0) return null;
   const [url, lifetime, rotation, ...algorithms] = fields;
-  if (algorithms.length === 0) throw new CommandFormatError('an issuer needs an algorithm');
+  if (algorithms.length === 0)
+    throw new CommandFormatError('an issuer of identity tokens must have at least one signing algorithm');
   return {
     url: readText(url),
     algorithms: algorithms.map(readAlgorithm),

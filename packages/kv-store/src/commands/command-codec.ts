@@ -122,13 +122,14 @@ function decodeUntagged(bytes: Uint8Array): Command {
   if (format === undefined || level === undefined)
     throw new CommandFormatError(`unknown command format ${format ?? '(no bytes)'}`);
   const start = fieldsOffset(format);
-  if (bytes.byteLength < start) throw new CommandFormatError('the write is cut off');
+  if (bytes.byteLength < start) throw new CommandFormatError('the encoded write command is truncated');
   const write = readWrite(stampOf(bytes), unpack(bytes, start, MAX_WRITE_DEPTH));
-  if (write.isByAdmin && level < HOSTS_LEVEL) throw new CommandFormatError('a write has 4 fields, not 5');
+  if (write.isByAdmin && level < HOSTS_LEVEL)
+    throw new CommandFormatError('a write command of this format must have 4 fields, but has 5');
   // Only commands above `HOSTS_LEVEL` are checked against the format. Earlier releases accept the lower commands in any
   // format, and all nodes must accept the same entries.
   if (levelOfOperations(write.operations) > Math.max(level, HOSTS_LEVEL))
-    throw new CommandFormatError(`a write of format ${format} has a newer command`);
+    throw new CommandFormatError(`a write of format ${format} has a newer command than that format supports`);
   return write;
 }
 
@@ -267,7 +268,7 @@ function readContent(value: unknown): ContentCommand | LeaderCommand {
     case COMMANDS.compareRows.code:
       return { type: 'compareRows', trusted: readTrusted(onlyField(fields)) };
     case COMMANDS.renewVersion.code:
-      if (fields.length > 0) throw new CommandFormatError('a renewal has no fields');
+      if (fields.length > 0) throw new CommandFormatError('a renewVersion command must not have fields');
       return { type: 'renewVersion' };
     default:
       throw new CommandFormatError(`unknown command code ${Number(opcode)}`);
@@ -295,7 +296,9 @@ function readWrite({ time, undoBytes }: Stamp, value: unknown): WriteCommand {
   const [author, key, preconditions, operations, ...rest] = readList(value);
   const isByAdmin = rest.length === 1 && rest[0] === BY_ADMIN;
   if (rest.length > 0 && !isByAdmin)
-    throw new CommandFormatError(`a write has 4 fields, not ${4 + rest.length}`);
+    throw new CommandFormatError(
+      `a write command must have 4 fields and an optional admin flag, but the number of fields is ${4 + rest.length}`,
+    );
   if (!Number.isSafeInteger(time) || time < 0) throw new CommandFormatError(`invalid time: ${time}`);
   if (undoBytes !== null && (!Number.isSafeInteger(undoBytes) || undoBytes < 0))
     throw new CommandFormatError(`invalid number of undo bytes: ${undoBytes}`);
@@ -318,7 +321,7 @@ function readOperations(values: readonly unknown[]): Operations {
   const operations = values.map(readOperation);
   if (operations.length > 1 && operations.some(standsAlone))
     throw new CommandFormatError(
-      'a report, an erase, the record of a backup or a command on the issuer must be the only operation of its write',
+      'an operation that erases old values or changes a guest report, a backup record, the token issuer or its keys must be the only operation in its write',
     );
   return operations;
 }
@@ -327,8 +330,10 @@ function readOperation(value: unknown): ContentCommand {
   const command = readFieldByField(readList(value)) ?? readContent(value);
   if (command.type === 'setFeatureLevel')
     throw new CommandFormatError('a write cannot raise the feature level');
-  if (command.type === 'compareRows') throw new CommandFormatError('a write cannot start a comparison');
-  if (command.type === 'renewVersion') throw new CommandFormatError('a write cannot renew the version');
+  if (command.type === 'compareRows')
+    throw new CommandFormatError('a write cannot start a consistency check');
+  if (command.type === 'renewVersion')
+    throw new CommandFormatError('a write cannot contain a renewVersion command');
   return command;
 }
 
@@ -339,7 +344,7 @@ function readFieldByField(fields: readonly unknown[]): ContentCommand | null {
   const command =
     readRegistryFields(fields[0], next, () => count < fields.length) ?? readAdminFields(fields[0], next);
   if (command === null || count === fields.length) return command;
-  throw new CommandFormatError(`the command has ${fields.length - 1} fields, not ${count - 1}`);
+  throw new CommandFormatError(`the command has ${fields.length - 1} fields, but must have ${count - 1}`);
 }
 
 function undoFields({ version, overwrites, exposes }: UndoCommand): Plain[] {
@@ -348,7 +353,7 @@ function undoFields({ version, overwrites, exposes }: UndoCommand): Plain[] {
 
 function readUndo([, version, overwrites, exposes, ...rest]: readonly unknown[]): UndoCommand {
   if (!isFlag(overwrites) || !isFlag(exposes) || rest.length > 0)
-    throw new CommandFormatError('an undo has a version and two flags');
+    throw new CommandFormatError('an undo command must consist of a version and two flags');
   return {
     type: 'undo',
     version: readVersion(version),
@@ -377,7 +382,10 @@ function conditionFields(condition: Precondition): Plain[] {
 function readCondition(value: unknown): Precondition {
   const [type, treeIndex, path, ...rest] = readList(value);
   const tree = typeof treeIndex === 'number' ? CONDITION_KINDS[treeIndex] : undefined;
-  if (tree === undefined) throw new CommandFormatError('a precondition must name a tree');
+  if (tree === undefined)
+    throw new CommandFormatError(
+      'a precondition must specify a known kind of target, such as data, mapping or host',
+    );
   const target = { tree, path: readPath(path) };
   if (tree === 'setting' && type !== CONDITION.equals)
     throw new CommandFormatError('a precondition on a setting must compare its value');
@@ -391,22 +399,25 @@ function readCondition(value: unknown): Precondition {
     (tree === 'data' || tree === 'mapping' || tree === 'setting')
   )
     return { type: 'equals', ...target, tree, value: readText(rest[0]) };
-  throw new CommandFormatError(`unknown precondition code ${Number(type)}, or wrong fields`);
+  throw new CommandFormatError(`unknown precondition code ${Number(type)}, or invalid fields for that code`);
 }
 
 /** The first of `count` fields names the tree. */
 function readTree(fields: readonly unknown[], count: number): TreeName {
   const name = typeof fields[0] === 'number' ? TREES[fields[0]] : undefined;
-  if (name === undefined) throw new CommandFormatError('a command on a tree must name it');
+  if (name === undefined)
+    throw new CommandFormatError('the command must specify whether it changes the data or the mappings');
   if (fields.length !== count)
-    throw new CommandFormatError(`the command has ${fields.length} fields, not ${count}`);
+    throw new CommandFormatError(`the command has ${fields.length} fields, but must have ${count}`);
   return name;
 }
 
 function readFeatureLevel(value: unknown): number {
   const isLevel = typeof value === 'number' && Number.isInteger(value);
   if (!isLevel || value < FIRST_FEATURE_LEVEL || value > LAST_FEATURE_LEVEL)
-    throw new CommandFormatError(`a feature level is ${FIRST_FEATURE_LEVEL} to ${LAST_FEATURE_LEVEL}`);
+    throw new CommandFormatError(
+      `a feature level must be an integer from ${FIRST_FEATURE_LEVEL} to ${LAST_FEATURE_LEVEL}`,
+    );
   return value;
 }
 
@@ -422,14 +433,16 @@ function readTrusted(value: unknown): number | null {
 function readAuthor(value: unknown): string {
   const author = readText(value);
   if (author.length > MAX_AUTHOR_BYTES || Buffer.byteLength(author) > MAX_AUTHOR_BYTES)
-    throw new CommandFormatError(`an author has at most ${MAX_AUTHOR_BYTES} bytes`);
+    throw new CommandFormatError(`the author of a write must not be longer than ${MAX_AUTHOR_BYTES} bytes`);
   return author;
 }
 
 function readKey(value: unknown): string {
   if (value === '') return value;
   if (!isIdempotencyKey(value))
-    throw new CommandFormatError(`an idempotency key has 1 to ${MAX_KEY_BYTES} visible ASCII characters`);
+    throw new CommandFormatError(
+      `an idempotency key must have 1 to ${MAX_KEY_BYTES} visible ASCII characters`,
+    );
   return value;
 }
 
@@ -452,7 +465,8 @@ function readVersion(value: unknown): Version {
 }
 
 function onlyField(fields: readonly unknown[]): unknown {
-  if (fields.length !== 1) throw new CommandFormatError(`the command has ${fields.length} fields, not 1`);
+  if (fields.length !== 1)
+    throw new CommandFormatError(`the command has ${fields.length} fields, but must have 1`);
   return fields[0];
 }
 

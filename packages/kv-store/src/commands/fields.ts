@@ -41,7 +41,8 @@ export function readRules(value: unknown): AccessRule[] {
 }
 
 function readAccessMode(value: unknown): AccessMode {
-  if (value !== 0 && value !== 1) throw new CommandFormatError('an access mode is 0 or 1');
+  if (value !== 0 && value !== 1)
+    throw new CommandFormatError('the mode of an access rule must be 0 (forbid) or 1 (allow)');
   return value;
 }
 
@@ -73,6 +74,6 @@ export function readPairs<T>(value: unknown, read: (first: unknown, second: unkn
 }
 
 export function readFlag(value: unknown): boolean {
-  if (!isFlag(value)) throw new CommandFormatError('a flag is 0 or 1');
+  if (!isFlag(value)) throw new CommandFormatError('a boolean field must be 0 or 1');
   return value === 1;
 }

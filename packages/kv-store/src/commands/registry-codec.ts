@@ -232,7 +232,8 @@ export function readRegistryFields(
 /** Reads an optional part of `putHost` or `putProfile`: a list with the value, or an empty list if the part stays unchanged. */
 function readPart<T>(value: unknown, read: (part: unknown) => T): T | undefined {
   const items = readList(value);
-  if (items.length > 1) throw new CommandFormatError('a part of a host occurs twice');
+  if (items.length > 1)
+    throw new CommandFormatError('an optional field of a host or a profile has more than one value');
   return items.length === 0 ? undefined : read(items[0]);
 }
 
@@ -247,7 +248,9 @@ function readLaterParts(
     // The encoder leaves out an undefined part at the end. An older node would refuse it as an extra field, and all
     // nodes must accept the same commands.
     if (part === undefined && !hasMore())
-      throw new CommandFormatError('the last part of a host is not given');
+      throw new CommandFormatError(
+        'a putHost command must omit its last optional field if that field has no value',
+      );
     return part;
   };
   const [macs, texts, profiles] = [readLater(readMacs), readLater(readNamedTexts), readLater(readNames)];
@@ -267,13 +270,16 @@ function readNamedTexts(value: unknown): (readonly [name: string, text: string])
 /** Reads a name. Names become segments of paths, so `.`, `..`, slashes and the empty name are refused. */
 function readName(value: unknown): string {
   const name = readText(value);
-  if (/^\.{0,2}$|\//.test(name)) throw new CommandFormatError(`not a name: ${JSON.stringify(name)}`);
+  if (/^\.{0,2}$|\//.test(name))
+    throw new CommandFormatError(
+      `invalid name ${JSON.stringify(name)}: a name must not be empty, "." or "..", or contain a slash`,
+    );
   return name;
 }
 
 function readNames(value: unknown): string[] {
   const names = readList(value).map(readName);
-  if (new Set(names).size < names.length) throw new CommandFormatError('a name occurs twice');
+  if (new Set(names).size < names.length) throw new CommandFormatError('a list contains the same name twice');
   return names;
 }
 
@@ -299,7 +305,7 @@ function readHostIdentity(value: unknown): HostIdentity | null {
   const [first, ...texts] = readList(value).map(readText);
   const audiences = texts.slice(0, Number(first));
   if (audiences.length === 0 || String(audiences.length) !== first)
-    throw new CommandFormatError('an identity has a wrong number of audiences');
+    throw new CommandFormatError('the identity token settings of a host have an invalid audience count');
   const claims = readPairs(
     texts.slice(audiences.length),
     (name, text) => [readText(name), readText(text)] as const,
@@ -309,6 +315,7 @@ function readHostIdentity(value: unknown): HostIdentity | null {
 
 function readReportPart(value: unknown): ReportPart {
   const part = REPORT_PARTS.find((one) => one === value);
-  if (part === undefined) throw new CommandFormatError('unknown part of a report');
+  if (part === undefined)
+    throw new CommandFormatError('unknown type of guest report: expected boot or password');
   return part;
 }

@@ -111,7 +111,7 @@ export class WireReader {
   /** Throws a {@link WireError} if there is more data. */
   end(): void {
     const left = this.#bytes.length - this.#position;
-    if (left > 0) throw new WireError(`${left} bytes follow the last value`);
+    if (left > 0) throw new WireError(`${left} unexpected bytes follow the last MessagePack value`);
   }
 
   #stringLength(): number {
@@ -166,7 +166,7 @@ function mismatch(expected: string, type: number): WireError {
 }
 
 function truncated(): WireError {
-  return new WireError('the bytes end in the middle of a value');
+  return new WireError('the MessagePack data ends in the middle of a value');
 }
 
 // First bytes of msgpack values, from the msgpack specification.

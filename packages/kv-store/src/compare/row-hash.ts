@@ -64,13 +64,14 @@ function findDamage(db: Database.Database): string | null {
     header('application_id') !== STATE_FORMAT.applicationId ||
     header('user_version') !== STATE_FORMAT.version
   )
-    return 'its header is not that of a state';
+    return 'its SQLite header does not identify it as a metad state database';
   return findSchemaDamage(db, STATE_FORMAT) ?? findPageDamage(db);
 }
 
 function hashRows(db: Database.Database): RowHash {
   const position = readPositionChecksum(db);
-  if (position === null) return { type: 'damaged', reason: 'its position is missing or invalid' };
+  if (position === null)
+    return { type: 'damaged', reason: 'its record of the last applied log entry is missing or invalid' };
   const sum = createHash('sha256').update(position);
   db.function('sha256', { deterministic: true }, (bytes: Buffer<ArrayBuffer>) => {
     const digest = hash('sha256', bytes);

@@ -91,7 +91,7 @@ class HashThread {
   }
 
   abort(): void {
-    this.#fail(new Error('the hashing of the rows was aborted'));
+    this.#fail(new Error('hashing the data for a consistency check was aborted'));
     void this.#worker?.terminate();
   }
 

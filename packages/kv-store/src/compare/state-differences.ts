@@ -31,7 +31,7 @@ export interface StateDifferences {
   readonly unreadable: readonly string[];
 }
 
-const ADVICE = 'it cannot be compared';
+const ADVICE = 'the files cannot be compared';
 
 /**
  * Compares two backups or state files of one cluster, row by row. They may be some writes apart. Blocks the thread.
@@ -62,7 +62,10 @@ function readSide(db: Database.Database, file: string, schema: string): Side {
   const query = READ_POSITION.replace('FROM state', `FROM ${schema}.state`);
   const row = namingFile(file, () => db.prepare<[], PositionRow>(query).raw().get(), ADVICE);
   if (row === undefined)
-    throw new StoreError('damaged', `${file} is damaged: its position is missing; ${ADVICE}`);
+    throw new StoreError(
+      'damaged',
+      `${file} is damaged: its record of the last applied log entry is missing; ${ADVICE}`,
+    );
   return { schema, position: decoding(file, () => decodePosition(row)) };
 }
 

@@ -149,7 +149,10 @@ function checkWritable(db: Database.Database, file: string, format: FileFormat):
   } catch (error) {
     if (!(error instanceof Database.SqliteError) || error.code !== 'SQLITE_READONLY') throw error;
     accessSync(file, constants.W_OK);
-    throw new StoreError('damaged', `${file} is damaged: its header forbids writing; ${format.advice}`);
+    throw new StoreError(
+      'damaged',
+      `${file} is damaged: its SQLite header marks it as read-only; ${format.advice}`,
+    );
   } finally {
     if (db.inTransaction) db.exec('ROLLBACK');
   }

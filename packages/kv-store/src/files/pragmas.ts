@@ -26,7 +26,7 @@ export function setPragmas(db: Database.Database, ...pragmas: readonly Pragma[])
     if (found !== wanted)
       throw new StoreError(
         'io',
-        `${db.name}: SQLite ignored "PRAGMA ${pragma}", and has ${found ?? 'no such setting'}; use a local file system, and the SQLite of this release`,
+        `${db.name}: SQLite ignored "PRAGMA ${pragma}", and reports ${found ?? 'no such setting'}; use a local file system and the SQLite library that comes with this metad release`,
       );
   }
 }

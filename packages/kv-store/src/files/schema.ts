@@ -58,13 +58,13 @@ export function findSchemaDamage(db: Database.Database, format: Schema, schema =
   const rows = readSchema(db, schema);
   // SQL ignores the case of a name, but queries of the schema do not.
   if (rows.some(({ type, name, tbl_name }) => /[A-Z]/.test(`${type}${name}${tbl_name}`)))
-    return 'a name in its schema has changed';
+    return 'a table or index name in its schema is corrupt';
   for (const [name, own] of ownDefinitions(db, format, schema)) {
     const sql = rows.find((row) => row.name === name)?.sql;
-    if (typeof sql !== 'string') return `its schema lacks ${name}`;
+    if (typeof sql !== 'string') return `its schema is missing the table or index ${name}`;
     const found = clausesOf(sql.replace(`"${name}"`, name));
     if (!clausesOf(own).every((clause) => found.includes(clause)))
-      return `its definition of ${name} has changed`;
+      return `its SQL definition of ${name} differs from the expected schema`;
   }
   return null;
 }

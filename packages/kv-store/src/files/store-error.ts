@@ -146,8 +146,8 @@ function withAdvice(what: string, advice: string | null): string {
   return advice === null ? what : `${what}; ${advice}`;
 }
 
-const FREE_SPACE = 'make room on this disk';
-const CHECK_ACCESS = 'check that this user may write to that directory';
+const FREE_SPACE = 'free up space on this disk';
+const CHECK_ACCESS = 'check that the user running this process can write to the directory of this file';
 const CHECK_DISK = 'check this disk: the system log has the details';
 
 /** The advice for a data directory that can't be trusted any more. */

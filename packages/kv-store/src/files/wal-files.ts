@@ -49,7 +49,7 @@ function rewrite(handle: number, bytes: number): void {
   const chunk = Buffer.allocUnsafe(Math.min(bytes, CHUNK_BYTES));
   for (let at = 0; at < bytes; ) {
     const read = readSync(handle, chunk, 0, Math.min(chunk.length, bytes - at), at);
-    assert(read > 0, 'a write-ahead log holds the pages that SQLite counts');
+    assert(read > 0, 'the write-ahead log is shorter than SQLite reports');
     for (let done = 0; done < read; ) done += writeSync(handle, chunk, done, read - done, at + done);
     at += read;
   }

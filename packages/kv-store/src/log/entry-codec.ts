@@ -74,17 +74,20 @@ export function decodeMembership(value: unknown): Membership {
   }
   const configs = value.configs.map((config: unknown) => decodeConfig(config, nodes));
   if (configs.length > 2)
-    throw new EntryFormatError(`a membership has at most 2 configs, not ${configs.length}`);
+    throw new EntryFormatError(
+      `a membership must have at most 2 voter configurations, not ${configs.length}`,
+    );
   return { configs, nodes };
 }
 
 function decodeConfig(value: unknown, nodes: ReadonlyMap<NodeId, NodeRecord>): NodeId[] {
-  if (!Array.isArray(value)) throw new EntryFormatError('a config is a list of node ids');
+  if (!Array.isArray(value)) throw new EntryFormatError('a voter configuration must be a list of node ids');
   const ids = value.map(decodeNodeId);
-  if (new Set(ids).size !== ids.length) throw new EntryFormatError('a config names a node twice');
+  if (new Set(ids).size !== ids.length)
+    throw new EntryFormatError('a voter configuration lists a node twice');
   const unknown = ids.find((id) => !nodes.has(id));
   if (unknown !== undefined)
-    throw new EntryFormatError(`a config names node ${unknown}, which is missing in nodes`);
+    throw new EntryFormatError(`a voter configuration lists node ${unknown}, which is not a member`);
   return ids;
 }
 
@@ -146,7 +149,8 @@ export function encodeEntry(entry: Entry): EntryRow {
 /** Throws an EntryFormatError if the row is invalid. */
 export function decodeEntry([idx, entryTerm, leader, type, bytes, checksum]: EntryRow): Entry {
   const id = { term: term(entryTerm), leader: nodeId(leader), index: logIndex(idx) };
-  if (checksumOf(id, type, bytes) !== checksum) throw new EntryFormatError('its checksum does not match');
+  if (checksumOf(id, type, bytes) !== checksum)
+    throw new EntryFormatError('the log entry does not match its checksum');
   return { ...id, payload: decodePayload(type, bytes) };
 }
 

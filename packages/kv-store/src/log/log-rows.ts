@@ -42,7 +42,7 @@ export class LogRows {
   stateGeneration(): number {
     const generation = this.#statements.stateGeneration.get();
     if (generation !== undefined && generation >= 1) return generation;
-    throw damagedLog(this.#file, 'it does not name the state file');
+    throw damagedLog(this.#file, 'its reference to the current state file is missing or invalid');
   }
 
   /** The last entry. Also checks that the log starts right after `compacted`, and that its last entry is readable. */
@@ -85,7 +85,7 @@ export class LogRows {
   memberships(after: LogIndex): StoredMembership[] {
     return this.#statements.memberships.all(after).map((row) => {
       const { term, leader, index, payload } = this.#decode(row, row[0]);
-      assert(payload.type === 'membership', 'the index holds only memberships');
+      assert(payload.type === 'membership', 'the membership index must contain only membership entries');
       return { logId: { term, leader, index }, membership: payload.membership };
     });
   }

@@ -243,9 +243,9 @@ export class LogStore implements LogReader {
     const { last, stateGeneration } = snapshot;
     const committed = logIndex(Math.max(this.#hardState.committed, last.index));
     const hardState = batch.hardState ?? { ...this.#hardState, committed };
-    assert(last.index > this.#compacted.index, 'a snapshot replaces an older log');
-    assert(hardState.committed >= last.index, 'the entries of a snapshot are committed');
-    assert(stateGeneration > this.#stateGeneration, 'each installed snapshot starts a new generation');
+    assert(last.index > this.#compacted.index, 'a snapshot must be newer than the last compacted entry');
+    assert(hardState.committed >= last.index, 'the entries of a snapshot must be committed');
+    assert(stateGeneration > this.#stateGeneration, 'a snapshot must start a new generation');
     checkHardState(this.#hardState, hardState, true);
     checkEntries(batch.entries, last, last.index);
     const repairRecord = { ...this.#repairRecord, ...snapshot.recordChanges };
@@ -292,7 +292,7 @@ export class LogStore implements LogReader {
    * @internal
    */
   switchState(generation: number, recordChanges: Partial<RepairRecord> = {}): boolean {
-    assert(generation > this.#stateGeneration, 'each state file starts a new generation');
+    assert(generation > this.#stateGeneration, 'each state file must start a new generation');
     if (!this.#saveWithRecord(recordChanges, { stateGeneration: generation })) return false;
     this.syncNow();
     this.#stateGeneration = generation;
@@ -337,7 +337,7 @@ export class LogStore implements LogReader {
    * @internal
    */
   rewrite(cleared: Version): boolean {
-    assert(!this.#wal.isRunning, 'the write-ahead log is not truncated during a sync');
+    assert(!this.#wal.isRunning, 'the write-ahead log must not be truncated during a sync');
     const wal = `${this.#file}-wal`;
     const reservedBytes = this.#error.run(() => Math.min(statSync(wal).size, RESERVED_WAL_BYTES));
     const vacuum = () => {
@@ -413,7 +413,7 @@ export class LogStore implements LogReader {
    */
   checkMemberships(after: LogIndex): void {
     if (!this.#error.run(() => this.#statements.hasAllMemberships.get({ after })))
-      throw damagedLog(this.#file, 'its index of memberships differs from its entries');
+      throw damagedLog(this.#file, 'its index of memberships does not match the log entries');
   }
 
   /** The node that this data directory belongs to; null until an identity was saved. */
@@ -481,7 +481,7 @@ export class LogStore implements LogReader {
       checkEntries(entries, this.#idBefore(first.index), old.committed);
     }
     const last = entries.at(-1) ?? this.#lastLog;
-    assert((hardState ?? old).committed <= last.index, 'only entries in the log are committed');
+    assert((hardState ?? old).committed <= last.index, 'only entries in the log can be committed');
   }
 
   /** The log id before `index`; undefined if that entry is not in the log and not the last compacted one. */

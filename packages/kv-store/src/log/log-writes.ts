@@ -53,10 +53,10 @@ export interface ExtraRows {
 /** Asserts that `after` may replace `before`. `synced`: the write will be synced. */
 export function checkHardState(before: HardState, after: HardState, synced: boolean): void {
   const sameVote = after.votedFor === before.votedFor;
-  assert(after.term >= before.term, 'the term never decreases');
-  assert(after.committed >= before.committed, 'the commit index never decreases');
+  assert(after.term >= before.term, 'the term must never decrease');
+  assert(after.committed >= before.committed, 'the commit index must never decrease');
   if (after.term === before.term)
-    assert(sameVote || before.votedFor === null, 'one vote in a term (paper §5.2)');
+    assert(sameVote || before.votedFor === null, 'a node must not vote twice in a term (paper §5.2)');
   if (!synced) assert(after.term === before.term && sameVote, 'a term or a vote must be synced');
 }
 
@@ -69,11 +69,11 @@ export function checkEntries(
   const [first] = entries;
   if (first === undefined) return;
   assert(previous !== undefined, () => `entry ${first.index} would leave a gap in the log`);
-  assert(first.index > committed, () => `entry ${first.index} is committed and never replaced`);
+  assert(first.index > committed, () => `entry ${first.index} is committed and must not be replaced`);
   let last = previous;
   for (const entry of entries) {
     assert(entry.index === last.index + 1, () => `entry ${entry.index} does not follow ${last.index}`);
-    assert(entry.term >= last.term, 'terms never decrease along the log');
+    assert(entry.term >= last.term, 'terms must never decrease along the log');
     last = entry;
   }
 }
@@ -161,5 +161,5 @@ export function vacuumLog(db: Database.Database, checkpoints: Checkpoints): void
   setPragmas(db, 'temp_store = MEMORY');
   db.exec('VACUUM');
   const isTruncated = checkpoints.truncate();
-  assert(isTruncated, 'the log has no other connection');
+  assert(isTruncated, 'another connection prevented the truncation of log.db-wal');
 }

@@ -54,6 +54,7 @@ export function encodeProposal({ cluster, membership }: FoundingProposal): strin
 /** Throws an EntryFormatError or a SyntaxError if the text is invalid. */
 export function decodeProposal(text: string): FoundingProposal {
   const { cluster, membership } = JSON.parse(text) ?? {};
-  if (typeof cluster !== 'string') throw new EntryFormatError('a proposal must name its cluster');
+  if (typeof cluster !== 'string')
+    throw new EntryFormatError('a bootstrap proposal must contain a cluster id');
   return { cluster, membership: decodeMembership(membership) };
 }

@@ -165,7 +165,7 @@ function copyTable(db: Database.Database, table: string, afterChunk: () => void)
   if (count('main') !== count('source'))
     throw new StoreError(
       'damaged',
-      `the copy of the table ${table} lacks rows; check the disk and the memory`,
+      `the copy of the table ${table} has a different number of rows than the original; check this machine's disk and memory for faults`,
     );
 }
 

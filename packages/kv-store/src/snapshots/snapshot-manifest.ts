@@ -152,12 +152,12 @@ function readManifest(
   const position = db.prepare<[], PositionRow>(READ_ANY_POSITION).raw().get();
   if (row === undefined || position === undefined) throw damaged(file, 'its manifest is empty');
   const { format, feature_level: featureLevel, cluster, checksum } = row;
-  if (!Buffer.isBuffer(checksum)) throw damaged(file, 'it does not hold its checksum');
+  if (!Buffer.isBuffer(checksum)) throw damaged(file, 'its checksum is missing or invalid');
   if (format > SNAPSHOT_FORMAT) {
     const what = `${file} has format ${format}, but this release reads formats up to ${SNAPSHOT_FORMAT}`;
     throw new StoreError('newerFormat', `${what}: run a newer release`);
   }
-  checkKnownLevel(featureLevel, `${file} has`, 'run the release of the cluster that it is from');
+  checkKnownLevel(featureLevel, `${file} has`, 'use the same release as the cluster that created this file');
   const { applied, version, digest, membership } = decoding(file, () => decodePosition(position));
   const manifest = {
     format,
@@ -190,7 +190,8 @@ function findChecksum(file: string, db: Database.Database, checksum: Buffer): nu
     closeSync(handle);
   }
   const offset = page.indexOf(checksum);
-  if (checksum.length !== CHECKSUM_BYTES || offset < 0) throw damaged(file, 'it does not hold its checksum');
+  if (checksum.length !== CHECKSUM_BYTES || offset < 0)
+    throw damaged(file, 'its checksum is missing or invalid');
   return start + offset;
 }
 

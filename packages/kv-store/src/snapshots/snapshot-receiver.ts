@@ -138,7 +138,7 @@ export class SnapshotReceiver {
   }
 
   #expects(offset: number, chunk: Uint8Array): boolean {
-    assert(this.#state !== 'ended', 'a receiver that has ended takes no more chunks');
+    assert(this.#state !== 'ended', 'cannot write a chunk of a discarded snapshot');
     assert(chunk.byteLength <= MAX_CHUNK_BYTES, () => `a chunk cannot have ${chunk.byteLength} bytes`);
     return offset === this.#offset && offset + chunk.byteLength <= this.offer.bytes;
   }
@@ -154,7 +154,10 @@ export class SnapshotReceiver {
   /** A disk that is nearly full writes only a part, and reports the error with the next write. */
   #checkFullyWritten(written: number, chunk: Uint8Array): void {
     if (written === chunk.byteLength) return;
-    throw new StoreError('io', `${this.file}: only ${written} of ${chunk.byteLength} bytes could be written`);
+    throw new StoreError(
+      'io',
+      `${this.file}: only ${written} of ${chunk.byteLength} bytes could be written; check the free space on this disk`,
+    );
   }
 
   #advance(chunk: Uint8Array): ChunkOutcome {
@@ -171,7 +174,9 @@ export class SnapshotReceiver {
     const { meta, bytes, checksum } = this.offer;
     const hasOfferedBytes = manifest.checksum === checksum && manifest.bytes === bytes;
     if (!hasOfferedBytes || !isDeepStrictEqual(manifest.meta, meta)) {
-      return this.#refuse(`the received snapshot is not the announced one, of entry ${meta.last.index}`);
+      return this.#refuse(
+        `the received snapshot was discarded, because it does not match the snapshot that the sender announced for log entry ${meta.last.index}`,
+      );
     }
     this.#state = 'complete';
     this.#options.onComplete(manifest);

@@ -206,7 +206,7 @@ export class SnapshotStore {
   }
 
   #beginBuild(source: SnapshotSource): SnapshotJob {
-    assert(!this.#building, 'one snapshot is taken at a time');
+    assert(!this.#building, 'only one snapshot can be taken at a time');
     this.#building = true;
     return { type: 'build', plan: { ...source, to: join(this.#directory, BUILDING) } };
   }

@@ -13,7 +13,7 @@ export function readCommand(entry: Entry, before: Position, file: string): Comma
     entry.index === before.applied.index + 1,
     () => `entry ${entry.index} does not follow ${before.applied.index}`,
   );
-  assert(entry.term >= before.applied.term, 'terms never decrease along the log');
+  assert(entry.term >= before.applied.term, 'terms must never decrease along the log');
   if (entry.payload.type !== 'command') return null;
   const command = decodeEntryCommand(entry, entry.payload.data);
   if (command.type === 'setFeatureLevel') {

@@ -53,7 +53,7 @@ export class StateDatabase implements StateSource {
 
   /** Switches to another file, after a snapshot was installed. Open cursors keep the old one. */
   reopen(file: string): void {
-    assert(!this.#isReading, 'no read is under way');
+    assert(!this.#isReading, 'cannot reset the connection while a read is in progress');
     const before = this.#connection;
     this.#connection = connect(file, this.#cacheBytes);
     before.db.close();
@@ -95,7 +95,7 @@ export class StateDatabase implements StateSource {
    * no version, such as the reports of guests.
    */
   renewTurn(): void {
-    assert(!this.#isReading, 'no read is under way');
+    assert(!this.#isReading, 'cannot reset the connection while a read is in progress');
     namingFile(this.#connection.file, () => this.#endTransaction());
   }
 
@@ -126,7 +126,7 @@ export class StateDatabase implements StateSource {
   }
 
   #reading<T>(run: () => T): T {
-    assert(!this.#isReading, 'reads do not nest');
+    assert(!this.#isReading, 'reads must not be nested');
     this.#isReading = true;
     try {
       return namingFile(this.#connection.file, run);
@@ -187,6 +187,7 @@ function connect(file: string, cacheBytes: number | undefined): Connection {
 }
 
 function openConnection(file: string): Database.Database {
-  if (!existsSync(file)) throw new StoreError('io', `${file} does not exist: no node was ever started here`);
+  if (!existsSync(file))
+    throw new StoreError('io', `${file} does not exist: no node was ever started in this data directory`);
   return openForReading(file, STATE_FORMAT, STATE_READER_CONNECTION);
 }

@@ -407,7 +407,7 @@ export class StateMachine {
   }
 
   #apply(entries: readonly Entry[], stopsAtLarge: boolean): AppliedEntries {
-    assert(!this.#largeJobs.isRunning, 'a worker is applying an entry');
+    assert(!this.#largeJobs.isRunning, 'cannot apply entries while a worker thread is writing');
     const [position, result] = this.#commit(entries, stopsAtLarge);
     this.#position = position;
     this.#isSealed = false;
@@ -465,7 +465,7 @@ export class StateMachine {
   #readPosition(): Position {
     const row = this.#db.prepare<[], PositionRow>(READ_POSITION).raw().get();
     if (row === undefined) {
-      throw new StoreError('damaged', `${this.#file} is damaged: its position is missing; ${REBUILD_ADVICE}`);
+      throw new StoreError('damaged', `${this.#file} is damaged: it has no applied index; ${REBUILD_ADVICE}`);
     }
     return decoding(this.#file, () => decodePosition(row));
   }

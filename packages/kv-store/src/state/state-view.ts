@@ -312,7 +312,7 @@ export class StateView {
     const statements = this.#open();
     this.#state ??= statements.state.get() ?? null;
     const row = this.#state;
-    assert(row !== null, 'a state has a position');
+    assert(row !== null, 'the table "state" must have a row');
     const [term, leader, index, version, digest, featureLevel, historyStart] = row;
     const applied: LogIdRow = [term, leader, index];
     return { applied, version, digest, featureLevel, historyStart };

@@ -95,7 +95,7 @@ export class HistoryTable {
   /** Replaces the changes of a version by what `edit` makes of them. */
   rewrite(version: Version, edit: (changes: string) => string): void {
     const before = this.#changes.get(version);
-    assert(before != null, 'only a version with changes is rewritten');
+    assert(before != null, 'only a version with recorded changes can be rewritten');
     const after = edit(before);
     const growth = Buffer.byteLength(after) - Buffer.byteLength(before);
     this.#update.run(after, growth, version);
@@ -112,7 +112,7 @@ export class HistoryTable {
       this.#versions -= 1;
       this.#bytes -= bytes;
     }
-    assert(last !== null, 'trimming starts above the limits');
+    assert(last !== null, 'trimming the history must remove at least one version');
     this.#removeUpTo.run(last);
     return last;
   }

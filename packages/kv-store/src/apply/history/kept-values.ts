@@ -125,7 +125,7 @@ export class KeptValues {
 
   #expireOldest(): void {
     const oldest = this.#statements.oldest.get();
-    assert(oldest !== undefined, 'a budget is exceeded only by versions');
+    assert(oldest !== undefined, 'the undo storage limit is exceeded, but no version is left to expire');
     this.expire(oldest);
   }
 
@@ -134,7 +134,7 @@ export class KeptValues {
     const [version, bytes] = expired.get() ?? [];
     assert(
       version !== undefined && bytes !== undefined,
-      'an expired version stays until its rows are removed',
+      'an expired version must stay in the undo table until its rows are removed',
     );
     if (purgeAside(this.#db, version, rows)) return;
     const next = rowAt.get(version, rows);
