@@ -16,7 +16,7 @@ import { StateMachine } from './state/state-machine.ts';
 /** The steps of replacing the state. Tests crash after each of them. */
 export type ReplaceStep = 'moved' | 'opened' | 'switched';
 
-/** A durable state file that log.db does not name yet. */
+/** A durable state file that log.db does not refer to yet. */
 export interface NextState {
   readonly state: StateMachine;
   readonly generation: number;
@@ -33,7 +33,8 @@ interface CurrentStateOptions {
 
 /**
  * The state that a store uses, and the ways to replace it: by a snapshot, a copy, a placeholder or a repair. The next
- * state becomes `state-N.db`, and then one transaction of log.db names it. So a crash leaves the old state or the new.
+ * state becomes `state-N.db`, and then one transaction of log.db records that file as the current state. So a crash
+ * leaves the old state or the new.
  */
 export class CurrentState {
   readonly #log: LogStore;
@@ -42,8 +43,8 @@ export class CurrentState {
   #aside: Aside | null;
   #hasCheckpointThread = false;
   /**
-   * The number of the newest state file. A number is never reused, as a thread may still be closing the earlier file of
-   * that name.
+   * The number of the newest state file. A number is never reused, because a thread may still be closing the earlier
+   * file of that name.
    */
   #lastGeneration = 0;
 
@@ -143,7 +144,7 @@ export class CurrentState {
     return this.#batch([{ type: 'reset', version: state.version }]);
   }
 
-  /** Switches from the placeholder to a received snapshot, and leaves the entries alone. */
+  /** Switches from the placeholder to a received snapshot, and leaves the log entries unchanged. */
   repair(
     { file, last }: { readonly file: string; readonly last: LogId },
     now: number,
@@ -152,7 +153,8 @@ export class CurrentState {
     if (next === null) return 'full';
     const { state, generation } = next;
     try {
-      // A failed sync must stop the node, even on a full disk: nobody knows which file log.db names then.
+      // A failed sync must stop the node, even on a full disk, because it is then unknown which state file log.db
+      // refers to.
       if (this.#log.switchState(generation, this.#recordChanges(state, last, now))) {
         this.#use(state);
         return this.#batch([{ type: 'reset', version: state.version }]);
@@ -170,7 +172,7 @@ export class CurrentState {
   setAside(reason: string): AppliedBatch {
     if (this.#aside === null) {
       const { file, state } = createPlaceholder(this.#options.dataDir, positionOf(this.#state));
-      // Closing ends a large job, and does not throw the state's earlier error again.
+      // Closing cancels a large job, and does not throw the state's earlier error again.
       this.#state.close();
       this.#state = state;
       this.#aside = { reason, placeholderFile: file };
@@ -179,8 +181,8 @@ export class CurrentState {
   }
 
   /**
-   * The changes of the repair record when a snapshot becomes the state. The snapshot counts as a repair if it replaces
-   * a placeholder or a disputed state (see `RepairRecord.isDisputed`).
+   * The changes of the repair record when a snapshot becomes the state. The snapshot is treated as a repair if it
+   * replaces a placeholder or a disputed state (see `RepairRecord.isDisputed`).
    */
   #recordChanges(state: StateMachine, last: LogId, now: number): Partial<RepairRecord> {
     assert(
@@ -211,7 +213,7 @@ export class CurrentState {
     this.#options.onStep('switched');
   }
 
-  /** The batch that tells the readers to open the present file. */
+  /** The batch that tells the readers to open the current file. */
   #batch(changes: AppliedBatch['changes']): AppliedBatch {
     const { applied, version } = this.#state;
     return { applied, version, changes, stateFile: this.file };

@@ -14,16 +14,17 @@ import { StateMachine } from './state/state-machine.ts';
  * The files of a node whose state is damaged:
  *
  * 1. The node sets the state aside, and uses a placeholder: an empty state, so that all readers have a file. log.db
- *    still names the damaged file, and nothing writes to it. If the cause was a bug, a later release can open it.
- * 2. A repair names a received snapshot as the state. The same transaction notes the generation of the damaged file.
- * 3. That file is renamed to `damaged-state.db` when no reader opens it any more, or at the next start. It is kept
- *    because a bug that the other nodes share may have outvoted the only right state.
+ *    still refers to the damaged file, and nothing writes to it. If the cause was a bug, a later release can open it.
+ * 2. A repair makes a received snapshot the current state. The same transaction records the generation of the damaged
+ *    file.
+ * 3. That file is renamed to `damaged-state.db` when readers no longer open it, or at the next start. It is kept
+ *    because a bug that the other nodes share may have outvoted the only correct state.
  */
 
 /** The name of the state that the last repair replaced. */
 export const DAMAGED_STATE = 'damaged-state.db';
 
-/** A state that is set aside. */
+/** A damaged state that the node no longer uses, and the placeholder that replaces it until a repair. */
 export interface Aside {
   readonly reason: string;
   readonly placeholderFile: string;
@@ -34,7 +35,7 @@ export type KeepStep = 'earlierDamagedRemoved' | 'damagedRenamed' | 'damagedKept
 
 type PlaceholderPosition = Omit<Position, 'versionFloor' | 'historyStart'>;
 
-/** A name is never reused, as a thread may still be closing the earlier file of that name. */
+/** A name is never reused, because a thread may still be closing the earlier file of that name. */
 let placeholderCount = 0;
 
 /** Creates an empty state with this position. Throws a StoreError, and then leaves no file. */
@@ -46,7 +47,7 @@ export function createPlaceholder(
   const file = join(dataDir, `placeholder-${placeholderCount}.db`);
   removeDatabase(file);
   try {
-    // A crash needs no rollback, as the next start removes the file.
+    // A crash needs no rollback, because the next start removes the file.
     const db = openForWriting(file, STATE_FORMAT, { busyTimeoutMs: 0, pragmas: SCRATCH_PRAGMAS });
     try {
       const row = encodePosition({
@@ -71,7 +72,10 @@ export function positionOf(state: StateMachine): PlaceholderPosition {
   return { applied, version, membership, featureLevel, time, digest: Buffer.from(digest, 'hex') };
 }
 
-/** The position for a node that can't read its state. Its entry is committed, and the log has all later ones. */
+/**
+ * The position for a node that can't read its state. The entry at this position is committed, and the log has all later
+ * entries.
+ */
 export function positionFromLog({ compacted, repairRecord }: LogStore): PlaceholderPosition {
   const { membership, featureLevel } = repairRecord.remembered;
   const applied = membership.logId.index > compacted.index ? membership.logId : compacted;
@@ -85,14 +89,15 @@ export function removePlaceholdersExcept(dataDir: string, current: string | unde
 }
 
 /**
- * Renames a replaced state to `DAMAGED_STATE`, with its write-ahead log. Continues after a crash, and does nothing if it
- * is done. A connection that is still open does no harm: SQLite leaves the files alone once the main file has moved.
+ * Renames a replaced state to `DAMAGED_STATE`, with its write-ahead log. Continues after a crash, and does nothing if
+ * the files are already renamed. A connection that is still open does no harm: SQLite leaves the files alone once the
+ * main file has moved.
  */
 export function keepDamaged(stateFile: string, onStep: (step: KeepStep) => void): void {
   const dataDir = dirname(stateFile);
   const kept = join(dataDir, DAMAGED_STATE);
   if (existsSync(stateFile)) {
-    // SQLite would apply the write-ahead log of the earlier file to this one.
+    // Remove the previously kept file first, or SQLite would apply its write-ahead log to the new file.
     removeDatabase(kept);
     syncDirectory(dataDir);
     onStep('earlierDamagedRemoved');

@@ -38,7 +38,7 @@ import { COPY_PART } from './state-copy.ts';
 
 /**
  * The name of a state file. Each file that replaces the state gets a higher number, its generation. log.db stores the
- * present generation.
+ * current generation.
  */
 export function stateFileName(generation: number): string {
   return generation === 1 ? 'state.db' : `state-${generation}.db`;
@@ -100,7 +100,8 @@ export function openFiles(
       if (aside === null) remember(log, state);
       removeUnusedStates(dataDir, { log, aside }, onStep);
       removeDatabase(join(dataDir, COPY_PART));
-      // The snapshots of a state that only fails to open stay until the repair: they may be all that a cluster has left.
+      // If the state merely fails to open, its snapshots are kept until the repair, because they may be the cluster's
+      // last copy of the data.
       if (log.repairRecord.lastingDamage === null) snapshots.removeOld();
       else snapshots.discardAll();
       return { log, state, aside, snapshots };
@@ -165,7 +166,7 @@ function openChecked(directory: Directory, stateFile: string): StateMachine {
   }
 }
 
-/** The last applied entry of a damaged state; null if the damage may have hit that too. */
+/** Returns the last applied entry of a damaged state, or null if the stored position may be damaged too. */
 function readApplied(stateFile: string): LogId | null {
   try {
     const db = new Database(stateFile, { readonly: true, fileMustExist: true });
@@ -193,9 +194,9 @@ function reasonOf(error: unknown, stateFile: string): string {
 }
 
 /**
- * Throws if the state that log.db names is missing, but a later one exists. Then log.db is older than the state. A
- * crash during the installation of a snapshot can't be the cause, as it leaves both state files. An interrupted
- * restore can, because it writes the state before the log.
+ * Throws if the state that log.db refers to is missing, but a later one exists. Then log.db is older than the state. A
+ * crash during the installation of a snapshot can't be the cause, because it leaves both state files. An interrupted
+ * restore can be the cause, because it writes the state before the log.
  */
 function checkNoLaterState(dataDir: string, log: LogStore): void {
   const later = stateGenerations(dataDir).find((generation) => generation > log.stateGeneration);
@@ -240,14 +241,14 @@ function isRestorable(log: LogStore, { newest }: SnapshotStore): boolean {
   return log.compacted.index === 0 || (newest !== null && newest.last.index >= log.compacted.index);
 }
 
-/** Makes the state from the newest snapshot. The log replays the entries after it. */
+/** Rebuilds the state from the newest snapshot. The log replays the entries after it. */
 function restoreLostState(stateFile: string, log: LogStore, snapshots: SnapshotStore): void {
   const { newest } = snapshots;
   if (newest === null || !isRestorable(log, snapshots)) return;
   verifySnapshot(newest.file);
   const copy = `${stateFile}.part`;
   removeDatabase(copy);
-  // SQLite would apply the write-ahead log of the lost file to this one.
+  // Otherwise SQLite would apply the write-ahead log of the lost file to the rebuilt file.
   removeSideFiles(stateFile);
   namingFile(copy, () => copyPrivately(newest.file, copy));
   syncFile(copy);

@@ -1,4 +1,4 @@
-// What programs written for 0.1.0 need. Only index.ts imports this file.
+// Exports that programs written for release 0.1.0 need. Only index.ts imports this file.
 
 import { stampWrite } from './commands/command-codec.ts';
 import { VERSION_STEP as STEP } from './commands/version.ts';

@@ -8,7 +8,7 @@ import type { StateMachine } from './state/state-machine.ts';
 
 /*
  * A node whose state is damaged still votes and appends, so it must know its cluster without the state. log.db
- * therefore remembers the state's membership and feature level. They are saved before the log gives up any entry, so
+ * therefore remembers the state's membership and feature level. They are saved before any log entry is compacted, so
  * the remembered membership and the log's membership entries are always complete.
  */
 
@@ -18,8 +18,8 @@ export function remember(log: LogStore, state: StateMachine): boolean {
   const isSame =
     state.membership.logId.index === membership.logId.index && state.featureLevel === featureLevel;
   if (isSame || state.applied.index < index) return true;
-  // An earlier release would not update the checksums of log.db. It refuses to start on a state with this level, so
-  // that level must be on disk before the first checksums are.
+  // An earlier release would not update the checksums of log.db. Such a release refuses to start on a state with this
+  // level, so that level must be on disk before the first checksums are.
   if (featureLevel < LOG_CHECKSUMS_LEVEL && state.featureLevel >= LOG_CHECKSUMS_LEVEL) state.makeDurable();
   return log.saveRepairRecord({ remembered: rememberedWith(log, state) });
 }
@@ -33,7 +33,7 @@ export function rememberedWith(
   return applied.index < remembered.index ? remembered : { index: applied.index, membership, featureLevel };
 }
 
-/** Whether the cluster's level has repairs, and another voter could send a state. */
+/** Whether the cluster's feature level supports repairs, and there is another voter that could send a snapshot. */
 export function canRepair(log: LogStore): boolean {
   const { featureLevel } = log.repairRecord.remembered;
   if (featureLevel < COMPARISON_LEVEL || featureLevel > MAX_FEATURE_LEVEL) return false;
@@ -43,8 +43,9 @@ export function canRepair(log: LogStore): boolean {
 }
 
 /**
- * Says how the state contradicts the log; null if it does not. A comparison of rows would come too late for this
- * damage: Raft starts with the state's membership, and a node with too low a level asks for no comparison.
+ * Describes how the state contradicts the log, or returns null if it does not. A consistency check would find this
+ * damage too late: Raft starts with the state's membership, and a node whose feature level is too low never requests a
+ * check.
  */
 export function contradiction(log: LogStore, state: StateMachine): string | null {
   const { index, featureLevel } = log.repairRecord.remembered;
@@ -57,7 +58,7 @@ export function contradiction(log: LogStore, state: StateMachine): string | null
   return isEqual ? null : 'its membership differs from the cluster membership recorded in log.db';
 }
 
-/** `index` must not be before the remembered one. */
+/** Returns the membership at `index`, which must not be lower than the remembered index. */
 function membershipAt(log: LogStore, index: number): StoredMembership {
   const { remembered } = log.repairRecord;
   // Rows of compacted entries may be left, and those that a snapshot has replaced may never have been committed.

@@ -33,15 +33,15 @@ import { type SnapshotManifest, verifyBackup, verifySnapshot } from './snapshots
 
 export interface RestorePlan {
   readonly backup: string;
-  /** Must have no files of a node. Other files in it, such as `lost+found`, are left alone. */
+  /** Must not contain a node's data files. Other files in it, such as `lost+found`, are left alone. */
   readonly dataDir: string;
   /** The membership of the new cluster. Its first voter must be this node. */
   readonly membership: Membership;
-  /** Must have a new cluster id, so that nodes and clients of the old cluster don't use this one. */
+  /** Must have a new cluster id, so that nodes and clients of the old cluster don't use the new cluster. */
   readonly identity: NodeIdentity;
   /** A version that clients may have seen. The new version is higher than this one, too. */
   readonly afterVersion?: Version | undefined;
-  /** Makes the settings of the new cluster from those of the backup. Default: it has none. */
+  /** Derives the settings of the new cluster from the settings in the backup. By default, the new cluster has none. */
   readonly settings?: (before: readonly Setting[], featureLevel: number) => readonly Setting[];
 }
 
@@ -54,10 +54,10 @@ export function versionAfterRestore(before: Version): Version {
 }
 
 /**
- * Makes a data directory for the first node of a new cluster, with the rows of a backup. Blocks the thread. The log's
+ * Creates a data directory for the first node of a new cluster, with the rows of a backup. Blocks the thread. The log's
  * first entry is compacted, so all nodes that are added later get the rows with a snapshot.
  *
- * After a crash, empty the directory and start again: `Store.open` refuses it. Throws a StoreError.
+ * After a crash, empty the directory and start again: `Store.open` refuses an incomplete restore. Throws a StoreError.
  */
 export function restoreBackup(plan: RestorePlan): {
   readonly backup: SnapshotManifest;
@@ -98,11 +98,12 @@ function writeFiles(dataDir: string, plan: RestorePlan): Version {
 
 /**
  * Copies the rows, and sets their position (last applied entry, membership, version) to that of a new cluster's first
- * entry. The file gets its name once it is synced.
+ * entry. The file gets its final name once it is synced.
  */
 function writeState(stateFile: string, plan: RestorePlan): Position {
   const part = `${stateFile}.part`;
-  // Make the name durable first: it keeps a node from starting an empty cluster here after a power failure.
+  // Create the file durably first, because its presence keeps a node from starting an empty cluster here after a power
+  // failure.
   namingFile(part, () => createPrivately(part));
   syncDirectory(dirname(part));
   namingFile(part, () => copyPrivately(plan.backup, part));
@@ -120,7 +121,7 @@ function writeState(stateFile: string, plan: RestorePlan): Position {
   return position;
 }
 
-/** A crash needs no rollback, as the file has no valid name before it is synced. */
+/** A crash needs no rollback, because the file has no valid name before it is synced. */
 const RESTORE_CONNECTION = { busyTimeoutMs: 0, pragmas: SCRATCH_PRAGMAS };
 
 function replaceSettings(db: Database.Database, { settings = () => [] }: RestorePlan): void {
@@ -161,7 +162,7 @@ function resetPosition(db: Database.Database, plan: RestorePlan): Position {
     applied,
     version: next,
     membership: { logId: applied, membership },
-    // A client may have read a value that the old cluster wrote after the backup. So all rows count as set by the
+    // A client may have read a value that the old cluster wrote after the backup. So all rows are treated as set by the
     // restore, and a precondition `unchangedSince` with an older version fails.
     versionFloor: next,
     historyStart: lastTrimmedVersion ?? before.historyStart,

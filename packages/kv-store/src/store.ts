@@ -61,7 +61,7 @@ export class Store {
   readonly #dataDir: string;
   readonly #onStep: (step: StoreStep) => void;
   readonly #current: CurrentState;
-  /** Aborted and replaced when the state is set aside. Ends the snapshots, backups and copies that are being written. */
+  /** Aborted and replaced when the state is set aside. Cancels the snapshots, backups and copies that are being written. */
   #settingAside = new AbortController();
   /** The number of backups and copies of the state that are being written. */
   #runningBuilds = 0;
@@ -108,7 +108,7 @@ export class Store {
   }
 
   /**
-   * Whether the cluster's level has repairs, and there is another voter. Does not read the state.
+   * Whether the cluster's feature level supports repairs, and there is another voter. Does not read the state.
    * @internal
    */
   get canRepair(): boolean {
@@ -140,7 +140,7 @@ export class Store {
   }
 
   /**
-   * Durable at once. Returns false if the disk is full.
+   * The change is durable when this returns. Returns false if the disk is full.
    * @internal
    */
   setUnconfirmedCopyOf(node: NodeId | null): boolean {
@@ -148,7 +148,8 @@ export class Store {
   }
 
   /**
-   * A disputed state may be the only right one. So if a snapshot replaces it, it is kept as after a repair.
+   * A disputed state may be the only correct state. If a snapshot replaces it, its file is therefore kept, as after a
+   * repair.
    * @internal
    */
   setDisputed(isDisputed: boolean): void {
@@ -239,7 +240,7 @@ export class Store {
 
   /**
    * Writes a snapshot of the state to the file `to`, in a worker thread. Replaces an existing file. Rejects with a
-   * StoreError, or with the reason of `signal` once that is aborted. Then a part of the file may be left.
+   * StoreError, or with the reason of `signal` once that is aborted. In both cases, an incomplete file may remain.
    */
   async writeBackup(
     to: string,
@@ -278,7 +279,7 @@ export class Store {
    * @internal
    */
   adoptCopy(copy: StateCopy): AppliedBatch | 'behind' | 'full' {
-    // A backup needs the present file, and may be writing erased values to the data directory.
+    // A backup needs the current file, and may be writing erased values to the data directory.
     if (this.#runningBuilds > 0) return 'behind';
     const hasCaughtUp = unlessFull(() => copy.finish(), null);
     if (hasCaughtUp !== true) return hasCaughtUp === null ? 'full' : 'behind';
@@ -288,7 +289,7 @@ export class Store {
   }
 
   /**
-   * Saves a state whose file was deleted, and notes that as a repair. Blocks the thread. Returns the batch for the
+   * Saves a state whose file was deleted, and records that as a repair. Blocks the thread. Returns the batch for the
    * readers, or `full`. Does nothing and returns `behind` while a copy is being made or the state is set aside, or if
    * no file was deleted.
    * @internal
@@ -310,9 +311,9 @@ export class Store {
 
   /**
    * Closes a damaged state, and uses an empty placeholder with its position until a repair: see damaged-state.ts.
-   * Returns the batch for the readers. Ends copies and backups, and removes this node's snapshots, which may have the
-   * damage. With `lasting`, the next `open` does not try the state again, unless the disk is too full to note that.
-   * Throws `full`, with the state still open, if the placeholder does not fit.
+   * Returns the batch for the readers. Cancels copies and backups, and removes this node's snapshots, which may have
+   * the damage. With `lasting`, the next `open` does not try the state again, unless the disk is too full to record the
+   * damage. Throws `full`, with the state still open, if the placeholder does not fit.
    * @internal
    */
   setStateAside(reason: string, { lasting }: { readonly lasting: boolean }): AppliedBatch {
@@ -328,8 +329,8 @@ export class Store {
 
   /**
    * Replaces the state that is set aside by the received snapshot up to `last`, durably. The log must have that entry,
-   * and it must not be before the placeholder's. Entries, term and vote are unchanged. Returns the batch for the
-   * readers. If the disk is full, the state stays aside, and the snapshot must be received again.
+   * which must not precede the placeholder's last applied entry. Entries, term and vote are unchanged. Returns the
+   * batch for the readers. If the disk is full, the state stays aside, and the snapshot must be received again.
    * @internal
    */
   adoptRepair(last: LogId, now: number): AppliedBatch | 'full' {
@@ -346,7 +347,7 @@ export class Store {
 
   /**
    * Removes the snapshots that end before the entry `index`. Resolves to true if they and all replaced states are
-   * durably gone. The state that a repair has replaced only goes if it may have erased values.
+   * durably gone. The state that a repair has replaced is removed only if it may contain erased values.
    * @internal
    */
   async removeFilesBefore(index: LogIndex): Promise<boolean> {
@@ -365,14 +366,14 @@ export class Store {
     this.#onStep('replacedRemoved');
   }
 
-  /** Ends the worker threads, writes the commit index that is still in memory, and unlocks the directory. */
+  /** Terminates the worker threads, writes the commit index that is still in memory, and unlocks the directory. */
   close(): void {
     this.snapshots.close();
     try {
       this.dropCopy();
       this.state.close();
     } finally {
-      // Must come last, as the log has the lock on the directory.
+      // Must come last, because the log has the lock on the directory.
       this.log.close();
     }
   }

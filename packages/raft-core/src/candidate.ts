@@ -80,7 +80,7 @@ function otherVoters(state: RaftState): NodeId[] {
   return [...voters(effectiveMembership(state))].filter((node) => node !== state.config.id);
 }
 
-/** Counts this node's own vote once it is on disk. */
+/** Counts this node's own vote once the vote is on disk. */
 export function countOwnVote(state: RaftState): void {
   const { role, persisted, config } = state;
   if (role.type !== 'candidate' || role.votes.has(config.id)) return;
@@ -92,7 +92,8 @@ export function countOwnVote(state: RaftState): void {
 export function handlePreVoteResponse(state: RaftState, response: RequestPreVoteResponse): void {
   const { role } = state;
   if (role.type !== 'preCandidate') return;
-  // A grant names the term that would start next. A grant for another term belongs to an earlier pre-vote.
+  // A granted pre-vote carries the term that would start next. A grant for any other term belongs to an earlier
+  // pre-vote.
   if (response.granted && response.term !== nextTerm(state.term)) return;
   castVote(state, role, response);
 }

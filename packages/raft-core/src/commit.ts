@@ -8,9 +8,9 @@ import { effectiveMembership, isOwnVoter, type LeaderState, type RaftState } fro
 import { startLeaving } from './transfer.ts';
 
 /**
- * Commits the entries that a quorum has on disk. This node counts only what its own disk has confirmed.
- * Entries of earlier terms are never counted. They are committed with the first entry of this term (paper
- * §5.4.2, figure 8).
+ * Commits the entries that a quorum has on disk. The leader counts itself only for entries that it has synced. Entries
+ * of earlier terms are never committed by counting replicas. They are committed with the first entry of this term
+ * (paper §5.4.2, figure 8).
  */
 export function maybeCommit(state: RaftState, leader: LeaderState): boolean {
   const { log } = state;
@@ -37,7 +37,7 @@ export function persistedByQuorum({ log, config }: RaftState, leader: LeaderStat
 function finishMembershipChange(state: RaftState, leader: LeaderState, committedBefore: LogIndex): void {
   const { logId, membership } = state.memberships.effective;
   if (logId.index > state.log.committed) return;
-  // An earlier commit of this term has already handled it.
+  // An earlier commit in this term has already handled this membership entry.
   if (committedBefore >= leader.firstIndex && logId.index <= committedBefore) return;
   dropRemovedPeers(state, leader);
   if (isJoint(membership)) {

@@ -11,8 +11,8 @@ export interface RaftConfig {
   readonly electionTimeoutTicks: number;
   /**
    * Whether a voter that loses its leader starts a pre-vote at once: after exactly `electionTimeoutTicks`, or at
-   * `Raft.forgetLeader`. Ranks then prevent a split vote, instead of random timeouts. Nodes with and without it can form
-   * one cluster. Default: false.
+   * `Raft.forgetLeader`. Ranks then prevent a split vote, instead of random timeouts. Nodes with and without this
+   * option can form one cluster. Default: false.
    */
   readonly ranksSuccessors?: boolean;
   /** Interval between heartbeats. Should be much shorter than `electionTimeoutTicks`. */
@@ -21,9 +21,9 @@ export interface RaftConfig {
   readonly random: () => number;
   /** Maximum size of the entries in one appendEntries. A larger entry is sent alone. */
   readonly maxAppendBytes: number;
-  /** Maximum number of unanswered appends per peer. */
+  /** Maximum number of unacknowledged appends per peer. */
   readonly maxInflightMessages: number;
-  /** Maximum size of the entries in unanswered appends, per peer. */
+  /** Maximum size of the entries in unacknowledged appends, per peer. */
   readonly maxInflightBytes: number;
   /** Maximum size of the uncommitted commands of a leader. It refuses proposals beyond this. */
   readonly maxUncommittedBytes: number;
@@ -40,9 +40,10 @@ export interface RaftConfig {
    */
   readonly maxPendingReads: number;
   /**
-   * How often a follower asks its leader for one read index, once per election timeout, before it drops the read. A late
-   * response to an earlier attempt counts, so more attempts let a follower read over a slow link. It then also keeps
-   * asking a leader that it no longer hears, until the term ends. Default: 1.
+   * How many times a follower sends a read index request to its leader, once per election timeout, before it drops the
+   * read. A late response to an earlier attempt is accepted, so more attempts let a follower read over a slow link.
+   * With more than one attempt, a follower also keeps sending requests to a leader whose heartbeats have stopped, until
+   * the term ends. Default: 1.
    */
   readonly readAttempts?: number;
 }

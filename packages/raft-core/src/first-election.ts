@@ -4,8 +4,8 @@ import type { RaftPlace } from './status.ts';
 
 /**
  * Tells a driver when to start an election before the first election timeout. A starting cluster has no leader, and its
- * clients should not wait for a timeout. A node that restarts in a running cluster does no harm: its peers hear a
- * leader and refuse its pre-vote (thesis §9.6). The voters take turns by id, to avoid split votes.
+ * clients should not wait for a timeout. A node that restarts in a running cluster does no harm: its peers receive
+ * heartbeats from the leader and refuse its pre-vote (thesis §9.6). The voters take turns by id, to avoid split votes.
  */
 export class FirstElection {
   readonly #node: NodeId;
@@ -26,7 +26,8 @@ export class FirstElection {
     this.#tick += 1;
     if (leader !== null) this.#tick = this.#ticks;
     const order = [...voters(membership.membership)].sort((a, b) => a - b);
-    // A new term has a candidate. Its voters hear no leader yet, so they would grant a pre-vote that deposes it.
+    // A new term means that there is a candidate. The nodes that voted for it have not received a heartbeat yet, so
+    // they would grant a pre-vote that deposes the candidate.
     if (term > (this.#term ?? term)) this.#pausedUntil = this.#tick + order.length;
     this.#term = term;
     if (leader !== null || role === 'candidate' || this.#tick < this.#pausedUntil) return false;

@@ -17,8 +17,8 @@ import {
 import { loseLeader, tickSuccession } from './succession.ts';
 
 /**
- * The leader's log contradicts an entry that is committed here. This is not a bug of this node. Most voters
- * have lost their disks, and with them entries that they had acknowledged.
+ * The leader's log contradicts an entry that is committed here. This is not a bug of this node. A majority of the
+ * voters has lost their disks, and with them entries that they had acknowledged.
  */
 export class LostCommitError extends Error {
   override readonly name = 'LostCommitError';
@@ -68,11 +68,15 @@ function maybeAppend(state: RaftState, { previous, entries, committed }: AppendE
   // (paper §5.3).
   const verified = addToIndex(previous.index, entries.length);
   log.commitTo(minIndex(committed, verified));
-  // After an empty probe, the leader must still send its entries. They reveal if it has lost committed ones.
+  // After an empty probe, the leader must still send its entries. Those entries reveal whether the leader has lost
+  // committed entries.
   return { type: 'accepted', matched: entries.length === 0 ? verified : maxIndex(verified, log.committed) };
 }
 
-/** Returns the entries after this node's commit index. Throws a LostCommitError if the others contradict its log. */
+/**
+ * Returns the entries after this node's commit index. Throws a LostCommitError if the earlier entries contradict this
+ * node's log.
+ */
 function behindCommitted(log: RaftLog, previous: LogId, entries: readonly Entry[]): readonly Entry[] {
   const count = Math.min(log.committed - previous.index, entries.length);
   checkCommitted(log, entries[count - 1] ?? previous);

@@ -10,8 +10,8 @@ export type Term = number & { readonly [brand]: 'Term' };
 export type LogIndex = number & { readonly [brand]: 'LogIndex' };
 
 /**
- * Identifies one entry: entries with equal term and index are equal (log matching, paper §5.3). `leader`
- * follows from `term`. It is included only for display.
+ * Identifies one entry: entries with equal term and index are equal (log matching, paper §5.3). `leader` follows from
+ * `term`. `leader` is included only for display.
  */
 export interface LogId {
   readonly term: Term;

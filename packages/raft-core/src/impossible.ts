@@ -12,8 +12,9 @@ const MAX_TERM_JUMP = 2 ** 30;
 const MAX_SNAPSHOT_INDEX = 2 ** 52;
 
 /**
- * Returns why no correct node can have sent the message, or null. Stepping such a message could stop this node, or
- * make the terms run out. A message that is only late, repeated or out of order is possible.
+ * Returns the reason why no correct node can have sent the message, or null if the message is plausible. Processing an
+ * impossible message could stop this node or exhaust the range of terms. A message that is merely late, duplicated or
+ * out of order is accepted.
  */
 export function findImpossible(state: RaftState, message: Message): string | null {
   const { term, role, log } = state;

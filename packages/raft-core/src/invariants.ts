@@ -5,9 +5,9 @@ import { isVotingDisk, type Membership } from './membership.ts';
 import type { RaftStatus } from './status.ts';
 
 /*
- * Checks of one node's state: the rules of figure 3 in the paper, as far as one node can see them, and
- * further ones of this implementation. They read only the status of a node, and share no code with what they
- * check. Tests and the simulator run them after every input. Production code does not.
+ * Checks of one node's state: the rules of figure 3 in the paper, as far as one node can see them, and additional
+ * invariants of this implementation. They read only the status of a node, and share no code with what they check. Tests
+ * and the simulator run them after every input. Production code does not.
  */
 
 /** Checks a node's state between two inputs. Throws an AssertionError. */
@@ -169,7 +169,7 @@ function checkLeading(before: RaftStatus, after: RaftStatus): void {
   checkQuorumCheck(before, after);
 }
 
-/** The membership before the input decides, because a commit may change the membership. */
+/** Checks against the membership from before the input, because a commit may change the membership. */
 function checkCommit({ membership }: RaftStatus, { committed, firstIndex, peers }: RaftStatus): void {
   assert(
     firstIndex !== null && committed >= firstIndex,
@@ -183,8 +183,8 @@ function checkCommit({ membership }: RaftStatus, { committed, firstIndex, peers 
 }
 
 /**
- * At most one membership in a leader's log may be uncommitted (thesis §4.1). The exception is one that the
- * leader reverts.
+ * At most one membership in a leader's log may be uncommitted (thesis §4.1). The exception is a change that the leader
+ * reverts.
  */
 function checkChange(before: RaftStatus, { committed, firstIndex, membership }: RaftStatus): void {
   const [old, next] = [before.membership.membership, membership.membership];
@@ -219,7 +219,7 @@ function checkQuorumCheck(before: RaftStatus, after: RaftStatus): void {
   assert(hasQuorum(before), 'a leader may continue only if a quorum has answered it (thesis §6.2)');
 }
 
-/** Only within a term. A leader that learns of a later term always steps down. */
+/** Applies only within a term, because a leader that learns of a later term always steps down. */
 function checkSteppingDown(before: RaftStatus, after: RaftStatus): void {
   const { committedMembership } = after;
   const removed = !votes(after, committedMembership);
@@ -244,7 +244,7 @@ function isAnswering({ id, peers }: RaftStatus, node: NodeId): boolean {
   return node === id || peers.get(node)?.recentlyActive === true;
 }
 
-/** A majority of every config. Not the function in `quorum.ts`, which this must check. */
+/** Whether a majority of every config satisfies `has`. This does not use `quorum.ts`, because it must check that code. */
 function isQuorum({ configs }: Membership, has: (node: NodeId) => boolean): boolean {
   return configs.every((config) => 2 * config.filter(has).length > config.length);
 }

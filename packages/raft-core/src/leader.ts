@@ -113,9 +113,9 @@ export function tickLeader(state: RaftState, leader: LeaderState): void {
 }
 
 /**
- * Steps down if no quorum has answered within an election timeout. Another leader may exist by then, and
- * clients should not wait for commits that cannot happen (thesis §6.2). While a change of voters can be
- * reverted, a quorum of the old voters is enough.
+ * Steps down if no quorum has responded within an election timeout. Another leader may exist by then, and clients
+ * should not wait for commits that cannot happen (thesis §6.2). While a change of voters can be reverted, a quorum of
+ * the old voters is enough.
  */
 function maybeKeepLeading(state: RaftState, leader: LeaderState): boolean {
   const { configs } = revertibleMembership(state) ?? effectiveMembership(state);

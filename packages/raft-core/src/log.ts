@@ -43,7 +43,7 @@ export class RaftLog {
   #committed: LogIndex;
   #persisted: LogIndex;
   #handedOut: LogIndex;
-  /** Whether the driver is still applying an entry. It gets no more entries until that is done. */
+  /** Whether the driver is still applying an entry. The driver gets no more entries until it has finished. */
   #isApplying = false;
   /** A received snapshot that the next Ready will install. The indexes above already include it. */
   #snapshot: SnapshotMeta | null = null;
@@ -175,7 +175,10 @@ export class RaftLog {
     return entries;
   }
 
-  /** The total size of the entries in (after, to]. None of them may be applied, so all are in memory. */
+  /**
+   * The total size of the entries in (after, to]. The range must contain only unapplied entries, which are always in
+   * memory.
+   */
   bytesBetween(range: { readonly after: LogIndex; readonly to: LogIndex }): number {
     return this.#tail.bytesIn({ from: nextIndex(range.after), to: nextIndex(range.to) });
   }

@@ -38,8 +38,8 @@ export type MembershipResult =
    */
   | { readonly type: 'learnerBehind'; readonly node: NodeId }
   /**
-   * These new voters have not answered the leader within an election timeout. Without them there is no
-   * majority, or one of them is not a voter yet.
+   * These voters of the new config have not responded to the leader within an election timeout. Either the new config
+   * has no majority without them, or one of them is being promoted by this change.
    */
   | { readonly type: 'votersSilent'; readonly nodes: readonly NodeId[] }
   | MembershipRefusal;

@@ -36,9 +36,9 @@ export function proposeMembership(
 }
 
 /**
- * Checks that the new voters can work without the old ones now. A node with an empty log grants no votes, so
- * it could prevent every election. A majority that does not answer would block every write. A new voter that
- * does not answer would make the cluster less fault-tolerant.
+ * Checks that the new voters can currently operate without the old voters. A node with an empty log grants no votes, so
+ * it could prevent every election. An unreachable majority would block every write. An unreachable new voter would make
+ * the cluster less fault-tolerant.
  */
 function checkNewVoters(
   state: RaftState,

@@ -28,8 +28,9 @@ export function isVoter(membership: Membership, node: NodeId): boolean {
 }
 
 /**
- * Whether `membership` refers to the disk `instance` as the voter `node`. A replacement disk finds old
- * memberships in the log, in which an earlier disk with its id was a voter. It must not act on them.
+ * Whether `membership` refers to the disk `instance` as the voter `node`. A replacement disk finds old memberships in
+ * the log, in which an earlier disk with its id was a voter. The node must not act as a voter because of those
+ * memberships.
  */
 export function isVotingDisk(
   membership: Membership,
@@ -54,7 +55,7 @@ export function members(membership: Membership): ReadonlySet<NodeId> {
   return new Set([...membership.configs.flat(), ...membership.nodes.keys()]);
 }
 
-/** Whether `node` can decide alone. */
+/** Whether `node` is the only voter, and is therefore a quorum by itself. */
 export function isSoleVoter(membership: Membership, node: NodeId): boolean {
   return (
     membership.configs.length > 0 &&

@@ -10,8 +10,8 @@ interface Envelope {
 }
 
 /**
- * A leader numbers its rounds of heartbeats. A read is safe once a quorum has answered a round that started
- * after it.
+ * A leader numbers its rounds of heartbeats. A read is safe once a quorum has acknowledged a round that started after
+ * the read arrived.
  */
 export type Round = number;
 
@@ -23,7 +23,7 @@ export interface SnapshotMeta {
   readonly membershipLogId: LogId;
 }
 
-/** Identifies a read that waits for a read index. Unique per requesting node and start. */
+/** Identifies a read that waits for a read index. The id is unique on the requesting node until that node restarts. */
 export type ReadId = number;
 
 export interface RequestPreVote extends Envelope {
@@ -38,8 +38,8 @@ export interface RequestVote extends Envelope {
   readonly type: 'requestVote';
   readonly lastLog: LogId;
   /**
-   * Whether the current leader requested this election. Other nodes then vote even if they hear a leader
-   * (thesis §3.10).
+   * Whether the current leader requested this election. Other nodes then vote even if they still receive the leader's
+   * heartbeats (thesis §3.10).
    */
   readonly transfer: boolean;
 }
@@ -61,9 +61,9 @@ export type AppendResult =
   /** The receiver's log is on disk and equals the leader's, up to `matched`. */
   | { readonly type: 'accepted'; readonly matched: LogIndex }
   /**
-   * The receiver does not have `previous`, whose index is `rejected`. `hint` is its last entry that may match
-   * the leader's log. With it, the leader skips a whole conflicting term at a time, not entry by entry (paper
-   * §5.3).
+   * The receiver does not have `previous`, whose index is `rejected`. `hint` is the receiver's last entry that may
+   * match the leader's log. With the hint, the leader skips a whole conflicting term at a time, not entry by entry
+   * (paper §5.3).
    */
   | { readonly type: 'rejected'; readonly rejected: LogIndex; readonly hint: LogId };
 
@@ -73,7 +73,8 @@ export interface AppendEntriesResponse extends Envelope {
   readonly round: Round;
 }
 /**
- * Contact without entries. `committed` never exceeds the index up to which the receiver is known to match.
+ * A message from the leader that carries no entries. `committed` never exceeds the index up to which the receiver is
+ * known to match.
  */
 export interface Heartbeat extends Envelope {
   readonly type: 'heartbeat';
@@ -106,8 +107,8 @@ export interface ReadIndexResponse extends Envelope {
   readonly type: 'readIndexResponse';
   readonly reads: readonly ReadId[];
   /**
-   * The reads may be served once this index is applied. Null means that the leader could not confirm them:
-   * ask again.
+   * The reads may be served once this index is applied. Null means that the leader could not confirm the reads, which
+   * must then be requested again.
    */
   readonly index: LogIndex | null;
 }

@@ -13,16 +13,17 @@ import type { Round } from './message.ts';
 export type Flow =
   /**
    * `paused`: an append is in flight. The response to it, or to a heartbeat, allows the next one. Only the first append
-   * has entries (`hasSentEntries`): heartbeats overtake it on a narrow link, and copies would fill that link.
+   * has entries (`hasSentEntries`): on a slow link, heartbeats overtake that append, and repeating its entries would
+   * saturate the link.
    */
   | { readonly type: 'probe'; paused: boolean; hasSentEntries: boolean }
   | {
       readonly type: 'replicate';
       readonly inflight: Inflight;
       /**
-       * `Progress.matched` at the last heartbeat response while appends were in flight. If it is the same at
-       * the next one, appends were probably lost. Null if no heartbeat was answered since the first of these
-       * appends.
+       * `Progress.matched` at the last heartbeat response while appends were in flight. If the value is unchanged at
+       * the next heartbeat response, appends were probably lost. Null if no heartbeat was acknowledged since the first
+       * of these appends.
        */
       matchedAtHeartbeat: LogIndex | null;
       /**
@@ -36,8 +37,8 @@ export type Flow =
 /** The leader's view of one peer. */
 export class Progress {
   /**
-   * The last index up to which the peer's log on disk is known to equal the leader's. Never decreases within
-   * a term, unless `resetLearner` starts afresh.
+   * The last index up to which the peer's log on disk is known to equal the leader's. Never decreases within a term,
+   * unless `resetLearner` resets it.
    */
   matched: LogIndex;
   /** The next entry to send. Invariant: matched < next <= last + 1. */
@@ -46,7 +47,7 @@ export class Progress {
   committedSent: LogIndex;
   /** Ticks since the last response. Infinite before the first one. */
   silentTicks = Number.POSITIVE_INFINITY;
-  /** The latest round of heartbeats that the peer has answered. */
+  /** The latest round of heartbeats that the peer has acknowledged. */
   answeredRound: Round = 0;
   flow: Flow = { type: 'probe', paused: false, hasSentEntries: false };
 
@@ -117,7 +118,7 @@ interface Sent {
   readonly bytes: number;
 }
 
-/** The unanswered appends of one peer, oldest first. */
+/** The unacknowledged appends of one peer, oldest first. */
 export class Inflight {
   readonly #limits: InflightLimits;
   #sent: Sent[] = [];

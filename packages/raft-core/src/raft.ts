@@ -80,8 +80,8 @@ export class Raft {
   }
 
   /**
-   * Returns why no correct node can have sent a message, or null. The driver must not step such a message: it could
-   * stop this node.
+   * Returns the reason why no correct node can have sent a message, or null. The driver must not pass such a message to `step`,
+   * because it could stop this node.
    */
   findImpossible(message: Message): string | null {
     return findImpossible(this.#state, message);
@@ -130,9 +130,9 @@ export class Raft {
   }
 
   /**
-   * For a node that can't apply entries for a while. While set, a leader transfers its leadership and steps down. The
-   * node still votes and appends. It starts an election only if it knows no leader, and has refused the pre-vote of a
-   * voter whose log is behind its own. It then leads only to send that voter the missing entries.
+   * Keeps this node from leading while it is unable to apply entries. While `declines` is true, a leader transfers its leadership
+   * and steps down. The node still votes and appends. It starts an election only if it knows no leader, and has refused the
+   * pre-vote of a voter whose log is behind its own. It then leads only to send that voter the missing entries.
    */
   declineLeadership(declines: boolean): void {
     const state = this.#state;
@@ -168,8 +168,8 @@ export class Raft {
   }
 
   /**
-   * Reports that `peer` seems to have crashed. If this node follows it, it stops waiting for it, and votes for others.
-   * A false alarm is harmless: the leader stays while a quorum hears it, and its next message ends the alarm.
+   * Reports that `peer` seems to have crashed. If `peer` is the leader, this node stops waiting and may vote for others. A false
+   * alarm is harmless: the leader stays while its heartbeats reach a quorum, and its next message ends the alarm.
    */
   forgetLeader(peer: NodeId): void {
     loseLeader(this.#state, peer);
@@ -190,7 +190,7 @@ export class Raft {
     if (progress?.flow.type === 'replicate') progress.becomeProbe(nextIndex(progress.matched), true);
   }
 
-  /** Reports a new connection of an invited learner. Its disk may have lost what it has acknowledged before. */
+  /** Reports that an invited learner has reconnected. The learner may have lost entries that it had acknowledged. */
   reportReconnected(learner: NodeId): void {
     const { role } = this.#state;
     if (role.type === 'leader') resetLearner(this.#state, role, learner);
@@ -254,9 +254,9 @@ export class Raft {
   }
 
   /**
-   * Reports that the driver has done all the work in `ready`, in order. The driver may still be applying one
-   * of the committed entries. It then passes the entry before that one as `applied`, or null. No more entries
-   * are handed out until `finishApplying`.
+   * Reports that the driver has done all the work in `ready`, in order. The driver may still be applying one of the committed
+   * entries. The driver then passes the preceding entry as `applied`, or null. No more entries are handed out until
+   * `finishApplying`.
    */
   advance(ready: Ready, applied: LogIndex | null = lastOf(ready.committed)): void {
     assert(this.#outstanding === ready, 'advance must get the last Ready');
@@ -269,7 +269,7 @@ export class Raft {
     state.persisted = this.#handedOut;
     countOwnVote(state);
     const { role, log } = state;
-    // Only entries beyond the commit index can move it.
+    // The commit index can advance only if this node has persisted entries beyond it.
     if (role.type === 'leader' && log.persisted > log.committed) maybeCommit(state, role);
   }
 

@@ -12,10 +12,10 @@ import {
 } from './state.ts';
 
 /*
- * Linearizable reads without log entries (thesis §6.4). The leader records its commit index and starts a
- * round of heartbeats. Once a quorum has answered, no other leader can have existed when the round started,
- * and the index is valid. Other nodes ask the leader. No clock is involved, so a node that was paused for
- * long cannot serve old data.
+ * Linearizable reads without log entries (thesis §6.4). The leader records its commit index and starts a round of
+ * heartbeats. Once a quorum has responded, no other leader can have existed when the round started, and the index is
+ * valid. Other nodes request the index from the leader. No clock is involved, so a node that was paused for a long time
+ * cannot serve old data.
  */
 
 /** Accepts a read in any role. A later Ready returns its result. */
@@ -37,8 +37,8 @@ function maybeQueue(state: RaftState, leader: LeaderState, read: PendingRead): b
 }
 
 /**
- * Sends all reads of a follower since the last Ready in one message. They get new ids, which this node has
- * not used before a restart. A late response from before the restart therefore matches none of them.
+ * Sends all reads of a follower since the last Ready in one message. The reads get new ids, which differ from the ids
+ * that this node used before it restarted. A late response from before the restart therefore matches none of them.
  */
 export function forwardReads(state: RaftState, wireId: () => ReadId): void {
   const { forwarding } = state;
@@ -60,8 +60,8 @@ function sendReads(state: RaftState, reads: readonly ReadId[]): void {
 }
 
 /**
- * Repeats the reads that the leader has not answered within an election timeout, or drops them after their last attempt.
- * A read keeps its id: each attempt was sent after the read began, so the response to any of them is valid.
+ * Resends the reads to which the leader has not responded within an election timeout, or drops them after their last
+ * attempt. A read keeps its id: each attempt was sent after the read began, so the response to any attempt is valid.
  */
 export function ageForwardedReads(state: RaftState): void {
   const { forwarding } = state;
@@ -77,7 +77,7 @@ export function ageForwardedReads(state: RaftState): void {
   sendReads(state, repeated);
 }
 
-/** Drops all reads that the leader has not answered. Their requests or responses may be lost. */
+/** Drops all reads to which the leader has not responded. Their requests or responses may be lost. */
 export function dropForwardedReads(state: RaftState): void {
   const { forwarding } = state;
   for (const { id } of forwarding.forwardedReads.values()) state.outbox.droppedReads.push(id);
@@ -135,7 +135,7 @@ export function confirmWaiting(state: RaftState, leader: LeaderState): void {
   reads.waiting = [];
 }
 
-/** Answers the reads whose round was answered by a quorum. */
+/** Returns the read index for each read whose round a quorum has acknowledged. */
 export function answerConfirmed(state: RaftState, leader: LeaderState): void {
   const { confirming } = leader.reads;
   if (confirming.length === 0) return;

@@ -67,7 +67,7 @@ function promisesNothing(message: Message): boolean {
 
 function checkEnvelope({ id, term }: RaftStatus, message: Message): void {
   assert(message.from === id && message.to !== id, 'a message must be from this node to another one');
-  // A pre-vote and its response name a term that has not started.
+  // A pre-vote and its response carry a term that has not started.
   if (message.type === 'requestPreVote' || message.type === 'requestPreVoteResponse') return;
   assert(message.term <= term, 'no message may be of a later term than the node');
 }

@@ -50,8 +50,8 @@ export interface Ready {
   /** Reads that may be served once `index` is applied. */
   readonly reads: readonly { readonly id: ReadId; readonly index: LogIndex }[];
   /**
-   * Reads that got no read index: there is no leader, it changed or did not answer, or `maxPendingReads` was reached.
-   * They may be requested again.
+   * Reads that got no read index: there is no leader, the leader changed or did not respond, or `maxPendingReads` was
+   * reached. They may be requested again.
    */
   readonly droppedReads: readonly ReadId[];
 }

@@ -33,7 +33,7 @@ export function addNewPeers(state: RaftState, leader: LeaderState): void {
   }
 }
 
-/** Forgets what the leader knows of an invited learner's log. No quorum has counted on it. */
+/** Resets the leader's progress for an invited learner. This is safe because such a learner is never part of a quorum. */
 export function resetLearner(state: RaftState, leader: LeaderState, node: NodeId): void {
   if (effectiveMembership(state).nodes.get(node)?.invitation === undefined) return;
   leader.peers.set(node, new Progress(nextIndex(state.log.last.index)));
@@ -41,8 +41,9 @@ export function resetLearner(state: RaftState, leader: LeaderState, node: NodeId
 }
 
 /**
- * Forgets the peers that a committed membership has removed. Each gets a last append with the commit index,
- * so that most of them learn of their removal. If one misses it, pre-vote prevents disturbance.
+ * Forgets the peers that a committed membership has removed. Each gets a last append with the commit index, so that
+ * most of them learn of their removal. If a peer misses that append, pre-vote keeps the peer from disrupting the
+ * cluster.
  */
 export function dropRemovedPeers(state: RaftState, leader: LeaderState): void {
   const staying = members(effectiveMembership(state));
@@ -158,9 +159,7 @@ function sendSnapshot(state: RaftState, leader: LeaderState, { node, progress }:
   progress.becomeSnapshot(last.index);
 }
 
-/**
- * Starts a round of heartbeats. A node that answers it still followed this leader after the round started.
- */
+/** Starts a round of heartbeats. A response proves that its sender still followed this leader after the round started. */
 export function beginRound(state: RaftState, leader: LeaderState, nodes: 'peers' | 'voters'): void {
   const membership = effectiveMembership(state);
   leader.round += 1;

@@ -23,10 +23,10 @@ import type { LeaderState, RaftState } from './state.ts';
  */
 
 /**
- * Returns the membership before this leader's change of voters while it may be restored, otherwise null. A
- * joint entry of this term can be committed only by this leader, or by a later one. The old voters must have
- * elected that one, and then refuse this leader. An inherited entry may be committed already, and the new
- * voters may have their own leader.
+ * Returns the membership from before this leader's change of voters if the change can still be reverted, and otherwise
+ * null. A joint entry of this term can be committed only by this leader or by a later leader. A later leader must have
+ * been elected by the old voters, which then reject this leader. In contrast, a joint entry of an earlier term may
+ * already be committed, and the new voters may have their own leader.
  */
 export function revertibleMembership({ memberships, term, log }: RaftState): Membership | null {
   const { logId, membership } = memberships.effective;
@@ -37,8 +37,8 @@ export function revertibleMembership({ memberships, term, log }: RaftState): Mem
 }
 
 /**
- * Reverts the change if, for an election timeout, a quorum of the old voters has had it on disk but the new
- * voters have not.
+ * Reverts the change if, for an election timeout, a quorum of the old voters has had the joint entry on disk but the
+ * new voters have not.
  */
 export function tickChange(state: RaftState, leader: LeaderState): void {
   const before = revertibleMembership(state);

@@ -43,20 +43,20 @@ export function adoptTerm(state: RaftState, term: Term): void {
  * Replaces this node's role, with all state that belongs to the old role. The node's own pending reads are part of that
  * state. They are reported as dropped, because only the next leader can confirm them.
  *
- * With several `readAttempts`, a node that only stops hearing its leader goes on asking it. A link that suddenly lags looks
- * the same, and the leader's response is valid whenever it arrives.
+ * With several `readAttempts`, a node that merely stops receiving heartbeats keeps sending read index requests to its
+ * leader. The cause may be a link that has become slow, and the leader's response is valid whenever it arrives.
  */
 export function changeRole(state: RaftState, next: RoleState): void {
   const { forwarding, term, config } = state;
   const keepsAsking = (config.readAttempts ?? 1) > 1 && forwarding.to?.term === term;
   const dropped = keepsAsking ? [] : [...endForwarding(forwarding), ...ownReadsOfLeader(state)];
-  // No spread: the reads may exceed the maximum number of arguments.
+  // A spread is avoided here, because the number of reads may exceed the maximum number of arguments.
   for (const id of dropped) state.outbox.droppedReads.push(id);
   if (next.type === 'follower' && next.leader !== null) forwarding.to = { leader: next.leader, term };
   state.role = next;
 }
 
-/** Returns the reads that were open. */
+/** Stops forwarding reads, and returns the ids of the reads that were pending. */
 function endForwarding(forwarding: Forwarding): number[] {
   const ids = [...forwarding.unsentReads, ...[...forwarding.forwardedReads.values()].map((read) => read.id)];
   forwarding.to = null;

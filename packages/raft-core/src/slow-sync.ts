@@ -35,9 +35,10 @@ export function takeMessagesDuringSync({ syncTimer, outbox, persisted, term, log
 }
 
 /**
- * Called after a sync for which this node's vote has waited. If its disk is slow, those of the other voters may be too, and each
- * may need two syncs for its vote. Two rival candidates that timed out before then would grant each other's pre-votes, and
- * depose the winner in every term. The random part keeps their next campaigns apart.
+ * Pauses the election timer after this node has synced its vote. If this node's disk is slow, the disks of the other
+ * voters may be slow too, and each voter may need two syncs to vote. Two rival candidates that timed out earlier would
+ * grant each other's pre-votes, and depose the winner in every term. The random part of the pause keeps their next
+ * campaigns apart.
  */
 export function awaitSlowVoters(state: RaftState): void {
   const { steadyTicks } = state.syncTimer;

@@ -24,7 +24,7 @@ export interface RaftState {
   electionElapsedTicks: number;
   /** The ticks until the next election. Drawn at random after each reset. */
   electionTimeoutTicks: number;
-  /** The election timer is paused for this many more ticks: see `awaitSlowVoters`. */
+  /** The election timer is paused for this manymore ticks: see `awaitSlowVoters`. */
   voteWaitTicks: number;
   /** The last hard state that the driver has confirmed to be on disk. */
   persisted: HardState;
@@ -34,8 +34,9 @@ export interface RaftState {
   /** Whether the driver has forbidden this node to lead; see `Raft.declineLeadership`. */
   declinesLeadership: boolean;
   /**
-   * Set only while this node declines to lead: a voter whose pre-vote it refused because that voter's log is behind,
-   * while it knew no leader. This node may then campaign, to send that voter the entries and the leadership.
+   * Set only while this node declines to lead. The heir is a voter whose pre-vote this node refused, while no leader
+   * was known, because that voter's log is behind. This node may then campaign in order to send the heir the missing
+   * entries and transfer the leadership to it.
    */
   heir: NodeId | null;
 }
@@ -51,20 +52,21 @@ export interface Outbox {
 export type RoleState = FollowerState | PreCandidateState | CandidateState | LeaderState;
 
 /**
- * A learner is a follower that may not start elections. The membership in its log decides that, not its role.
+ * A learner is a follower that may not start elections. The membership in a node's log, not its role, determines
+ * whether it is a learner.
  */
 export interface FollowerState {
   readonly type: 'follower';
   readonly leader: NodeId | null;
 }
 
-/** The reads for which this node asks a leader. They may outlive a role, but never a term: see `changeRole`. */
+/** The reads that this node forwards to a leader. They may outlive a role, but never a term: see `changeRole`. */
 export interface Forwarding {
-  /** The leader of `term`. Without one, there are no such reads. */
+  /** The leader to which reads are forwarded, and its term. While this is null, there are no forwarded reads. */
   to: { readonly leader: NodeId; readonly term: Term } | null;
   /** Reads that the next Ready forwards to the leader. */
   unsentReads: ReadId[];
-  /** Reads that the leader has not answered, by their id on the network. */
+  /** Reads that wait for the leader's response, keyed by the id that was sent in the request. */
   readonly forwardedReads: Map<ReadId, ForwardedRead>;
 }
 
@@ -78,18 +80,18 @@ export interface PreCandidateState {
   readonly votes: Map<NodeId, boolean>;
   /** The leader whose loss has started this pre-vote: see succession.ts. Null in an ordinary pre-vote. */
   readonly lostLeader: NodeId | null;
-  /** Whether this node has given up a round for a higher rank. */
+  /** Whether this node has already skipped a round of pre-votes in favor of a node with a higher rank. */
   hasGivenWay: boolean;
   /**
-   * This node's election in the current term, if that has timed out. A voter with a slow disk responds late, and its vote
-   * stays valid until the term ends.
+   * This node's election in the current term, if the election has timed out. A voter with a slow disk responds late,
+   * and its vote stays valid until the term ends.
    */
   readonly openElection: CandidateState | null;
 }
 
 export interface CandidateState {
   readonly type: 'candidate';
-  /** Includes this node's own vote only once that is on disk. */
+  /** Includes this node's own vote only once the vote is on disk. */
   readonly votes: Map<NodeId, boolean>;
 }
 
@@ -115,9 +117,12 @@ export interface LeaderState {
 }
 
 export interface LeaderReads {
-  /** Reads without a round: none has started since they arrived, or no entry of this term is committed. */
+  /**
+   * Reads that are not assigned to a round yet, because no round has started since they arrived, or because no entry of
+   * this term is committed.
+   */
   waiting: PendingRead[];
-  /** Reads that wait until a quorum answers their round, oldest first. */
+  /** Reads that wait until a quorum acknowledges their round, oldest first. */
   confirming: ReadBatch[];
 }
 
@@ -181,15 +186,15 @@ export function knownLeader(state: RaftState): NodeId | null {
   }
 }
 
-/** Whether a node has answered this leader within an election timeout. Always true of the leader itself. */
+/** Whether a node has responded to this leader within an election timeout. Always true of the leader itself. */
 export function answersLeader({ config }: RaftState, { peers }: LeaderState, node: NodeId): boolean {
   if (node === config.id) return true;
   return (peers.get(node)?.silentTicks ?? Number.POSITIVE_INFINITY) < config.electionTimeoutTicks;
 }
 
 /**
- * Whether this node leads, or has heard a leader within the shortest election timeout. Another election would
- * then only disturb the cluster (thesis §4.2.3).
+ * Whether this node leads, or has received a message from a leader within the shortest election timeout. Another
+ * election would then only disturb the cluster (thesis §4.2.3).
  */
 export function hearsLeader(state: RaftState): boolean {
   if (state.role.type === 'leader') return true;
@@ -197,8 +202,8 @@ export function hearsLeader(state: RaftState): boolean {
 }
 
 /**
- * Whether this node has voted in an election whose winner it does not know, and the vote is not on disk yet. Meanwhile the
- * node neither starts nor supports another election, because each new term would make its disk start again.
+ * Whether this node has voted in an election whose winner it does not know, and the vote is not on disk yet. Meanwhile
+ * the node neither starts nor supports another election, because each new term would require another sync.
  */
 export function isSyncingVote(state: RaftState): boolean {
   const { term, votedFor, persisted } = state;

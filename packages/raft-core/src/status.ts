@@ -15,7 +15,7 @@ export interface PeerStatus {
   readonly matched: LogIndex;
   readonly next: LogIndex;
   readonly state: Flow['type'];
-  /** Whether the peer has answered within an election timeout. */
+  /** Whether the peer has responded within an election timeout. */
   readonly recentlyActive: boolean;
 }
 
@@ -59,9 +59,9 @@ export interface RaftStatus extends RaftPlace {
 export interface Timers {
   /** The configured minimum time without a leader before a node starts an election. */
   readonly electionTimeoutTicks: number;
-  /** Time since this node last heard a valid leader, granted a vote or started an election. */
+  /** Time since this node last received a message from a valid leader, granted a vote or started an election. */
   readonly electionElapsedTicks: number;
-  /** Time since the leader last checked that a quorum answers. 0 on other nodes. */
+  /** Time since the leader last checked that a quorum responds. 0 on other nodes. */
   readonly quorumCheckElapsedTicks: number;
   /** Time since the leader started a transfer. 0 if there is none. */
   readonly transferElapsedTicks: number;
@@ -82,7 +82,8 @@ export function statusOf(state: RaftState): RaftStatus {
   const { log, role } = state;
   const { term, leader, index } = log.last;
   const place = placeOf(state);
-  // No spread: objects built by a spread are slow to read, and invariant checks read many statuses.
+  // A spread is avoided here, because objects built by a spread are slow to read, and invariant checks read many
+  // statuses.
   return {
     role: place.role,
     term: place.term,

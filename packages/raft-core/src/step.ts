@@ -25,9 +25,9 @@ export function step(state: RaftState, message: Message): void {
 }
 
 /**
- * Whether the message must be ignored. This is a vote request while this node hears a leader, unless that
- * leader requested the election. It is also a response from a node outside this leader's membership, whose
- * term may be too high.
+ * Whether the message must be ignored. A vote request is ignored while this node receives heartbeats from a leader,
+ * unless that leader requested the election. A leader also ignores a response from a node outside its membership,
+ * because that node's term may be too high.
  */
 function isDisturbance(state: RaftState, message: Message): boolean {
   switch (message.type) {
@@ -50,7 +50,7 @@ function adoptHigherTerm(state: RaftState, message: Message): void {
       // No election has started in that term yet.
       return;
     case 'requestPreVoteResponse':
-      // A granted pre-vote names the term that would start next. A refusal names an existing term.
+      // A granted pre-vote carries the term that would start next. A refusal carries an existing term.
       if (!message.granted) becomeFollower(state, { term, leader: null });
       return;
     case 'appendEntries':
@@ -72,7 +72,7 @@ function adoptHigherTerm(state: RaftState, message: Message): void {
   }
 }
 
-/** Informs a sender of an earlier term, if it would otherwise continue. */
+/** Tells the sender of a message from an earlier term about the current term, if the sender would otherwise continue. */
 function answerStale(state: RaftState, message: Message): void {
   const { from } = message;
   switch (message.type) {
@@ -85,8 +85,8 @@ function answerStale(state: RaftState, message: Message): void {
     case 'appendEntries':
     case 'heartbeat':
     case 'installSnapshot':
-      // Round 0, not the received round. The sender may lead this later term by now, and would count its old
-      // round as a new one.
+      // Respond with round 0, not the received round. The sender may lead this later term by now, and would count its
+      // old round as a new one.
       sendPersisted(state, { ...envelope(state, from), type: 'heartbeatResponse', round: 0 });
       return;
     case 'readIndexRequest':
@@ -135,8 +135,8 @@ function handle(state: RaftState, message: Message): void {
       handleInstallSnapshot(state, message);
       return;
     case 'timeoutNow':
-      // Skips the pre-vote. Other nodes vote although they hear a leader, because that leader requested the
-      // election.
+      // Skips the pre-vote. Other nodes vote although they receive heartbeats from a leader, because that leader
+      // requested the election.
       if (role.type === 'follower') campaign(state, { transfer: true });
       return;
     case 'readIndexRequest':

@@ -1,6 +1,6 @@
-/** A new leader has synced its vote and its first entry, so it has forgotten any earlier stall. */
+/** A new leader has synced twice, for its vote and for its first entry, so an earlier stall no longer affects it. */
 const REMEMBERED_SYNCS = 2;
-/** A single tick can fall into any sync, however short. */
+/** One tick does not prove that a sync was slow, because a tick can occur during even the shortest sync. */
 const MIN_SLOW_TICKS = 2;
 
 /** Measures this node's syncs in ticks, for slow-sync.ts. */

@@ -45,9 +45,10 @@ export function startLeaving(state: RaftState, leader: LeaderState, heir: NodeId
 }
 
 /**
- * Returns the requested voter. Without one, returns the voter with the longest matching log among those in the state
- * `replicate`, or else one that has not matched yet. The others have matched before, but are probed again or wait for a
- * snapshot, so they may be down. A slow voter is chosen only if no other is left.
+ * Returns the requested voter. If none was requested, returns the voter with the longest matching log among those in
+ * the state `replicate`, or else a voter that has not acknowledged any entry yet. The remaining voters have matched
+ * before, but are probed again or wait for a snapshot, so they may be down. A slow voter is chosen only if no other is
+ * left.
  */
 function chooseTarget(state: RaftState, { peers }: LeaderState, to: NodeId | null): NodeId | undefined {
   const voters = (effectiveMembership(state).configs.at(-1) ?? []).filter((node) => peers.has(node));

@@ -17,7 +17,7 @@ import { maybeOutrank } from './succession.ts';
  * grants no votes. It does not know its cluster yet, and may have the id of an old voter on a new disk.
  */
 
-/** Answers whether this node would grant the vote. This promises nothing, and changes neither term nor role. */
+/** Responds with whether this node would grant the vote. This promises nothing, and changes neither term nor role. */
 export function handleRequestPreVote(state: RaftState, request: RequestPreVote): void {
   if (request.term > state.term && isSyncingVote(state)) return;
   const granted = request.term > state.term && !maybeOutrank(state, request) && isUpToDate(state, request);
@@ -26,8 +26,8 @@ export function handleRequestPreVote(state: RaftState, request: RequestPreVote):
   sendPersisted(state, {
     ...envelope(state, request.from),
     type: 'requestPreVoteResponse',
-    // A grant names the requested term. A refusal names the candidate's current term, or a later one if this
-    // node knows one.
+    // A grant carries the requested term. A refusal carries the candidate's current term, or a later one if this node
+    // knows one.
     term: granted ? request.term : maxTerm(state.term, previousTerm(request.term)),
     granted,
   });

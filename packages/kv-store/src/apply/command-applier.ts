@@ -119,8 +119,8 @@ export class CommandApplier {
   }
 
   /**
-   * Returns a function that resets the sums in memory after a rollback to this point. The commands in between must have
-   * no idempotency key.
+   * Returns a function that resets the in-memory totals after a rollback to this point. The commands in between must
+   * have no idempotency key.
    */
   mark(): () => void {
     const resets = [this.#history.mark(), this.#kept.mark()];
@@ -130,8 +130,8 @@ export class CommandApplier {
   }
 
   /**
-   * Whether applying the command could block the thread for too long, so that heartbeats would be late. A worker
-   * applies it then.
+   * Whether applying the command could block the thread for too long, so that heartbeats would be late. A worker thread
+   * applies such a command.
    */
   isLarge(command: Command): boolean {
     return this.#size.isLarge(command);
@@ -182,7 +182,7 @@ export class CommandApplier {
 
   /**
    * Applies a membership entry. Updates the records with which invited learners can join again. Withdraws the signing
-   * keys of all nodes that are not voters in the new membership, as those nodes may be gone for good.
+   * keys of all nodes that are not voters in the new membership, because those nodes may be gone permanently.
    */
   applyMembership(membership: Membership, before: Position): Effect {
     const step = { before: before.membership.membership, after: membership, index: before.applied.index + 1 };
@@ -196,7 +196,7 @@ export class CommandApplier {
 
   #raiseLevel(level: number, before: Position): Effect {
     const featureLevel = Math.max(level, before.featureLevel);
-    // Release 0.1.0 has not recorded which versions set the rules, so they count as set by the newest one.
+    // Release 0.1.0 did not record which versions set the rules, so all rules are attributed to the newest version.
     if (before.featureLevel < UNDO_LEVEL && featureLevel >= UNDO_LEVEL) this.#rules.touchAll(before.version);
     const hasHosts =
       before.featureLevel < HOSTS_LEVEL && featureLevel >= HOSTS_LEVEL && this.#createMappedHosts(before);
@@ -205,9 +205,9 @@ export class CommandApplier {
   }
 
   /**
-   * Jumps to a version that no node has used, not even a damaged node that has counted too many. An entry makes at most
-   * one version, and a restore starts a new log at a version that is a multiple of `VERSION_STEP`. So that multiple
-   * plus the index of this entry is higher than any version that the earlier entries can have made.
+   * Jumps to a version that no node has used, not even a damaged node whose version has run ahead. An entry creates at
+   * most one version, and a restore starts a new log at a version that is a multiple of `VERSION_STEP`. So that
+   * multiple plus the index of this entry is higher than any version that the earlier entries can have created.
    */
   #renewVersion(before: Position): Effect {
     const unused = before.version - (before.version % VERSION_STEP) + before.applied.index + 1;
@@ -226,8 +226,8 @@ export class CommandApplier {
   }
 
   /**
-   * Creates the hosts of the existing mappings when the cluster reaches `HOSTS_LEVEL`: a key `node` that leads to
-   * `/nodes/NAME` makes the host NAME. Returns whether there are any.
+   * Creates the hosts of the existing mappings when the cluster reaches `HOSTS_LEVEL`: a key `node` that points to
+   * `/nodes/NAME` creates the host NAME. Returns whether any host was created.
    */
   #createMappedHosts(before: Position): boolean {
     const hosts = this.#editHosts(before.version, before.time, before);
@@ -254,7 +254,7 @@ export class CommandApplier {
     const refusal = this.#findRefusal(write, before);
     if (refusal !== null) return { ...withoutChange(refusal), updates: { time } };
     const effect = this.#applyAlone(write, time, before) ?? this.#applyOperations(write, time, before);
-    // A refused request is not remembered, as it may succeed later.
+    // A refused request is not remembered, because it may succeed later.
     const isApplied = effect.result.type === 'applied';
     if (isApplied && write.idempotencyKey !== '')
       this.#requests.add(write, { version: effect.result.version, time }, before.featureLevel);
@@ -262,8 +262,8 @@ export class CommandApplier {
   }
 
   /**
-   * Checks the idempotency key, then the preconditions. Returns the result that ends the write there; null if it may go
-   * on.
+   * Checks the idempotency key, then the preconditions. Returns the write's result if a check stops it, or null if the
+   * write may proceed.
    */
   #findRefusal(write: WriteCommand, before: Position): WriteResult | null {
     const repeat = this.findRepeat(write, write.time, before);
@@ -316,7 +316,7 @@ export class CommandApplier {
     eraseOldValues(this.#db, path, tables);
     const effect = this.#makeVersion(write, at, (recording) => this.#execute(operations, recording));
     // The hidden values (`/a` while `/a/b` exists) were just removed, so they are old values of this version. Marking
-    // them as erased makes a read of an older version fail, rather than give a wrong answer.
+    // them as erased makes a read of an older version fail, rather than return wrong data.
     if (hidden.length > 0) eraseOldValues(this.#db, path, tables);
     return effect;
   }
@@ -332,8 +332,8 @@ export class CommandApplier {
   }
 
   /**
-   * Applies an undo, or operations that may share a write. A conflict with a host, or for an undo with a later version,
-   * can still refuse the write.
+   * Applies an undo, or operations that may share a write. The write is still refused if it conflicts with a host, or
+   * if it is an undo that conflicts with a later version.
    */
   #applyOperations(write: WriteCommand, time: number, before: Position): Effect {
     const { operations } = write;
@@ -389,14 +389,15 @@ export class CommandApplier {
     return { ...changed, records: hosts.finish(clients, recording) };
   }
 
-  /** Runs `change` and makes a version of it, unless it changes nothing. */
+  /** Runs `change` and records it as a new version, unless it changes nothing. */
   #makeVersion(
     { author, undoBytes }: Pick<WriteCommand, 'author' | 'undoBytes'>,
     { time, before }: { readonly time: number; readonly before: Position },
     change: (recording: Recording) => ContentChange,
   ): Effect {
     const next = version(before.version + 1);
-    // 0: keep no old values. Null (first feature level): keep them only in the history.
+    // If `undoBytes` is 0, no old values are kept. If it is null (the first feature level), only the history keeps
+    // them.
     const keptWriter = undoBytes ? this.#kept.begin(next, undoBytes) : null;
     const target = undoBytes === null ? HISTORY_ONLY : keptWriter;
     const prior = new PriorValues(this.#limits.history.maxVersionBytes, target);
@@ -419,8 +420,8 @@ export class CommandApplier {
   }
 
   /**
-   * Applies a command without a write around it, as the oldest logs have them. Adds nothing to the history, as other
-   * nodes may have applied the same entry with a release that had no history.
+   * Applies a command that is not wrapped in a write, which occurs only in the oldest logs. Adds nothing to the
+   * history, because other nodes may have applied the same entry with a release that had no history.
    */
   #applyOutsideWrite(command: ContentCommand, before: Position): Effect {
     const next = version(before.version + 1);

@@ -7,7 +7,7 @@ import type { RecordEdits } from './hosts/record-edits.ts';
 import { byTable } from './operations-by-table.ts';
 import type { Tree } from './tables/tree.ts';
 
-/** The rows of a host with its indexes, for estimates. A single key of a mapping can create a host. */
+/** The estimated number of rows for one host, including index rows. A single mapping key can create a host. */
 const ROWS_PER_HOST = 5;
 
 interface Parts {
@@ -29,7 +29,7 @@ export class CommandSize {
     this.#parts = parts;
   }
 
-  /** An undo and an erase always count as large, because their work depends on the history. */
+  /** An undo and an erase are always treated as large, because their work depends on the history. */
   isLarge(command: Command): boolean {
     const { trees, clients, maxRows } = this.#parts;
     if (command.type === 'setFeatureLevel') return clients.exceed(maxRows / ROWS_PER_HOST);

@@ -15,11 +15,11 @@ export interface ErasableVersions {
   readonly inKept: readonly Version[];
   /** The versions that changed something at or below the path, or may have. */
   readonly changing: readonly Version[];
-  /** Whether there are present values, which an erase leaves alone. */
+  /** Whether the path has current values. An erase does not remove those. */
   readonly isPresent: boolean;
 }
 
-/** Rows that are read between two pauses. */
+/** The number of rows that are read before the generator yields. */
 const PAGE_ROWS = 64;
 
 /**
@@ -101,7 +101,7 @@ function* searchHistory(db: Database.Database, path: string) {
     const rows = page.all(after);
     for (const [version, text] of rows) {
       const changes = text === null ? null : decodeNames(text).filter(isAtErasedPath);
-      // Null: the history lacks even the names, so the version may have changed the path.
+      // Null means that the history did not even record the changed names, so the version may have changed the path.
       if (changes?.length !== 0) changing.push(version);
       if (changes?.some((change) => change[2] != null)) inHistory.push(version);
     }
@@ -124,7 +124,7 @@ function matcherOf(path: string): (change: ChangedName | PriorValue) => boolean 
     kind === 'file' ? isFileAtOrBelow(name, path) : kind === 'data' && isAtOrBelow(name, path);
 }
 
-/** The names of the boot files that count as being at or below a path: see `isFileAtOrBelow`. */
+/** The names of the boot files that are treated as being at or below a path: see `isFileAtOrBelow`. */
 function fileNamesAt(path: string): NameRange[] {
   const [top, owner, folder = 'cloud-init', file, deeper] = segmentsOf(path);
   const between = (from: string, to = '\u{10ffff}') => ({ path: '', from, to });

@@ -164,8 +164,8 @@ export class Preconditions {
 }
 
 /**
- * Decides `unchangedSince` as far as the versions alone can. It fails if the history is too short, or the search too
- * long.
+ * Evaluates `unchangedSince` as far as possible from the version numbers alone. The condition fails if the history does
+ * not reach back far enough, or if too many versions would have to be searched.
  */
 function lookBack(version: Version, position: Position): 'holds' | 'fails' | 'askHistory' {
   if (version === position.version) return 'holds';

@@ -3,7 +3,7 @@ import type { IssuerCommand } from './issuer.ts';
 /** The commands that concern the whole cluster. Each needs the scope `admin`, and is the only operation of its write. */
 export type AdminCommand = EraseCommand | BackupCommand | IssuerCommand;
 
-/** Removes the old values at and below a path of the data. A boot file counts as `/nodes/HOST/cloud-init/FILE`. */
+/** Removes the old values at and below a path of the data. A boot file is treated as `/nodes/HOST/cloud-init/FILE`. */
 export interface EraseCommand {
   readonly type: 'erase';
   readonly path: string;
@@ -12,13 +12,16 @@ export interface EraseCommand {
 /** The setting with the version of the last erase. */
 export const ERASED_SETTING = 'erase/version';
 
-/** Records the last backup: replaces `BACKUP_SETTING`, and makes no version. The state does not interpret the value. */
+/**
+ * Records the last backup: replaces `BACKUP_SETTING`, and creates no version. The state machine does not interpret the
+ * value.
+ */
 export interface RecordBackupCommand {
   readonly type: 'recordBackup';
   readonly value: string;
 }
 
-/** The commands on the records of backups. None makes a version. */
+/** The commands on the records of backups. None of them creates a version. */
 export type BackupCommand =
   | RecordBackupCommand
   /**
@@ -39,5 +42,5 @@ export type BackupCommand =
 export const BACKUP_SETTING = 'backup/last';
 /** The setting with the record of a place is this prefix and the name of the place. */
 export const BACKUP_PLACE_SETTING = 'backup/place/';
-/** Part of the format: all nodes must keep the same records. */
+/** This limit must not change, because all nodes must keep the same records. */
 export const MAX_BACKUP_PLACES = 32;

@@ -67,7 +67,7 @@ function fieldsOffset(format: number): number {
 
 /** Throws a CommandFormatError if `decodeCommand` would refuse the bytes. */
 export function encodeCommand(command: Command): Uint8Array;
-/** @deprecated Make writes with `writeOf`. `level` has no effect: use `commandForLevel`. */
+/** @deprecated Create writes with `writeOf`. `level` has no effect: use `commandForLevel`. */
 export function encodeCommand(command: Command | Omit<WriteCommand, 'undoBytes'>, level?: number): Uint8Array;
 export function encodeCommand(command: Command | Omit<WriteCommand, 'undoBytes'>): Uint8Array {
   if (command.type === 'write')
@@ -103,14 +103,15 @@ export function commandForLevel(bytes: Uint8Array, level: number): Uint8Array | 
   const needed = levelOfFormat(bytes[0]) ?? FIRST_FEATURE_LEVEL;
   if (needed === FIRST_FEATURE_LEVEL || level >= needed) return bytes;
   if (needed > UNDO_LEVEL) return null;
-  // The cluster is at the first level. The write has a form there, unless `UNDO_LEVEL` added one of its operations.
+  // The cluster is at the first level. The write can be encoded for that level, unless `UNDO_LEVEL` added one of its
+  // operations.
   const command = decodeCommand(bytes);
   const needsUndoLevel = ({ type }: Operations[number]) => COMMANDS[type].level === UNDO_LEVEL;
   if (command.type !== 'write' || command.operations.some(needsUndoLevel)) return null;
   return encodeCommand({ ...command, undoBytes: null });
 }
 
-/** Checks every field, as the bytes may come from the network. Throws a CommandFormatError. */
+/** Checks every field, because the bytes may come from the network. Throws a CommandFormatError. */
 export function decodeCommand(bytes: Uint8Array): Command {
   return decodeUntagged(bytes[0] === TAGGED_FORMAT ? untagged(bytes) : bytes);
 }
@@ -126,8 +127,8 @@ function decodeUntagged(bytes: Uint8Array): Command {
   const write = readWrite(stampOf(bytes), unpack(bytes, start, MAX_WRITE_DEPTH));
   if (write.isByAdmin && level < HOSTS_LEVEL)
     throw new CommandFormatError('a write command of this format must have 4 fields, but has 5');
-  // Only commands above `HOSTS_LEVEL` are checked against the format. Earlier releases accept the lower commands in any
-  // format, and all nodes must accept the same entries.
+  // Only commands above `HOSTS_LEVEL` are checked against the format. Earlier releases accept commands of lower levels
+  // in any format, and all nodes must accept the same entries.
   if (levelOfOperations(write.operations) > Math.max(level, HOSTS_LEVEL))
     throw new CommandFormatError(`a write of format ${format} has a newer command than that format supports`);
   return write;
@@ -286,7 +287,7 @@ function writeFields(write: WriteCommand): Plain[] {
  */
 const BY_ADMIN = 1;
 
-/** The preconditions and operations of a write. Equal requests have equal content, whoever sends them and when. */
+/** The preconditions and operations of a write. Equal requests have equal content, regardless of the sender and the time. */
 export function contentOf({ preconditions, operations }: WriteCommand): [Plain[][], Plain[][]] {
   const fields = isUndo(operations) ? operations.map(undoFields) : operations.map(contentFields);
   return [preconditions.map(conditionFields), fields];
@@ -402,7 +403,7 @@ function readCondition(value: unknown): Precondition {
   throw new CommandFormatError(`unknown precondition code ${Number(type)}, or invalid fields for that code`);
 }
 
-/** The first of `count` fields names the tree. */
+/** Reads the tree from the first field, and checks that there are exactly `count` fields. */
 function readTree(fields: readonly unknown[], count: number): TreeName {
   const name = typeof fields[0] === 'number' ? TREES[fields[0]] : undefined;
   if (name === undefined)

@@ -42,7 +42,7 @@ type CommandType = CodedCommand['type'];
 
 /** The properties of one type of command. */
 interface CommandRow<Type extends CommandType> {
-  /** The opcode: the first field of the encoded command. Never change or reuse a code, as old logs are replayed. */
+  /** The opcode: the first field of the encoded command. Never change or reuse a code, because old logs are replayed. */
   readonly code: number;
   /**
    * The first feature level that has the command. With too low a level here, the command would reach nodes that can't
@@ -54,8 +54,8 @@ interface CommandRow<Type extends CommandType> {
   /** Whether the command never shares a write with another one. */
   readonly isAlone: boolean;
   /**
-   * Whether the command counts as growth, which the leader refuses at the quota or while disks are full. Removals don't
-   * count. Nor do settings: they are few and small, and a credential must be revocable at any time.
+   * Whether the command is treated as growth, which the leader refuses at the quota or while disks are full. Removals
+   * are exempt. So are settings, because they are few and small, and a credential must be revocable at any time.
    */
   readonly grows: boolean;
 }

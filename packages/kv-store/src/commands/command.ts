@@ -20,7 +20,7 @@ export type ConditionKind =
 /**
  * One change of the state. Its paths are canonical and its content is checked before it is proposed. So applying it
  * needs no decision that could differ between nodes. Only a HostConflict can still refuse it. That can happen to a
- * command on hosts or profiles, and to one on the mapping or rules of a host's address.
+ * command on hosts or profiles, and to a command on the mapping or rules of a host's address.
  */
 export type ContentCommand =
   /** Sets each leaf and keeps the rest (PUT; a KV `Put` is a merge of one leaf). */
@@ -98,9 +98,9 @@ export interface WriteCommand {
   /** A request with a key is applied once, however often it is sent; empty = no key. */
   readonly idempotencyKey: string;
   /**
-   * Maximum size of all replaced values that the state keeps for undo, in bytes; 0 = keep nothing of this write.
-   * Unlimited until the leader stamps it, together with the time. null at the first feature level: replaced values are
-   * only in the history, as in release 0.1.0.
+   * Maximum size of all replaced values that the state keeps for undo, in bytes; 0 means that no old values of this
+   * write are kept. Unlimited until the leader stamps it, together with the time. null at the first feature level:
+   * replaced values are only in the history, as in release 0.1.0.
    */
   readonly undoBytes: number | null;
   /**
@@ -119,23 +119,23 @@ export function isUndo(operations: Operations): operations is readonly [UndoComm
   return operations[0]?.type === 'undo';
 }
 
-/** Raises the feature level. A leader proposes it only if all members know the level. */
+/** Raises the feature level. A leader proposes it only if all members support the level. */
 export interface FeatureLevelCommand {
   readonly type: 'setFeatureLevel';
-  /** No effect if this is not above the present level. */
+  /** No effect if this is not above the current level. */
   readonly level: number;
 }
 
-/** Tells every node to hash its rows as they are before this entry. Changes no row, and makes no version. */
+/** Tells every node to hash its rows as they are before this entry. Changes no row, and creates no version. */
 export interface CompareRowsCommand {
   readonly type: 'compareRows';
-  /** The voter whose hash counts as that of a quorum, by the operator's choice; null = none. */
+  /** The voter whose hash the operator has chosen to trust in place of a quorum's hash, or null if there is none. */
   readonly trusted: number | null;
 }
 
 /**
- * Makes a version in which everything counts as changed. No node has used its number, not even a damaged node whose
- * version has run ahead. So the clients of all nodes read again, and replace any values from a damaged node.
+ * Creates a version in which everything is treated as changed. No node has used its number, not even a damaged node
+ * whose version has run ahead. So the clients of all nodes read again, and replace any values from a damaged node.
  */
 export interface RenewVersionCommand {
   readonly type: 'renewVersion';
@@ -174,7 +174,7 @@ export function writeOf(
 
 /** The result of applying one entry. `version` is the version of the state right after it, unless noted. */
 export type WriteResult =
-  /** Also for entries without a write, and for writes that changed nothing. */
+  /** This result is also used for entries without a write, and for writes that changed nothing. */
   | {
       readonly type: 'applied';
       readonly version: Version;
@@ -187,9 +187,9 @@ export type WriteResult =
   | { readonly type: 'preconditionFailed'; readonly version: Version; readonly precondition: number }
   /** Not applied: a different request had the same idempotency key. */
   | { readonly type: 'keyReused'; readonly version: Version }
-  /** Not applied: the present hosts forbid the write. */
+  /** Not applied, because the write conflicts with the existing hosts. */
   | { readonly type: 'hostConflict'; readonly version: Version; readonly conflict: HostConflict }
-  /** Not undone. */
+  /** The undo was refused for the reason in `obstacle`. */
   | { readonly type: 'undoRefused'; readonly version: Version; readonly obstacle: Obstacle };
 
 /**

@@ -3,7 +3,7 @@
  * understand. It is the same on every node at the same entry, and never decreases. Each constant below names the first
  * level with a feature, so several have the same number.
  *
- * Old logs are replayed, and must give the same rows for ever. So an old command gets a new effect only from a new
+ * Old logs are replayed, and must always produce the same rows. So an old command gets a new effect only from a new
  * level on, or in a new format. state-machine.first-level.test.ts checks this for level 1.
  */
 
@@ -33,7 +33,7 @@ export const HOSTS_LEVEL = 3;
 
 /**
  * A host remembers the grants (mappings with their rules) of its released addresses, and a new address sees no more
- * than the released addresses did. An undo gives back an address that its version took over. It also checks what a host
+ * than the released addresses did. An undo returns an address that its version took over. It also checks what a host
  * without an address would see at its next address.
  */
 export const NEXT_GRANTS_LEVEL = 4;
@@ -53,7 +53,7 @@ export const TAGS_LEVEL = 4;
 /** A membership may have invited learners: read replicas that joined by an invitation. */
 export const INVITATIONS_LEVEL = 4;
 
-/** A node that knows this level answers peer queries about its request log. */
+/** A node that supports this level responds to peer queries about its request log. */
 export const PEER_QUERY_LEVEL = 4;
 
 /** The state records the last backup. */
@@ -73,7 +73,7 @@ export const GATEWAYS_LEVEL = 6;
 
 /**
  * A client may be a MAC address. The old commands that replace all addresses of a host, or all mappings of a network,
- * leave such clients alone. That changes no old log, which has none.
+ * leave such clients alone. This does not affect the replay of old logs, which contain no MAC addresses.
  */
 export const MACS_LEVEL = 6;
 
@@ -86,7 +86,7 @@ export const DIGEST_VERSIONS_LEVEL = 7;
 /** A repair is followed by a new version (the command `renewVersion`). */
 export const RENEWAL_LEVEL = 7;
 
-/** A write of only notes on gateways makes no version: see `GATEWAY_NOTE_SETTING`. */
+/** A write that only sets gateway notes creates no version: see `GATEWAY_NOTE_SETTING`. */
 export const GATEWAY_NOTES_LEVEL = 7;
 
 /** `setNetwork` keeps every setting that its value omits. */
@@ -98,7 +98,7 @@ export const HOST_TEXTS_LEVEL = 7;
 /** Hosts may share boot files and data: see profile.ts. */
 export const PROFILES_LEVEL = 7;
 
-/** A VM may get a host by asking for it: see `EnrollHost`. */
+/** A host can be created automatically for a VM that requests boot files: see `EnrollHost`. */
 export const ENROLLMENT_LEVEL = 7;
 
 /** An enrolled host may follow its VM (`ReattachHost`, `EnrollHost.proof`). A network may have `tenant` and `enrollFqdn`. */
@@ -117,7 +117,7 @@ export const VISIBLE_EQUALS_LEVEL = 9;
 export const TENANT_BOUNDARY_LEVEL = 9;
 
 /**
- * The highest level that this release knows. Raise it for a new feature, unless no release has this level yet. A new
+ * The highest level that this release supports. Raise it for a new feature, unless no release has this level yet. A new
  * command also needs a row in command-table.ts. Tests replace this value.
  */
 export const MAX_FEATURE_LEVEL = 9;

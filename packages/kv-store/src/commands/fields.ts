@@ -5,14 +5,14 @@ import type { Plain } from './message-pack.ts';
 import { isCanonicalPath, ROOT } from './path.ts';
 import type { AccessMode, AccessRule, Leaf } from './state-content.ts';
 
-/** The bytes are not a valid command, or the command has no valid bytes. */
+/** The bytes are not a valid command, or the command cannot be encoded. */
 export class CommandFormatError extends Error {
   override readonly name = 'CommandFormatError';
 }
 
 /**
- * Like `flatMap`, which is several times slower. Speed matters here: a thread that serves requests encodes a large
- * write without a pause.
+ * Like `flatMap`, but several times faster. Speed matters here: a thread that serves requests encodes a large write
+ * without yielding.
  */
 export function flatPairs<T>(items: readonly T[], pairOf: (item: T) => readonly [Plain, Plain]): Plain[] {
   const flat = new Array<Plain>(2 * items.length);

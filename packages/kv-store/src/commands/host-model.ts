@@ -74,7 +74,7 @@ export interface HostGrants {
 }
 
 /**
- * Returns the grant for a new address of a host. It shows no more than any present or released address of the host in
+ * Returns the grant for a new address of a host. It shows no more than any current or released address of the host in
  * that network. If the host has none there, it shows no more than any of the host's grants.
  */
 export function nextGrant({ addresses, parked, next }: HostGrants, network: string): Grant {
@@ -85,9 +85,9 @@ export function nextGrant({ addresses, parked, next }: HostGrants, network: stri
 }
 
 /**
- * Returns a grant that hides everything that any of the grants hides. It has their common keys, their common allowing
- * rules, and all forbidding rules. This is safe because the precedence of a rule depends only on its path: an allowing
- * rule that wins in the result is in each of the grants, and wins there too.
+ * Returns a grant that hides everything that any of the grants hides. The result has their common keys, their common
+ * allowing rules, and all forbidding rules. This is safe because the precedence of a rule depends only on its path: an
+ * allowing rule that wins in the result is in each of the grants, and wins there too.
  */
 export function narrowest(grants: readonly Grant[]): Grant {
   const [first = NO_GRANT, ...others] = grants;
@@ -130,7 +130,7 @@ function shownKeys({ mapping }: Pick<Grant, 'mapping'>): Map<string, string> {
 }
 
 /**
- * The access mode by path. Of two rules for a path, the last one counts. A grant without rules allows the targets of
+ * The access mode by path. If a path has two rules, the last one applies. A grant without rules allows the targets of
  * its mapping. A target with a segment `*` is left out, because as a rule it would be a wildcard and allow more.
  */
 function modesOf({ mapping, rules }: Grant): Map<string, AccessRule['mode']> {

@@ -1,7 +1,7 @@
 import type { Setting } from './state-content.ts';
 
 // The issuer of identity tokens (JWTs that name a host), and the public keys with which the voters sign them. Both are
-// stored as settings. A change of settings makes a version, but can't be undone, so no undo brings a key back.
+// stored as settings. A change of settings creates a version, but can't be undone, so an undo never restores a key.
 // key-set.ts applies the commands.
 
 export const SIGNING_ALGORITHMS = ['RS256', 'ES256'] as const;
@@ -12,7 +12,7 @@ export const ISSUER_SETTING = 'identity/issuer';
 /** The setting of a `SigningKey` is this prefix and the key's id. */
 export const SIGNING_KEY_SETTING = 'identity/key/';
 
-// These limits are part of the format: with other values, a node would make other rows of the same log.
+// These limits must not change, because a node with other limits would produce different rows from the same log.
 /** Maximum number of keys of one node in the key set, including those that no longer sign. */
 export const MAX_NODE_KEYS = 64;
 /** A key stays this long after its last token has expired, for verifiers whose clocks are behind. */
@@ -33,11 +33,11 @@ export interface SigningKey {
   readonly id: string;
   readonly node: number;
   readonly algorithm: SigningAlgorithm;
-  /** A JWK as JSON. The state does not interpret it. */
+  /** A JWK as JSON. The state machine does not interpret it. */
   readonly publicKey: string;
   readonly published: number;
   readonly signsUntil: number;
-  /** The longest lifetime of a token that it may have signed. */
+  /** The longest lifetime of a token that this key may have signed. */
   readonly lifetimeSeconds: number;
   /** The key's dates before `redateKeys` moved them back. */
   readonly former?: Pick<SigningKey, 'published' | 'signsUntil'>;
@@ -55,9 +55,9 @@ export type IssuerCommand =
       SigningKey,
       'id' | 'node' | 'algorithm' | 'publicKey'
     >)
-  /** All present keys stop signing at most `afterSeconds` after this write. Their tokens stay valid. */
+  /** All current keys stop signing at most `afterSeconds` after this write. Their tokens stay valid. */
   | { readonly type: 'retireKeys'; readonly afterSeconds: number }
-  /** Fits the dates of the keys to a corrected time; see `redatedKeys`. Needs `CORRECTED_TIME_LEVEL`. */
+  /** Adjusts the dates of the keys to a corrected time; see `redatedKeys`. Needs `CORRECTED_TIME_LEVEL`. */
   | { readonly type: 'redateKeys' }
   /** Removes a key from the published key set, so verifiers refuse its tokens. An empty id stands for all keys. */
   | { readonly type: 'withdrawKey'; readonly id: string };
@@ -70,7 +70,7 @@ export function keyExpiry({ signsUntil, lifetimeSeconds }: SigningKey): number {
   return signsUntil + lifetimeSeconds * 1000 + KEY_GRACE_MS;
 }
 
-/** The identity settings that a restore keeps: the issuer, but no key. The voters of the new cluster make new keys. */
+/** The identity settings that a restore keeps: the issuer, but no key. The voters of the new cluster generate new keys. */
 export function restoredIssuerSettings(before: readonly Setting[]): Setting[] {
   return before.filter(([name]) => name === ISSUER_SETTING);
 }

@@ -5,7 +5,7 @@
 /** With colons, with hyphens, in Cisco's groups of four, or without separators. */
 const SPELLINGS =
   /^(?:[\da-f]{2}([:-])(?:[\da-f]{2}\1){4}[\da-f]{2}|(?:[\da-f]{4}\.){2}[\da-f]{4}|[\da-f]{12})$/i;
-/** No IPv6 address matches, because that has eight groups or `::`. */
+/** No IPv6 address matches, because an IPv6 address has eight groups or `::`. */
 const MAC_CLIENT = /^(?:[\da-f]{2}:){5}[\da-f]{2}(?:@|$)/;
 
 /**
@@ -39,7 +39,7 @@ export function byKind(clients: readonly string[]): AddressesByKind {
 
 /**
  * Puts clients into the order of `HostRecord.addresses`: the IP addresses first. A host shows the mapping and rules of
- * its first address, and that must be one which older programs can see.
+ * its first address, and that address must be visible to older programs.
  */
 export function inHostOrder(clients: readonly string[]): readonly string[] {
   const { addresses, macs } = byKind(clients);

@@ -16,7 +16,7 @@ export function packPlain(value: Plain, headBytes: number): Buffer {
   // All encoders of a thread share one buffer. A command needs a copy: it lives long and is stamped in place.
   const bytes = Buffer.from(packr.pack(value, RESET_BUFFER_MODE | RESERVE_START_SPACE | headBytes));
   // The shared buffer never shrinks, so it is replaced after a large command. No earlier buffer can be reused for that,
-  // as frames that wait to be sent to other nodes may be views of it.
+  // because frames that wait to be sent to other nodes may be views of it.
   if (bytes.length > KEPT_BUFFER_BYTES) packr.useBuffer(Buffer.allocUnsafeSlow(KEPT_BUFFER_BYTES));
   return bytes.fill(0, 0, headBytes);
 }

@@ -19,25 +19,25 @@ export function profilePathOf(name: string): string {
 }
 
 /**
- * The owner of the boot file with the record `OWNER/FILE`: the name of a host, or the path of a profile. Only the latter
- * has slashes.
+ * The owner of the boot file with the record `OWNER/FILE`: the name of a host, or the path of a profile. Only a
+ * profile's path contains slashes.
  */
 export function fileOwnerOf(record: string): string {
   return record.slice(0, record.lastIndexOf('/'));
 }
 
-/** The name of the profile that an owner of boot files is; null for a host. */
+/** Returns the profile's name if this owner of boot files is a profile, or null if it is a host. */
 export function profileNameOf(owner: string): string | null {
   return owner.startsWith(`${PROFILES}/`) ? owner.slice(PROFILES.length + 1) : null;
 }
 
-/** For scopes and for an erase, the boot files of a host or a profile count as data at this path. */
+/** For scopes and for an erase, the boot files of a host or a profile are treated as data at this path. */
 export function bootPathOf(owner: string): string {
   return `${profileNameOf(owner) === null ? dataPathOf(owner) : owner}/cloud-init`;
 }
 
 /**
- * Whether the boot file with the record `OWNER/FILE` is at or below a path. The file counts as `FILE` below
+ * Whether the boot file with the record `OWNER/FILE` is at or below a path. The file is treated as `FILE` below
  * `bootPathOf(OWNER)`. A profile's file also matches its exact record, such as `/profiles/web/user-data`, because the
  * history shows that name and it looks like a path.
  */
@@ -46,12 +46,12 @@ export function isFileAtOrBelow(record: string, path: string): boolean {
   return record === path || isAtOrBelow(bootPathOf(owner) + record.slice(owner.length), path);
 }
 
-/** The owners whose boot files a host gets. Later ones win. */
+/** The owners whose boot files a host gets. Later owners take precedence. */
 export function fileOwnersOf(host: string, profiles: readonly string[] = []): string[] {
   return [...profiles.map(profilePathOf), host];
 }
 
-/** These describe the same network, so one owner's file replaces both of an earlier owner. */
+/** Both files describe the guest's network, so either file of a later owner replaces both files of an earlier owner. */
 const NETWORK_FILES = ['network-config', 'network_data.json'];
 
 /** An owner with the option `merge` adds these files to those of the earlier owners. */

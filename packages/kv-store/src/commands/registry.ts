@@ -8,8 +8,8 @@ import type { Version } from './version.ts';
  * Mappings and rules belong to clients: `10.0.0.5`, or `10.0.0.5@red` outside the default network. A host is the record
  * of a VM, and owns the clients that are its addresses. While it has an address, it has no mapping or rules besides
  * those of its clients. So `/v1/hosts` and the older Metad API, which edits mappings and rules by address, can't
- * disagree, and a read needs no join. A range is an IP prefix whose addresses without a host, mapping or rules share
- * one mapping and its rules.
+ * disagree, and a read needs no join. A range is an IP prefix with a mapping and rules. These apply to each address in
+ * the prefix that has no host, mapping or rules of its own.
  */
 
 /**
@@ -20,10 +20,7 @@ import type { Version } from './version.ts';
 export const RECORD_KINDS = ['host', 'file', 'session', 'range', 'network', 'profile'] as const;
 export type RecordKind = (typeof RECORD_KINDS)[number];
 
-/**
- * Whether reads need a session token, as in EC2's IMDSv2. `reported` answers reads without a token, but lists their
- * clients.
- */
+/** Whether reads need a session token, as in EC2's IMDSv2. `reported` serves reads without a token, but lists their clients. */
 export const SESSION_MODES = ['off', 'reported', 'required'] as const;
 export type SessionMode = (typeof SESSION_MODES)[number];
 
@@ -31,15 +28,18 @@ export type SessionMode = (typeof SESSION_MODES)[number];
 export const SESSION_SETTINGS = 'session/';
 /** The setting with the session mode of one client is this prefix and the client. */
 export const CLIENT_MODE_SETTING = 'session/client/';
-/** Differs after each change of the session settings, so that a node notices one by reading one setting. */
+/** This setting changes whenever any session setting changes, so a node can detect a change with a single read. */
 export const SESSION_STAMP_SETTING = 'session/stamp';
 
 export const DEFAULT_NETWORK = 'default';
 
-/** The settings that every network has, with their defaults. This is part of the format: add no setting here. */
+/**
+ * The settings that every network has, with their defaults. Do not add a setting here, because all releases must store
+ * the same record.
+ */
 export const UNSET_NETWORK = { proxies: [], maxLag: null, session: null, neutron: false, reports: false };
 
-// These limits are part of the format: with other values, a node would make other rows of the same log.
+// These limits must not change, because a node with other limits would produce different rows from the same log.
 export const MAX_HOST_ADDRESSES = 256;
 /** Maximum number of mapping keys and rules that one write may give to the addresses of its hosts. */
 export const MAX_HOST_ROWS = 200_000;
@@ -50,7 +50,7 @@ export const MAX_HOST_CHARACTERS = 64 * 1024 * 1024;
 export interface Grant {
   /** The paths are relative to `/self`. See `targetsOf` for the values. */
   readonly mapping: readonly Leaf[];
-  /** Null: the client may read the targets of the mapping. */
+  /** Null means that the client may read the targets of the mapping. */
   readonly rules: readonly AccessRule[] | null;
 }
 
@@ -68,15 +68,15 @@ export interface HostRecord {
    * again under the same name has another id.
    */
   readonly id: string;
-  /** The version that began this life, or the undo that brought it back. */
+  /** The version that created the host with this id, or the version of the undo that restored it. */
   readonly born: Version;
-  /** False: the host exists only because mappings have the key `node` with the target `/nodes/NAME`. */
+  /** False means that the host exists only because mappings have the key `node` with the target `/nodes/NAME`. */
   readonly isRegistered: boolean;
   readonly instanceId: string;
   /**
    * Whether the instance id in the host's seed replaces `instanceId`. The seed is the branch of the data that the
-   * mapping key `cloud-init` leads to. Becomes false when the host is given an instance id, boot files,
-   * a profile or an identity.
+   * mapping key `cloud-init` points to. Becomes false when the host is given an instance id, boot files, a profile or
+   * an identity.
    */
   readonly followsSeed: boolean;
   /** The owner of the host; empty for none. */
@@ -98,15 +98,15 @@ export interface HostRecord {
   /** Set if the host can get identity tokens. Then only a write that `isByAdmin` may change the host. */
   readonly identity?: HostIdentity | undefined;
   /**
-   * Further fields of the host in the manage API, which the state does not interpret. Sorted by name. Absent if there
-   * is none.
+   * Further fields of the host in the manage API, which the state machine does not interpret. Sorted by name. Absent if
+   * there is none.
    */
   readonly texts?: Readonly<Record<string, string>> | undefined;
-  /** The names of its profiles, of which later ones win. Absent if it has none. */
+  /** The names of the host's profiles. Later profiles take precedence. Absent if the host has none. */
   readonly profiles?: readonly string[] | undefined;
-  /** Set if its boot files add to the earlier ones: see `winningFiles`. */
+  /** Set if the host's boot files are merged with those of its profiles instead of replacing them: see `winningFiles`. */
   readonly merge?: true | undefined;
-  /** Set if `EnrollHost` has made the host. `fqdn`: the guest's host name keeps the dots of `vm`. */
+  /** Set if `EnrollHost` created the host. `fqdn`: the guest's host name keeps the dots of `vm`. */
   readonly enrolled?:
     | (Pick<EnrollHost, 'network' | 'uuid' | 'vm' | 'proof'> & { readonly fqdn?: boolean })
     | undefined;
@@ -158,23 +158,29 @@ export interface PutHost {
   readonly merge?: boolean | undefined;
 }
 
-/** Creates the host of a VM, with the profiles that its network names. No effect if `findEnrollmentObstacle` finds one. */
+/**
+ * Creates the host of a VM, with the profiles that its network lists. No effect if `findEnrollmentObstacle` finds an
+ * obstacle.
+ */
 export interface EnrollHost {
   readonly type: 'enrollHost';
   readonly network: string;
-  /** In lower case. Through gateways, the host serves only the VM with this UUID. */
+  /** The VM's UUID, in lowercase. Through gateways, the host serves only the VM with this UUID. */
   readonly uuid: string;
-  /** The hypervisor's name for the VM. Its owner chooses it, so it can be any text. */
+  /** The hypervisor's name for the VM. The VM's owner chooses the name, so it can be any text. */
   readonly vm: string;
   /** All NICs of the VM, as clients. The host gets those in `network`. */
   readonly nics: readonly string[];
   readonly tags: readonly string[];
   readonly files: NonNullable<PutHost['files']>;
-  /** Identifies the VM even after its NICs and its UUID have changed. Its owner can't choose it. Needs `REATTACH_LEVEL`. */
+  /**
+   * A fingerprint that identifies the VM even after its NICs and its UUID have changed. The VM's owner cannot choose
+   * the fingerprint. Needs `REATTACH_LEVEL`.
+   */
   readonly proof?: string;
 }
 
-/** Makes an enrolled host serve the VM with this UUID. `proof` is empty if that VM has none. */
+/** Makes an enrolled host serve the VM with this UUID. `proof` is empty if that VM has no fingerprint. */
 export interface ReattachHost extends Required<Pick<EnrollHost, 'uuid' | 'proof'>> {
   readonly type: 'reattachHost';
   readonly name: string;
@@ -184,7 +190,10 @@ export interface ReattachHost extends Required<Pick<EnrollHost, 'uuid' | 'proof'
 export interface ProfileRecord {
   /** The owner of the profile; empty for none. */
   readonly tenant: string;
-  /** Set if its boot files add to the earlier ones: see `winningFiles`. */
+  /**
+   * Set if the profile's boot files are merged with those of earlier profiles instead of replacing them: see
+   * `winningFiles`.
+   */
   readonly merge?: true | undefined;
 }
 
@@ -215,14 +224,14 @@ export interface Reported {
   readonly time: number;
   /** The client that sent it. */
   readonly address: string;
-  /** The state does not interpret it. */
+  /** An opaque value, which the state machine does not interpret. */
   readonly value: string;
 }
 
 /** Everything that a host's guest has reported. It is valid only while the host has this id and this instance id. */
 export type Report = Pick<HostRecord, 'id' | 'instanceId'> & { readonly [part in ReportPart]?: Reported };
 
-/** The commands on reports. They make no version. */
+/** The commands on reports. They create no version. */
 export type ReportCommand =
   /**
    * No effect if the part was already reported, if the address has another lease, or if its host has another instance
@@ -265,7 +274,7 @@ export type RegistryCommand =
   | { readonly type: 'setNetwork'; readonly name: string; readonly value: string }
   /**
    * Sets all these settings, unless one of them exists. The values may be random, so a retry of the write may have
-   * other values, or lack this command.
+   * other values, or omit this command.
    */
   | { readonly type: 'initSettings'; readonly settings: readonly Setting[] };
 
@@ -292,9 +301,9 @@ export const CONFLICT_CAUSES = [
   'foreignNetwork',
   'tooManyAddresses',
   'tooManyRows',
-  /** An undo: `host` has since lost an address, or was removed. */
+  /** An undo is refused because `host` has lost an address or was removed after the version to undo. */
   'movedOn',
-  /** `host` has an identity, or would get one, and the write is not an admin's. */
+  /** `host` has an identity, or would get one, and the write is not marked `isByAdmin`. */
   'needsAdmin',
   /** `host` would have the profile `address`, which does not exist. */
   'noProfile',
@@ -324,17 +333,17 @@ export function networkNameOf(client: string): string {
 }
 
 /**
- * The path by which `delete` and `replace` name the mappings of all IP addresses of a network: the root for the default
- * network, else `/@NAME`.
+ * The path by which `delete` and `replace` refer to the mappings of all IP addresses of a network: the root for the
+ * default network, else `/@NAME`.
  */
 export function networkPath(network: string): string {
   return network === DEFAULT_NETWORK ? '/' : `/@${network}`;
 }
 
 /**
- * The `networks` of a host as the manage API shows them: those of its IP addresses, and those that a write has named.
- * Networks that it is in only by a MAC address are left out. A program that knows no MAC addresses would see them as a
- * difference from its configuration, and could never remove them.
+ * The `networks` of a host as the manage API shows them: those of its IP addresses, and those that a write has listed
+ * explicitly. Networks that the host is in only because of a MAC address are left out. A program that does not support
+ * MAC addresses would see them as a difference from its configuration, and could never remove them.
  */
 export function ownNetworksOf({ addresses, networks, macNetworks }: HostRecord): readonly string[] {
   if (macNetworks === undefined) return networks;
@@ -375,8 +384,8 @@ export function targetsOf(value: string): readonly string[] {
 }
 
 /**
- * The prefix of the settings that are notes on gateways, for example that a node has heard from a gateway. Nodes write
- * them by themselves, so they must not wake guests or fill the history. A write that is one `setSettings` of only such
- * names makes no version.
+ * The prefix of the settings that are notes on gateways, for example that a node has been contacted by a gateway. Nodes
+ * write them by themselves, so they must not wake guests or fill the history. A write that is one `setSettings` of only
+ * such names creates no version.
  */
 export const GATEWAY_NOTE_SETTING = 'gateway/note/';

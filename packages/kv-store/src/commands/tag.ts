@@ -1,12 +1,12 @@
 /*
- * A node that forwards a write recognizes its log entry by a tag. The tag stands before the bytes of the command, and
- * has no effect on the state. It needs `TAGS_LEVEL`.
+ * A node that forwards a write recognizes its log entry by a tag. The tag precedes the bytes of the command, and has no
+ * effect on the state. It needs `TAGS_LEVEL`.
  */
 
 export interface Tag {
   /** A random number for the process that has forwarded the write. */
   readonly origin: number;
-  /** Counts the writes of that process. */
+  /** The sequence number of the write within that process. */
   readonly serial: number;
 }
 

@@ -2,14 +2,14 @@ declare const brand: unique symbol;
 
 /**
  * The version of the state: it rises with each committed command that changed something. The same state has the same
- * version on every node, also after a restart. So a client can use a version of one node with any other node.
+ * version on every node, even after a restart. So a client can use a version of one node with any other node.
  */
 export type Version = number & { readonly [brand]: 'Version' };
 
 /**
- * The version of a restored state jumps to the next multiple of this step. The old cluster may have made more versions
- * after the backup, and clients may remember them, so the new cluster must not reuse those numbers. No cluster makes
- * this many versions between a backup and its restore, and the safe integers suffice for 8000 restores.
+ * The version of a restored state jumps to the next multiple of this step. The old cluster may have created more
+ * versions after the backup, and clients may remember them, so the new cluster must not reuse those numbers. No cluster
+ * creates this many versions between a backup and its restore, and the safe integers suffice for 8000 restores.
  */
 export const VERSION_STEP = 2 ** 40;
 

@@ -56,7 +56,7 @@ export class WireReader {
     return type === TRUE;
   }
 
-  /** Returns whether the next value is nil, and skips it then. */
+  /** Skips the next value if it is nil, and returns whether it was. */
   skipNil(): boolean {
     if (this.#bytes[this.#position] !== NIL) return false;
     this.#position += 1;

@@ -14,8 +14,8 @@ import {
 import { isMacClient } from './mac-address.ts';
 import { CLIENT_MODE_SETTING, clientAt, hasLayers } from './registry.ts';
 
-// A write is encoded in the format of the lowest feature level that has it. The cluster's feature level says what all
-// members understand. So the leader can tell from the first byte whether all members can read the write.
+// A write is encoded in the format of the lowest feature level that supports the write. The cluster's feature level
+// says what all members understand. So the leader can tell from the first byte whether all members can read the write.
 
 const LEVEL_BY_FORMAT = new Map<number | undefined, number>(
   Object.entries(WRITE_FORMATS).map(([level, format]) => [format, Number(level)]),
@@ -52,7 +52,7 @@ export function levelOfWrite(write: WriteCommand): WriteLevel {
   if (level < MACS_LEVEL && write.operations.some(namesMac)) return MACS_LEVEL;
   if (level >= HOSTS_LEVEL) return level;
   if (contentNeedsHostsLevel(write)) return HOSTS_LEVEL;
-  // The first two formats differ only in `undoBytes`, which the first one lacks.
+  // The first two formats differ only in `undoBytes`, which the first one does not have.
   return write.undoBytes === null ? FIRST_FEATURE_LEVEL : UNDO_LEVEL;
 }
 
@@ -70,8 +70,8 @@ function hasTexts(operation: Operations[number]): boolean {
 }
 
 /**
- * Whether the operation gives something to a MAC address, or has the part `macs`. A removal needs no higher level: below
- * `MACS_LEVEL` it finds nothing, in any release.
+ * Whether the operation assigns a host, a mapping, rules or a session mode to a MAC address, or has the field `macs`. A
+ * removal needs no higher level: below `MACS_LEVEL` it finds nothing, in any release.
  */
 export function namesMac(operation: Operations[number]): boolean {
   switch (operation.type) {
@@ -96,7 +96,7 @@ export function namesMac(operation: Operations[number]): boolean {
   }
 }
 
-/** Whether a write of older commands has content that release 0.2.0 could not read, or would give another meaning. */
+/** Whether a write of older commands has content that release 0.2.0 could not read, or would interpret differently. */
 function contentNeedsHostsLevel({ preconditions, operations, isByAdmin }: WriteCommand): boolean {
   return (
     isByAdmin === true || preconditions.some(conditionNeedsHostsLevel) || operations.some(setsNetworkOrLayers)

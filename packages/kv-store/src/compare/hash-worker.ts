@@ -1,4 +1,4 @@
-// The thread of a RowHasher. It hashes one state and ends, as a thread can't raise its priority again.
+// The thread of a RowHasher. It hashes one state and exits, because a thread can't raise its priority again.
 
 import { constants, getPriority, setPriority } from 'node:os';
 import { parentPort } from 'node:worker_threads';

@@ -19,10 +19,10 @@ export type RowHash =
   /** The file is corrupt. `reason` quotes no stored value. */
   | { readonly type: 'damaged'; readonly reason: string };
 
-// Nodes of two releases compare their hashes, so these two numbers are part of the format. Together they limit the
-// memory that a chunk needs.
+// Nodes of two releases compare their hashes, so these two numbers must not change. Together they limit the memory that
+// a chunk needs.
 
-/** SQLite joins the values of this many rows, as a call from JavaScript for each row would cost more than hashing. */
+/** SQLite joins the values of this many rows, because a call from JavaScript for each row would cost more than hashing. */
 const CHUNK_ROWS = 1000;
 /** A longer value is replaced by its own hash. */
 const MAX_JOINED_BYTES = 1024;
@@ -33,8 +33,8 @@ const CONTENT_ERROR = /^SQLITE_(CORRUPT|NOTADB|ERROR|TOOBIG|MISMATCH)/;
 const CACHE_KIB = 8 * 1024;
 
 /**
- * Checks the pages and indexes of a state, and hashes its rows. The node may go on writing once `onPinned` is called.
- * Blocks the thread. Throws a StoreError if the file can't be read for another reason than its content.
+ * Checks the pages and indexes of a state, and hashes its rows. The node may continue writing once `onPinned` is
+ * called. Blocks the thread. Throws a StoreError if the file can't be read for a reason other than its content.
  */
 export function hashState(file: string, onPinned: () => void = () => undefined): RowHash {
   return namingFile(file, () => {
@@ -57,7 +57,7 @@ export function hashState(file: string, onPinned: () => void = () => undefined):
   });
 }
 
-/** A damaged index hides rows from look-ups, even if a scan finds them all. So the hash alone is not enough. */
+/** A damaged index hides rows from lookups, even if a scan finds them all. So the hash alone is not enough. */
 function findDamage(db: Database.Database): string | null {
   const header = (name: string) => db.pragma(name, { simple: true });
   if (

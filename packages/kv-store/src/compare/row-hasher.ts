@@ -4,10 +4,10 @@ import { markHandled, startWorker } from '../files/worker.ts';
 import type { HashMessage } from './hash-worker.ts';
 import type { RowHash } from './row-hash.ts';
 
-/** A prepared thread that gets no work ends after this time, as it takes memory. */
+/** A prepared thread that gets no work is terminated after this time, to free its memory. */
 const MAX_IDLE_MS = 30_000;
 
-/** Hashes the rows of a state in a worker thread, while the node goes on writing to it. */
+/** Hashes the rows of a state in a worker thread, while the node continues to write to the state. */
 export class RowHasher {
   /** All threads that have not ended. */
   readonly #threads = new Set<HashThread>();
@@ -26,7 +26,7 @@ export class RowHasher {
   /**
    * Hashes the state, and aborts an earlier run. `pinned` resolves once the thread's read transaction has begun, or the
    * run has failed; it never rejects. Apply no entry until then. `result` rejects if the run is aborted, or on an error
-   * that is no damage of the file.
+   * that is not caused by damage to the file.
    */
   begin(stateFile: string): { readonly pinned: Promise<void>; readonly result: Promise<RowHash> } {
     this.#running?.abort();
@@ -73,7 +73,7 @@ class HashThread {
     try {
       this.#worker = startWorker(import.meta.url, 'hash-worker', {});
     } catch (error) {
-      // The system has no thread to spare.
+      // The operating system could not create another thread.
       this.#fail(error);
       this.#ended.resolve();
       return;
@@ -102,7 +102,7 @@ class HashThread {
     if (message.type === 'failed') this.#fail(new StoreError(message.code, message.message));
   }
 
-  /** Releases all waiters. A result that has arrived stays. */
+  /** Releases all waiters. A result that has already arrived is not replaced by the error. */
   #fail(error: unknown): void {
     this.isUsable = false;
     this.#result.reject(error);

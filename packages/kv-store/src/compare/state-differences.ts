@@ -11,7 +11,7 @@ import { decoding, namingFile, StoreError } from '../files/store-error.ts';
 import { type ComparedTable, comparedTables } from './compared-tables.ts';
 import { type Cause, type DifferingRow, type Side, WritesBetween } from './writes-between.ts';
 
-/** Names a row that differs between two states, without showing its values. */
+/** Identifies a row that differs between two states, without showing its values. */
 export interface StateDifference {
   /** A table, the kind of a row of the table `registry`, or `position`. */
   readonly kind: string;
@@ -27,7 +27,7 @@ export interface StateDifferences {
   readonly counts: { readonly [cause in Cause]: number };
   /** At most `limit` differences. Those that no write explains come first. */
   readonly listed: readonly StateDifference[];
-  /** The tables that are too damaged to be compared to their end. */
+  /** The tables that are too damaged to be compared completely. */
   readonly unreadable: readonly string[];
 }
 
@@ -47,7 +47,7 @@ export function findDifferences(
     ADVICE,
   );
   try {
-    // The first file is read before the second is attached, so that an error names the right one.
+    // The first file is read before the second is attached, so that an error reports the right file.
     namingFile(files[0], () => db.exec('SELECT 1 FROM state'), ADVICE);
     namingFile(files[1], () => db.prepare('ATTACH ? AS second').run(files[1]), ADVICE);
     db.exec('BEGIN');
@@ -113,12 +113,12 @@ function* differingRows(
   const { older, newer } = writes;
   const level = Math.min(older.position.featureLevel, newer.position.featureLevel);
   // Two columns can differ without damage. Release 0.1.0 does not set `rules.version`, and a version between the two
-  // states may have set `undo.expired` of an older one.
+  // states may have set `undo.expired` of an older version.
   const isLeftOut = (column: string) =>
     (name === 'rules' && column === 'version' && level < UNDO_LEVEL) ||
     (column === 'expired' && writes.makeVersions);
   const columns = Object.keys(table.columns).filter((column) => !isLeftOut(column));
-  // A file of an earlier release lacks some tables, and an aside table may be in one file only.
+  // A file of an earlier release does not have some tables, and an aside table may be in one file only.
   const rowsOf = ({ schema }: Side) => {
     const exists = db.prepare(`SELECT 1 FROM ${schema}.sqlite_schema WHERE name = ?`).get(name) !== undefined;
     if (exists) return `${schema}.${name}`;

@@ -7,8 +7,9 @@ import { HOSTS_LEVEL } from '../commands/feature-level.ts';
 import { GATEWAY_NOTE_SETTING, isRecordKind } from '../commands/registry.ts';
 
 /**
- * Why a row differs between two states. `write`: a write between them has changed it. `none`: no write has, so one of
- * them is damaged. `unknown`: a write may have, but the history does not tell.
+ * Why a row differs between two states. `write`: a write between them changed the row. `none`: no write changed the
+ * row, so one of the states is damaged. `unknown`: a write may have changed the row, but the history does not record
+ * it.
  */
 export type Cause = 'none' | 'unknown' | 'write';
 
@@ -39,7 +40,7 @@ const UNVERSIONED_SETTINGS = [
   GATEWAY_NOTE_SETTING,
 ];
 
-/** What the newer of two states tells about the entries since the older one. */
+/** Uses the newer of two states to determine what the log entries between the states have changed. */
 export class WritesBetween {
   readonly older: Side;
   readonly newer: Side;
@@ -50,7 +51,7 @@ export class WritesBetween {
    * `compareRows` entry precedes each backup, and changes no row.
    */
   readonly #mayChangeRows: boolean;
-  /** Each `KIND NAME` that the history has. */
+  /** The rows that the history lists as changed, each as `KIND NAME`. */
   readonly #changed = new Set<string>();
   #hasAllNames: boolean;
   /** Whether a write may have changed a host, or a mapping or rules that a host follows. */
@@ -62,7 +63,7 @@ export class WritesBetween {
     [this.older, this.newer] = isInOrder ? [one, other] : [other, one];
     const [from, to] = [this.older.position, this.newer.position];
     this.makeVersions = from.version !== to.version;
-    // Each write sets the time, also one that makes no version.
+    // Each write sets the time, even a write that creates no version.
     const markOf = ({ version, time, featureLevel, membership }: Position) =>
       [version, time, featureLevel, membership.logId.index].join();
     this.#mayChangeRows = from.applied.index !== to.applied.index && markOf(from) !== markOf(to);
@@ -82,26 +83,28 @@ export class WritesBetween {
       case 'registry':
         return this.#causeInRegistry(row);
       case 'settings':
-        // The history does not name settings.
+        // The history does not record which settings changed.
         return this.makeVersions || UNVERSIONED_SETTINGS.some((prefix) => row.name.startsWith(prefix))
           ? 'unknown'
           : 'none';
       case 'requests':
         return row.onlyIn !== null || this.#hasErase ? null : 'none';
       default:
-        // The history and the values for undo: versions add and trim rows, but only an erase changes one.
+        // These tables hold the history and the values for undo. Versions add and trim their rows, but only an erase
+        // modifies a row.
         return (row.onlyIn !== null && this.makeVersions) || this.#hasErase ? null : 'none';
     }
   }
 
   #causeInRegistry(row: DifferingRow): Cause | null {
     const [from, to] = [this.older.position, this.newer.position];
-    // Reports make no version. Nor does the entry that raises the level and creates the hosts of older mappings.
+    // Reports create no version. Nor does the entry that raises the level and creates the hosts of older mappings.
     if (row.kind === 'report' || (from.featureLevel < HOSTS_LEVEL && to.featureLevel >= HOSTS_LEVEL))
       return 'unknown';
     if (!isRecordKind(row.kind)) return this.#mayChangeHosts ? null : 'none';
     const cause = this.#causeByVersion(row);
-    // A host that only a mapping has made goes with that mapping, and the history may not name it.
+    // A host that was created implicitly by a mapping is removed with that mapping, and the history may not list the
+    // host.
     return cause === 'none' && row.onlyIn === this.older && this.#mayChangeHosts ? 'unknown' : cause;
   }
 
@@ -109,12 +112,12 @@ export class WritesBetween {
     const [from, to] = [this.older.position, this.newer.position];
     const isNew = newerVersion !== null && newerVersion > from.version && newerVersion <= to.version;
     if (isNew || this.#changed.has(`${kind} ${name}`)) return 'write';
-    // A removed row has no version, and the undo of a very large deletion brings rows back with their old ones.
+    // A removed row has no version, and the undo of a very large deletion restores rows with their old versions.
     const hasTrueVersion = newerVersion !== null && to.versionFloor <= from.version;
     return this.#hasAllNames || hasTrueVersion ? 'none' : 'unknown';
   }
 
-  /** Notes the names that the versions between the states have changed. Returns the version of the last erase. */
+  /** Collects the names that the versions between the states have changed. Returns the version of the last erase. */
   #readHistory(db: Database.Database): number {
     const { schema, position } = this.newer;
     try {

@@ -9,7 +9,7 @@ export type WalRow = readonly [busy: number, pages: number, copied: number];
 
 /**
  * Runs the checkpoints of a database. A checkpoint copies the pages of the write-ahead log (WAL) into the main file,
- * and syncs both. SQLite's automatic checkpoints ignore disk errors; these throw them.
+ * and syncs both. SQLite's automatic checkpoints ignore disk errors; this class throws them.
  */
 export class Checkpoints {
   readonly #status: Database.Statement<[], WalRow>;
@@ -28,7 +28,7 @@ export class Checkpoints {
     this.#truncate = db.prepare<[], WalRow>('PRAGMA wal_checkpoint(TRUNCATE)').raw();
   }
 
-  /** The number of pages that wait for a checkpoint, without those that readers blocked at the last one. */
+  /** The number of pages that wait for a checkpoint, excluding the pages that readers blocked at the last checkpoint. */
   get waitingPages(): number {
     const [, pages, copied] = this.#readStatus();
     return pages - Math.max(copied, this.#attemptedPages);
@@ -60,7 +60,7 @@ export class Checkpoints {
 
   /**
    * Runs a checkpoint and truncates the WAL file. Waits for readers up to the busy timeout of its connection, and the
-   * writer waits meanwhile. Returns false if a reader was in the way.
+   * writer waits meanwhile. Returns false if a reader blocked the checkpoint.
    */
   truncate(): boolean {
     const [busy = 1] = this.#truncate.get() ?? [];

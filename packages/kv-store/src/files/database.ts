@@ -18,9 +18,9 @@ export interface FileFormat extends Schema {
   readonly version: number;
   /** What the operator can do about a damaged file. */
   readonly advice: string;
-  /** SQL that turns each older format into the next one, by the number of the older one. */
+  /** The SQL that upgrades each older format to the next format, keyed by the number of the older format. */
   readonly upgrades: { readonly [version: number]: string };
-  /** Whether its indexes are so small that each start can compare them with their tables. */
+  /** Whether the file's indexes are small enough to be checked against their tables at every start. */
   readonly hasSmallIndexes?: boolean;
 }
 
@@ -31,7 +31,7 @@ export interface ConnectionOptions {
   readonly pragmas: readonly Pragma[];
 }
 
-/** Larger files are not checked when they are opened, as that would delay the start. */
+/** Larger files are not checked when they are opened, because that would delay the start. */
 const maxQuickCheckBytes = 64 * 1024 * 1024;
 
 /** Opens a database for writing, and creates it if it does not exist. Throws a StoreError that names the file. */
@@ -96,7 +96,7 @@ export function refuseLocked(file: string): void {
   }
 }
 
-/** Limits the pages that a connection keeps in memory. Undefined: the limit stays. */
+/** Limits the pages that a connection keeps in memory. If `bytes` is undefined, the limit is unchanged. */
 export function limitCache(db: Database.Database, bytes: number | undefined): void {
   if (bytes !== undefined) setPragmas(db, `cache_size = -${Math.ceil(bytes / 1024)}`);
 }
@@ -166,7 +166,7 @@ function quickCheck(db: Database.Database, file: string, format: FileFormat): vo
   if (damage !== null) throw damagedError(file, damage, format.advice);
 }
 
-/** Throws a StoreError unless the schema has our definitions. */
+/** Throws a StoreError unless the schema contains the expected definitions. */
 export function checkSchema(file: string, db: Database.Database, format: FileFormat): void {
   const damage = findSchemaDamage(db, format);
   if (damage !== null) throw damagedError(file, damage, format.advice);
@@ -178,7 +178,7 @@ export function checkPages(file: string, db: Database.Database, advice = REBUILD
   if (damage !== null) throw damagedError(file, damage, advice);
 }
 
-/** Returns SQLite's first finding, or null. It names pages, rows by number, tables and columns, but no values. */
+/** Returns SQLite's first finding, or null. The finding mentions pages, rows by number, tables and columns, but no values. */
 export function findPageDamage(db: Database.Database, check = 'integrity_check'): string | null {
   const finding = String(db.pragma(`${check}(1)`, { simple: true }));
   if (finding === 'ok') return null;

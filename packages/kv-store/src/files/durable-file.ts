@@ -48,7 +48,7 @@ export function syncFileAsync(file: string): Promise<void> {
 
 /**
  * Makes the names of new, renamed and removed files in a directory durable. Some network file systems can't sync a
- * directory, because their server does it by itself. That is no error, but every other failure is.
+ * directory, because their server does it by itself. That case is ignored, but every other failure is thrown.
  */
 export function syncDirectory(directory: string): void {
   try {
@@ -65,7 +65,10 @@ export interface FilePermissions {
   readonly owner?: { readonly uid: number; readonly gid: number };
 }
 
-/** Creates a file and syncs its content, but not its name. Fails if the file exists. Leaves no incomplete file after an error. */
+/**
+ * Creates a file and syncs its content, but not its directory entry. Fails if the file exists. Leaves no incomplete
+ * file after an error.
+ */
 export function createSynced(
   file: string,
   content: string | Uint8Array,
@@ -115,7 +118,7 @@ export function renameDurably(from: string, to: string): void {
   syncDirectory(dirname(to));
 }
 
-/** Removes a file if it exists, so that it does not return after a power failure. */
+/** Removes a file if it exists, so that it does not reappear after a power failure. */
 export function removeDurably(file: string): void {
   rmSync(file, { force: true });
   syncDirectory(dirname(file));
@@ -138,7 +141,7 @@ export function watchDatabase(file: string): () => string | null {
   return () => opened.find(({ name, inode }) => inodeOf(name) !== inode)?.name ?? null;
 }
 
-/** Removes the files that SQLite keeps beside a database. It would take them for a part of a new main file. */
+/** Removes the files that SQLite keeps beside a database. SQLite would otherwise treat them as part of a new main file. */
 export function removeSideFiles(file: string): void {
   namingFile(file, () => {
     for (const suffix of ['-wal', '-shm', '-journal']) rmSync(file + suffix, { force: true });
@@ -157,8 +160,9 @@ export function databasesIn(directory: string): string[] {
 export const PRIVATE_FILE = 0o600;
 
 /**
- * Creates an empty file for this user only, unless it exists. SQLite takes it for a new database, and uses its mode for
- * the side files. An existing file is not opened, as closing it would release this process's locks on it.
+ * Creates an empty file for this user only, unless it exists. SQLite treats the empty file as a new database, and uses
+ * its mode for the side files. An existing file is not opened, because closing it would release this process's locks on
+ * it.
  */
 export function createPrivately(file: string): void {
   try {
@@ -195,10 +199,10 @@ export function createDirectory(directory: string, title = 'the data directory',
   }
 }
 
-/** The directory and its parents, as far as they don't exist. The outermost comes first. */
+/** Returns the directories on this path that do not exist yet, outermost first. */
 function missingLevels(directory: string): string[] {
   const missing: string[] = [];
-  // Node's `recursive` option loops for ever in /proc, which answers ENOENT although the parent exists.
+  // Node's `recursive` option loops forever in /proc, which returns ENOENT although the parent exists.
   for (let level = directory; !isDirectory(level); level = dirname(level)) missing.unshift(level);
   return missing;
 }

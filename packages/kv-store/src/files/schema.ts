@@ -3,7 +3,8 @@ import Database from 'better-sqlite3';
 /*
  * A database stores its schema as SQL text, which SQLite trusts. So one flipped bit there can hide a table, or change a
  * constraint. Releases have only added tables and columns, and changed comments and layouts (table-layout.ts). So a
- * schema is whole if it has each of our definitions. Tables and columns that a later release may add are ignored.
+ * schema is intact if it contains every definition that this release expects. Tables and columns that a later release
+ * may add are ignored.
  */
 
 /** The tables of a kind of file. */
@@ -11,9 +12,9 @@ export interface Schema {
   /** Creates the tables of an empty file, with their first rows. */
   readonly ddl: string;
   /**
-   * Later additions that older releases ignore, so the format's `version` stays the same. An operator can then go back,
-   * and nodes of both releases can send each other snapshots. Has the SQL of each addition, by the name of a table that
-   * it creates.
+   * Later additions that older releases ignore, so the format's `version` stays the same. An operator can then
+   * downgrade, and nodes of both releases can send each other snapshots. Has the SQL of each addition, by the name of a
+   * table that it creates.
    */
   readonly additions: { readonly [table: string]: string };
   /** The additions that the attached database `schema` must have, judging by its rows. */
@@ -36,7 +37,7 @@ function readSchema(db: Database.Database, schema: string): SchemaRow[] {
   return db.prepare<[], SchemaRow>(`SELECT type, name, tbl_name, sql FROM ${schema}.sqlite_schema`).all();
 }
 
-/** Returns our own definitions of all that the attached database `schema` must have. */
+/** Returns this release's definitions of all tables and indexes that the attached database `schema` must have. */
 export function ownDefinitions(db: Database.Database, format: Schema, schema = 'main'): Definitions {
   const names = readSchema(db, schema).map(({ name }) => String(name).toLowerCase());
   const expected = new Set([...names, ...(format.neededAdditions?.(db, schema) ?? [])]);
@@ -51,7 +52,10 @@ export function ownDefinitions(db: Database.Database, format: Schema, schema = '
   }
 }
 
-/** Says how a schema differs from our definitions; null if it is whole. The text quotes nothing from the file. */
+/**
+ * Describes how a schema differs from the expected definitions, or returns null if it is intact. The description quotes
+ * nothing from the file.
+ */
 export function findSchemaDamage(db: Database.Database, format: Schema, schema = 'main'): string | null {
   if (db.pragma(`${schema}.quick_check(sqlite_schema)`, { simple: true }) !== 'ok')
     return 'a page of its schema is corrupt';

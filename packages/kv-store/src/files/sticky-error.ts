@@ -28,8 +28,8 @@ export class StickyError {
   }
 
   /**
-   * Like `run`, for a transaction: `full` is thrown but not kept, as SQLite has rolled back everything. A sync is no
-   * transaction: nobody knows what a failed one has left on the disk.
+   * Like `run`, for a transaction: `full` is thrown but not kept, because SQLite has rolled back everything. Do not use
+   * this for a sync, because it is unknown what a failed sync has left on the disk.
    */
   attempt<T>(transaction: () => T): T {
     if (this.#error !== null) throw this.#error;

@@ -3,7 +3,7 @@ import Database from 'better-sqlite3';
 export type StoreErrorCode =
   /** Another process uses the data directory. */
   | 'locked'
-  /** A file is corrupt, cut off, or does not belong to the others in its directory. */
+  /** A file is corrupt, truncated, or does not belong with the other files in its directory. */
   | 'damaged'
   /** A file was written by a newer release. */
   | 'newerFormat'
@@ -13,8 +13,8 @@ export type StoreErrorCode =
   | 'io';
 
 /**
- * A failure of the disk, or a problem with the files on it. The node must stop, unless the code is `full`: nobody knows
- * what a failed write has left until the files are opened again.
+ * A failure of the disk, or a problem with the files on it. The node must stop, unless the code is `full`: the effect
+ * of a failed write is unknown until the files are opened again.
  */
 export class StoreError extends Error {
   override readonly name = 'StoreError';
@@ -72,7 +72,7 @@ function withFile(file: string, error: unknown, advice: string): unknown {
   return error;
 }
 
-/** Runs a transaction that can wait: returns `otherwise` if the disk is full. */
+/** Runs a transaction that can be postponed: returns `otherwise` if the disk is full. */
 export function unlessFull<T>(action: () => T, otherwise: T): T {
   try {
     return action();
@@ -150,7 +150,7 @@ const FREE_SPACE = 'free up space on this disk';
 const CHECK_ACCESS = 'check that the user running this process can write to the directory of this file';
 const CHECK_DISK = 'check this disk: the system log has the details';
 
-/** The advice for a data directory that can't be trusted any more. */
+/** The advice for a data directory that can't be trusted anymore. */
 export const REBUILD_ADVICE = rebuildAdvice('A corrupt state');
 export const DAMAGED_LOG_ADVICE = rebuildAdvice('A damaged log');
 

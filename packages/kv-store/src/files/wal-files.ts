@@ -59,8 +59,8 @@ const ZEROS = Buffer.alloc(CHUNK_BYTES);
 
 /**
  * Makes a file at least this long by appending zeros. A sync of overwritten bytes costs half as much as a sync that
- * makes the file longer, as the file system has no metadata to write. Returns false, and leaves the file unchanged, if
- * the disk has no space.
+ * makes the file longer, because the file system has no metadata to write. Returns false, and leaves the file
+ * unchanged, if the disk has no space.
  */
 export function reserveFile(file: string, bytes: number): boolean {
   return namingFile(file, () => {
@@ -95,8 +95,8 @@ const INDEX_HEADER_BYTES = 1024;
 
 /**
  * Allocates the disk space that the index of a write-ahead log (FILE-shm) may need. SQLite maps this file into memory,
- * but allocates only a part of each memory page. On a file system with smaller blocks, the next access on a full disk would
- * end the process with SIGBUS. Only the writer of the database may call this, and only between two writes.
+ * but allocates only a part of each memory page. On a file system with smaller blocks, the next access on a full disk
+ * would terminate the process with SIGBUS. Only the writer of the database may call this, and only between two writes.
  *
  * Returns a file handle. Close it after the database: closing it releases this process's locks on the index.
  */

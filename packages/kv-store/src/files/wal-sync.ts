@@ -24,7 +24,7 @@ export class WalSync {
     return this.#runningSyncs > 0;
   }
 
-  /** Syncs, and blocks the thread. After an error nobody knows what is on the disk, even if a later sync succeeds. */
+  /** Syncs, and blocks the thread. After an error it is unknown what is on the disk, even if a later sync succeeds. */
   now(): void {
     const handle = this.#open();
     namingFile(this.#file, () => fdatasyncSync(handle));

@@ -8,11 +8,15 @@ import { StoreError, type StoreErrorCode } from './store-error.ts';
  */
 export function startWorker(caller: string, name: string, options: WorkerOptions): Worker {
   const file = new URL(`${name}${extname(caller)}`, caller);
-  // The worker does not inherit the flags of the process, as a test runner's flags would load the test runner in it.
+  // The worker does not inherit the flags of the process, because a test runner's flags would load the test runner in
+  // it.
   return new Worker(file, { execArgv: [], ...options });
 }
 
-/** The message that a worker posts after a job. An error loses its class on the way, so its parts are sent. */
+/**
+ * The message that a worker posts after a job. An error loses its class when it is passed between threads, so its
+ * fields are sent.
+ */
 export type JobResult<T> =
   | { readonly type: 'done'; readonly value: T }
   | {
@@ -22,7 +26,7 @@ export type JobResult<T> =
       readonly damagedFile?: string | undefined;
     };
 
-/** Runs a job inside a worker, and returns the message to post. An error that is not a StoreError ends the thread. */
+/** Runs a job inside a worker, and returns the message to post. An error that is not a StoreError terminates the thread. */
 export function runJob<T>(job: () => T): JobResult<T> {
   try {
     return { type: 'done', value: job() };
@@ -33,8 +37,8 @@ export function runJob<T>(job: () => T): JobResult<T> {
 }
 
 /**
- * Runs one job in a worker thread that ends with it. `input` is the worker's `workerData`, and the worker posts a
- * JobResult. Rejects with the job's StoreError, or with the reason of `signal` once that is aborted.
+ * Runs one job in a worker thread that exits after the job. `input` is the worker's `workerData`, and the worker posts
+ * a JobResult. Rejects with the job's StoreError, or with the reason of `signal` once that is aborted.
  */
 export async function runInWorker<T>(
   worker: { readonly caller: string; readonly name: string; readonly input: unknown },
@@ -61,7 +65,7 @@ export async function runInWorker<T>(
 
 /**
  * Marks a promise that is awaited later, perhaps only after it has rejected. Without this, Node would report an
- * unhandled rejection and end the process. The caller that awaits the promise still gets the error.
+ * unhandled rejection and terminate the process. The caller that awaits the promise still gets the error.
  */
 export function markHandled<T>(promise: Promise<T>): Promise<T> {
   void Promise.allSettled([promise]);

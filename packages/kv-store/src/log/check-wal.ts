@@ -78,7 +78,10 @@ function countFrames(handle: number): FrameCounts {
   return { intact, synced };
 }
 
-/** Yields the complete frames from the current position of the file on. Reuses their memory. */
+/**
+ * Yields the complete frames from the current position of the file on. The buffer is reused, so the caller must not
+ * keep a frame.
+ */
 function* readFrames(handle: number): Generator<Buffer> {
   const chunk = Buffer.alloc(FRAMES_PER_READ * FRAME_BYTES);
   for (let bytes = chunk.length; bytes === chunk.length; ) {

@@ -16,15 +16,15 @@ export type SmallTable = keyof typeof COLUMNS;
 const SMALL_TABLES = Object.keys(COLUMNS) as SmallTable[];
 
 /**
- * The tables that a node can do without: it learns of its peers' disks again, and rewrites its files once more. A term,
- * a vote or an identity is never reset, as the node could then vote twice.
+ * The tables that can be reset if they are damaged. The node then learns of its peers' disks again, and rewrites its
+ * files once more. A term, a vote or an identity is never reset, because the node could then vote twice.
  */
 const RESETS: { readonly [table in SmallTable]?: string } = {
   peer_disk: 'DELETE FROM peer_disk',
   cleared: 'INSERT OR REPLACE INTO cleared VALUES (1, 0)',
 };
 
-/** Keeps a checksum of each small table of log.db, from `LOG_CHECKSUMS_LEVEL` on. It also shows a lost row. */
+/** Keeps a checksum of each small table of log.db, from `LOG_CHECKSUMS_LEVEL` on. The checksum also detects a lost row. */
 export class LogChecksums {
   readonly #file: string;
   readonly #db: Database.Database;
@@ -48,7 +48,7 @@ export class LogChecksums {
     this.#save = db.prepare('INSERT OR REPLACE INTO checksums VALUES (?, ?)');
   }
 
-  /** Checks all tables. Returns the damaged ones that it has reset, or throws a StoreError. */
+  /** Checks all tables. Returns the damaged tables that were reset, or throws a StoreError. */
   checkAll(): SmallTable[] {
     if (this.#level() < LOG_CHECKSUMS_LEVEL) {
       if (this.#saved.get('hard_state') !== undefined)
@@ -66,11 +66,12 @@ export class LogChecksums {
 
   /**
    * Runs `write`, which changes these tables, and updates their checksums. Must run inside a transaction. If `write`
-   * saves a repair record, `nextLevel` is its feature level: reaching `LOG_CHECKSUMS_LEVEL` makes the first checksums.
+   * saves a repair record, `nextLevel` is its feature level: reaching `LOG_CHECKSUMS_LEVEL` creates the first
+   * checksums.
    */
   around(tables: readonly SmallTable[], write: () => void, nextLevel = 0): void {
     const hasChecksums = this.#level() >= LOG_CHECKSUMS_LEVEL;
-    // A new checksum would hide earlier damage.
+    // Verify the tables first, because a new checksum would hide earlier damage.
     if (hasChecksums) this.#check(tables);
     write();
     if (hasChecksums) this.#update(tables);

@@ -74,7 +74,7 @@ export class LogRows {
     return entries;
   }
 
-  /** Reads the whole entry, for its checksum: a wrong term would make the node drop committed entries. */
+  /** Reads the whole entry to verify its checksum, because a wrong term would make the node drop committed entries. */
   logId(index: LogIndex): LogId | undefined {
     const row = this.#statements.entries.get(index, index + 1);
     if (row === undefined) return undefined;

@@ -30,7 +30,7 @@ const PEER_DISK_TABLE = `
 
 /**
  * An erase removes old values from the rows, but their bytes stay in the files until the node has rewritten them. This
- * table says up to which erase that is done.
+ * table records the last erase for which the files were rewritten.
  */
 const CLEARED_TABLE = `
   CREATE TABLE cleared (
@@ -131,14 +131,15 @@ export const MAX_LOG_WAL_PAGES = 4_000;
 export const RESERVED_WAL_BYTES = MAX_LOG_WAL_PAGES * (4096 + 24) + 1024 * 1024;
 
 export const LOG_CONNECTION: ConnectionOptions = {
-  // Another process that has the lock is a running node, which keeps it.
+  // Do not wait for the lock: a process that holds it is a running node, which will not release it.
   busyTimeoutMs: 0,
   pragmas: [
-    // Must come first: then the index of the write-ahead log is in this process's memory, and the lock ends with it.
+    // This must come first, so that the index of the write-ahead log is kept in this process's memory and the lock is
+    // released when the process exits.
     'locking_mode = EXCLUSIVE',
     'journal_mode = WAL',
-    // WalSync syncs the write-ahead log, off the thread. SQLite syncs both files around checkpoints. Explicit, as
-    // SQLite's default depends on its build.
+    // WalSync syncs the write-ahead log, without blocking the thread. SQLite syncs both files around checkpoints. The
+    // value is set explicitly, because SQLite's default depends on its build.
     'synchronous = NORMAL',
     // SQLite's automatic checkpoints ignore disk errors, so the class Checkpoints runs them.
     'wal_autocheckpoint = 0',

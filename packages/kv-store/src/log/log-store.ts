@@ -54,20 +54,20 @@ import { SyncMarks } from './sync-marks.ts';
 export interface LogSize {
   /** Number of entries, without the compacted ones. */
   readonly entries: number;
-  /** Pages in use. Compacted entries count until they are purged. */
+  /** The size of the pages in use, including compacted entries that are not purged yet. */
   readonly bytes: number;
   /** Size of log.db with its free pages, without the write-ahead log. */
   readonly fileBytes: number;
 }
 
 /**
- * The Raft log of a node, with its term, vote and identity, in log.db. After `sync`, all batches that were appended
- * before it began survive a power failure. A batch is written completely or not at all, and never without the batches
- * before it. The first error is final, except a full disk: every later call throws it again.
+ * The Raft log of a node, with its term, vote and identity, in log.db. After `sync`, all batches that were appended before it
+ * began survive a power failure. A batch is written completely or not at all, and never without the batches before it. The first
+ * error other than a full disk is permanent: every later call throws it again.
  */
 export class LogStore implements LogReader {
   /**
-   * The damaged tables that `open` has reset, as the node can do without their rows.
+   * The damaged tables that `open` has reset, because the node can do without their rows.
    * @internal
    */
   readonly resetTables: readonly string[];
@@ -217,8 +217,8 @@ export class LogStore implements LogReader {
   }
 
   /**
-   * Allocates the maximum size of the write-ahead log, as a sync is cheaper if it does not make the file longer.
-   * Returns false if the disk is full: the log then grows as it is written.
+   * Allocates the maximum size of the write-ahead log, because a sync is cheaper if it does not make the file longer. Returns
+   * false if the disk is full: the log then grows as it is written.
    */
   reserve(): boolean {
     const isReserved = this.#error.run(() => reserveFile(`${this.#file}-wal`, RESERVED_WAL_BYTES));
@@ -236,8 +236,8 @@ export class LogStore implements LogReader {
   }
 
   /**
-   * Restarts the log after a snapshot, in one synced transaction: names the new state file, compacts all entries that
-   * the snapshot includes, removes all others, and appends `batch`.
+   * Restarts the log after a snapshot, in one synced transaction: records the new state file, compacts all entries that the
+   * snapshot includes, removes all others, and appends `batch`.
    */
   restore(batch: LogBatch, snapshot: SnapshotSwitch, identity?: NodeIdentity): void {
     const { last, stateGeneration } = snapshot;
@@ -287,7 +287,7 @@ export class LogStore implements LogReader {
   }
 
   /**
-   * Names another file as the state, durably. That file must have all compacted entries. Returns false if the disk is
+   * Durably records another file as the current state. That file must have all compacted entries. Returns false if the disk is
    * full.
    * @internal
    */
@@ -313,7 +313,7 @@ export class LogStore implements LogReader {
   }
 
   /**
-   * The version of the last erase (the command that removes old values) whose values are in no file of this node; 0 if
+   * The version of the last erase (the command that removes old values) whose values are gone from all files of this node; 0 if
    * there is none.
    * @internal
    */
@@ -323,7 +323,7 @@ export class LogStore implements LogReader {
   }
 
   /**
-   * It is on disk after the next `sync`. Throws `full` with nothing changed.
+   * The value is on disk after the next `sync`. Throws `full` with nothing changed.
    * @internal
    */
   saveClearedVersion(cleared: Version): void {
@@ -366,9 +366,9 @@ export class LogStore implements LogReader {
   }
 
   /**
-   * Runs a checkpoint if at least this many pages wait in the write-ahead log. Call it in a quiet moment, so that no
-   * write has to do it. Does nothing while a sync is running, as this thread would have to wait for it, or if the disk
-   * is full.
+   * Runs a checkpoint if at least this many pages wait in the write-ahead log. Call it when the log is idle, so that no write has
+   * to run one. Does nothing while a sync is running, because this thread would have to wait for the sync, or if the disk is
+   * full.
    */
   checkpointBeyond(pages: number): void {
     if (this.#wal.isRunning) return;

@@ -16,12 +16,12 @@ import { encodeRepairRecord, type RepairRecord } from './repair-record.ts';
 
 /** Entries and hard state that are written in one transaction. */
 export interface LogBatch {
-  /** Contiguous. Replace all entries of the log from the first of these on. */
+  /** Contiguous entries. They replace all log entries at or after the index of the first one. */
   readonly entries: readonly Entry[];
   readonly hardState: HardState | null;
   /**
-   * False only if nothing but `committed` has changed. That value then stays in memory until the next sync mark, as losing it only
-   * makes a recovery longer.
+   * False only if nothing but `committed` has changed. That value then stays in memory until the next sync mark,
+   * because losing it only makes a recovery longer.
    */
   readonly sync: boolean;
 }
@@ -107,8 +107,8 @@ export function writeBatch(
 }
 
 /**
- * Restarts the log after a snapshot. The entries that the snapshot includes are left to `purgeFirst`, as removing them
- * all at once could take long.
+ * Restarts the log after a snapshot. The entries that the snapshot includes are left to `purgeFirst`, because removing
+ * them all at once could take long.
  */
 function writeSwitch(statements: LogStatements, { last, stateGeneration }: SnapshotSwitch): void {
   statements.truncate.run(last.index + 1);

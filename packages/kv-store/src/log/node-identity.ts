@@ -8,7 +8,7 @@ export interface NodeIdentity {
   readonly instance: string;
   /** Id of the cluster; null until the node has joined one. */
   readonly cluster: string | null;
-  /** The new cluster that this node has agreed to found (bootstrap); absent if there is none. */
+  /** The new cluster that this node has agreed to bootstrap; absent if there is none. */
   readonly proposal?: FoundingProposal;
 }
 
@@ -19,7 +19,10 @@ export interface FoundingProposal {
   readonly membership: Membership;
 }
 
-/** The last known state of another node's disk. If that node later shows less than `mark`, its disk was rolled back. */
+/**
+ * The last known state of another node's disk. If that node later reports a term or an index below `mark`, its disk was
+ * rolled back.
+ */
 export interface PeerDisk {
   /** Random name of its data directory. */
   readonly instance: string;
@@ -46,7 +49,7 @@ export function decodeIdentity([node, instance, cluster, proposal]: IdentityRow)
   return proposal === null ? identity : { ...identity, proposal: decodeProposal(proposal) };
 }
 
-/** Encodes a proposal as JSON, for the disk and for the nodes that found a cluster. */
+/** Encodes a proposal as JSON, for the disk and for the nodes that bootstrap a cluster. */
 export function encodeProposal({ cluster, membership }: FoundingProposal): string {
   return JSON.stringify({ cluster, membership: encodeMembership(membership) });
 }

@@ -12,7 +12,7 @@ import { decoding } from '../files/store-error.ts';
 import { decodeMembership, encodeMembership } from './entry-codec.ts';
 import { damagedLog } from './log-rows.ts';
 
-/** The part of the state that a node needs to take part in Raft without its state. */
+/** The values from the state that a node needs to take part in Raft while its state file is unusable. */
 export interface Remembered {
   /** The last entry that the state had applied. The log has all membership entries after it. */
   readonly index: LogIndex;
@@ -26,7 +26,7 @@ export interface Repair {
   readonly time: number;
   /** Why the state was set aside. */
   readonly reason: string;
-  /** Set if the state was whole, and only its file was gone. */
+  /** Set if the state was intact, but its file had been deleted. */
   readonly cause?: 'deletedFile';
 }
 
@@ -37,7 +37,7 @@ export interface RepairRecord {
   readonly lastingDamage: string | null;
   /** The node whose snapshot became the state, as long as no quorum has confirmed its rows. */
   readonly unconfirmedCopyOf: NodeId | null;
-  /** Whether the state differs from another, and nobody has decided which is right. Absent: it does not. */
+  /** Whether this state differs from another node's state, and it is undecided which is correct. Absent means false. */
   readonly isDisputed?: boolean;
   readonly lastRepair: Repair | null;
   /** The generation of the state file that the last repair replaced. */

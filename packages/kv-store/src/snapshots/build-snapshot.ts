@@ -33,14 +33,14 @@ export interface SnapshotPlan extends SnapshotOrigin {
   readonly replaces?: boolean;
   /**
    * Whether to read only the tables, so that a damaged index or definition does no harm. A damaged key in a table is
-   * then copied unnoticed, as only the comparison with its index would show it.
+   * then copied unnoticed, because only the comparison with its index would show it.
    */
   readonly salvages?: boolean;
 }
 
 /**
  * Copies a state into a snapshot file and syncs it. Uses one read transaction, so the copy has one version. The writer
- * can go on, but its write-ahead log grows until the copy ends. Calls `rest` after each chunk of rows, so that the
+ * can continue, but its write-ahead log grows until the copy ends. Calls `rest` after each chunk of rows, so that the
  * caller can pause the thread. Throws a StoreError, with the code `damaged` unless the copy has every row of the state.
  */
 export function buildSnapshot(plan: SnapshotPlan, rest: () => void = () => undefined): SnapshotManifest {
@@ -68,7 +68,10 @@ export function buildSnapshot(plan: SnapshotPlan, rest: () => void = () => undef
   return plan.replaces ? verifyBackup(to) : verifySnapshot(to);
 }
 
-/** Copies the files of a state, and replaces each definition in the copy that SQLite can't parse by our own. */
+/**
+ * Copies the files of a state, and replaces each definition in the copy that SQLite can't parse by this release's
+ * definition.
+ */
 function mendSchema(file: string, to: string): void {
   copyDatabase(file, to);
   const db = new Database(to).unsafeMode();
@@ -85,20 +88,24 @@ function mendSchema(file: string, to: string): void {
 }
 
 /**
- * The copy is synced each time it has grown by this. One large sync at the end would delay the syncs of the Raft log.
+ * The copy is synced each time it has grown by this many bytes. One large sync at the end would delay the syncs of the
+ * Raft log.
  */
 const maxUnsyncedBytes = 4 * 1024 * 1024;
 
 /** Number of rows that are copied at once. */
 const chunkRows = 500;
 
-/** Copies all rows into tables of our own definitions, in the order of their keys. So the new file has no free pages. */
+/**
+ * Copies all rows into tables that are created from this release's definitions, in the order of their keys. So the new
+ * file has no free pages.
+ */
 function copyState({ stateFile, to, converts, salvages = false }: SnapshotPlan, rest: () => void): void {
-  // Created here, as SQLite would not make it private.
+  // Created here, because SQLite would not make it private.
   const handle = openSync(to, 'wx', PRIVATE_FILE);
   const db = new Database(to);
   try {
-    // A crash needs no rollback, as the unfinished copy is removed.
+    // A crash needs no rollback, because the unfinished copy is removed.
     setPragmas(db, ...SCRATCH_PRAGMAS, 'cache_size = -2048');
     setPragmas(
       db,
@@ -126,7 +133,7 @@ function copyState({ stateFile, to, converts, salvages = false }: SnapshotPlan, 
   }
 }
 
-/** The end of an INSERT that copies all rows of a table. It names the columns, as a later release may add some. */
+/** The end of an INSERT that copies all rows of a table. It lists the columns, because a later release may add some. */
 function rowsOf(db: Database.Database, table: string): string {
   const columns = db
     .prepare("SELECT group_concat(name) FROM pragma_table_info(?, 'main')")

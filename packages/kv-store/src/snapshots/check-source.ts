@@ -13,7 +13,7 @@ export const SOURCE_FORMAT: FileFormat = {
 
 /**
  * Throws a StoreError unless a copy would find every row of the state `file`, which is attached as `source`. Call it in
- * the transaction of the copy. With `salvages`, only the pages of the tables count.
+ * the transaction of the copy. With `salvages`, only the pages of the tables are checked.
  */
 export function checkSource(
   db: Database.Database,
@@ -32,8 +32,8 @@ export function checkSource(
 
 /**
  * Looks for damaged pages of the tables, and ignores their indexes. SQLite checks a table only together with its
- * indexes. But each finding about pages has a page number (`Tree N` or `page N`), which tells whether it is the
- * table's.
+ * indexes. But each finding about pages has a page number (`Tree N` or `page N`), which tells whether the page belongs
+ * to the table.
  */
 function findTableDamage(db: Database.Database): string | null {
   const pagesOf = db.prepare<[string], number>("SELECT pageno FROM dbstat('source') WHERE name = ?").pluck();

@@ -34,10 +34,10 @@ export function runSnapshotWorker(job: SnapshotJob, signal: AbortSignal): Promis
   return runInWorker({ caller: import.meta.url, name: 'snapshot-worker', input: job }, signal);
 }
 
-/** Minimum time that a thread works between two rests. */
+/** Minimum time that a thread works between two pauses. */
 const WORK_MS = 5;
 
-/** Maximum length of a rest, so that one slow disk access does not cause a long one. */
+/** The maximum length of a pause, so that one slow disk access does not cause a long pause. */
 const MAX_REST_MS = 100;
 
 /**

@@ -16,7 +16,7 @@ import { decoding, isSystemError, namingFile, StoreError } from '../files/store-
 
 /**
  * The format of the manifest. Increase it when the manifest or the scope of its checksum changes. The state's tables
- * have a number of their own.
+ * have a format number of their own.
  */
 export const SNAPSHOT_FORMAT = 1;
 
@@ -33,8 +33,8 @@ const SNAPSHOT_FILE: FileFormat = {
 export interface SnapshotManifest {
   readonly format: number;
   /**
-   * Feature level of the state: the number that says which commands the cluster may use. A node that does not know it
-   * can't use the snapshot.
+   * Feature level of the state: the number that says which commands the cluster may use. A node that does not support
+   * this level can't use the snapshot.
    */
   readonly featureLevel: number;
   /** Id of the cluster; null if it was not known. */
@@ -45,16 +45,19 @@ export interface SnapshotManifest {
   readonly digest: string;
   /** Size of the file. */
   readonly bytes: number;
-  /** SHA-256 of the file, in hex. The checksum's own bytes in the file count as zeros. */
+  /** SHA-256 of the file, in hex. The checksum's own bytes in the file are treated as zeros. */
   readonly checksum: string;
-  /** The voters that found the same rows in a comparison. Empty if it is unconfirmed, or from an earlier release. */
+  /**
+   * The voters that had the same rows in a consistency check. Empty if the snapshot is unconfirmed, or if an earlier
+   * release wrote it.
+   */
   readonly confirmedBy: readonly number[];
 }
 
 /** The part of the manifest that is not in the state. */
 export interface SnapshotOrigin {
   readonly cluster: string | null;
-  /** Default: nobody. */
+  /** See `SnapshotManifest.confirmedBy`. Empty by default. */
   readonly confirmedBy?: readonly number[];
 }
 
@@ -85,11 +88,12 @@ interface ManifestRow {
  * Turns a copy of a state into a snapshot: writes the manifest, then the checksum. Nobody else may have the file open.
  */
 export function sealSnapshot(file: string, { cluster, confirmedBy = [] }: SnapshotOrigin): void {
-  // The checksum covers the file that stores it. So random bytes take its place first, by which its offset is found.
+  // The checksum is stored in the file that it covers. Random bytes are written in its place first, so that its offset
+  // can be found by searching for them.
   const placeholder = randomBytes(CHECKSUM_BYTES);
   const db = new Database(file, { fileMustExist: true });
   try {
-    // A crash needs no rollback, as the unfinished snapshot is removed.
+    // A crash needs no rollback, because the unfinished snapshot is removed.
     setPragmas(db, ...SCRATCH_PRAGMAS);
     db.exec(CREATE_MANIFEST);
     db.exec(ADD_CONFIRMED_BY);
@@ -116,7 +120,7 @@ export function verifySnapshot(file: string): SnapshotManifest {
   });
 }
 
-/** Like `verifySnapshot`, for a file that an operator names. Also lets SQLite check every page. Blocks the thread. */
+/** Like `verifySnapshot`, for a file that an operator specifies. Also lets SQLite check every page. Blocks the thread. */
 export function verifyBackup(file: string): SnapshotManifest {
   const reason = unreadableReason(file);
   if (reason !== null) throw new StoreError('io', `cannot read ${file}: ${reason}`);
@@ -140,7 +144,7 @@ function unreadableReason(file: string): string | null {
   }
 }
 
-/** `confirmedBy` is still text: if it is damaged, the checksum gives the better error. */
+/** Returns `confirmedBy` unparsed, because the checksum verification gives a better error if that text is damaged. */
 function readManifest(
   file: string,
   db: Database.Database,

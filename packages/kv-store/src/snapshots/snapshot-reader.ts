@@ -47,7 +47,7 @@ export class SnapshotReader {
     });
   }
 
-  /** No read may be running. */
+  /** Must not be called while a read is in progress. */
   async close(): Promise<void> {
     const opened = this.#handle;
     this.closeSync();

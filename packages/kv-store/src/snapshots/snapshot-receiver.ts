@@ -28,19 +28,19 @@ export type ReceiveOutcome =
   | { readonly type: 'complete'; readonly manifest: SnapshotManifest }
   /** The bytes from `offset` on are missing. */
   | { readonly type: 'incomplete'; readonly offset: number }
-  /** The snapshot is damaged, of a newer release, or not the announced one. Its bytes were dropped. */
+  /** The snapshot is damaged, was written by a newer release, or is not the announced one. Its bytes were dropped. */
   | { readonly type: 'refused'; readonly message: string };
 
 export interface ReceiverOptions {
   readonly offer: SnapshotOffer;
-  /** Ends a running verification. */
+  /** Cancels a running verification. */
   readonly signal: AbortSignal;
   readonly onComplete: (manifest: SnapshotManifest) => void;
 }
 
 /**
- * The file is synced each time it has grown by this. One sync at the end would take long and delay the syncs of the
- * log.
+ * The file is synced each time it has grown by this many bytes. One sync at the end would take long and delay the syncs
+ * of the log.
  */
 const maxUnsyncedBytes = 8 * 1024 * 1024;
 
@@ -70,7 +70,7 @@ export class SnapshotReceiver {
     return this.#state === 'complete';
   }
 
-  /** Whether the received bytes were dropped. This receiver can't be used any more. */
+  /** Whether the received bytes were dropped. This receiver can't be used anymore. */
   get hasEnded(): boolean {
     return this.#state === 'ended';
   }

@@ -74,8 +74,9 @@ export class SnapshotStore {
   }
 
   /**
-   * Takes a snapshot in a worker thread; only one at a time. Then it is on disk, and older ones without readers are
-   * removed. Rejects with a StoreError, or with the reason of `signal` once that is aborted.
+   * Takes a snapshot in a worker thread; only one at a time. When this resolves, the snapshot is on disk, and older
+   * snapshots without readers are removed. Rejects with a StoreError, or with the reason of `signal` once that is
+   * aborted.
    */
   async build(source: SnapshotSource, signal?: AbortSignal): Promise<SnapshotManifest> {
     const job = this.#beginBuild(source);
@@ -144,9 +145,9 @@ export class SnapshotStore {
   }
 
   /**
-   * Returns the receiver for an offered snapshot. The same offer again, after a broken connection, continues with the
-   * same receiver. A different offer drops the unfinished receiver, which must have no running call. A complete
-   * snapshot is kept until it is installed or dropped.
+   * Returns the receiver for an offered snapshot. If the same offer is repeated after a broken connection, the transfer
+   * continues with the same receiver. A different offer drops the unfinished receiver, which must have no running call.
+   * A complete snapshot is kept until it is installed or dropped.
    */
   receive(offer: SnapshotOffer): SnapshotReceiver {
     const current = this.#receiver;
@@ -185,7 +186,7 @@ export class SnapshotStore {
     this.#received = [];
   }
 
-  /** Ends jobs in worker threads. They reject with an AbortError. */
+  /** Cancels jobs in worker threads. They reject with an AbortError. */
   close(): void {
     this.#closing.abort();
   }
@@ -211,7 +212,7 @@ export class SnapshotStore {
     return { type: 'build', plan: { ...source, to: join(this.#directory, BUILDING) } };
   }
 
-  /** Removes the file of a failed build, as the log may need its disk space. */
+  /** Removes the file of a failed build, because the log may need its disk space. */
   #endBuild(): void {
     this.#building = false;
     removeDatabase(join(this.#directory, BUILDING));
@@ -258,8 +259,8 @@ export class SnapshotStore {
   }
 
   /**
-   * Durably removes all snapshots of this node. One that is being sent goes when its readers are done, and gets no new
-   * ones.
+   * Durably removes all snapshots of this node. A snapshot that is being sent gets no new readers, and is removed when
+   * its current readers are done.
    * @internal
    */
   discardAll(): void {

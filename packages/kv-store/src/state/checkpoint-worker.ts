@@ -16,13 +16,13 @@ function open(file: string): Checkpoints {
   return namingFile(file, () => {
     const db = new Database(file, { fileMustExist: true, timeout: 5000 });
     setPragmas(db, 'synchronous = NORMAL');
-    // While this connection waited for a reader, the writer would have to wait as well.
+    // Do not wait for readers, because the writer would be blocked during that wait.
     setPragmas(db, 'busy_timeout = 0');
     return new Checkpoints(db);
   });
 }
 
-/** Returns whether the task was completed: neither a reader nor the writer was in the way. */
+/** Returns whether the task was completed: neither a reader nor the writer blocked it. */
 function run(task: CheckpointTask): boolean {
   return namingFile(file, () => {
     const isComplete = checkpoints.runToEnd(MAX_ROUNDS);

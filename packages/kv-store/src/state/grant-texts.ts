@@ -36,8 +36,8 @@ export class GrantTexts {
   }
 
   /**
-   * Of the next `limit` hosts after `after`, those that have no address, or have released one. `last` is null after the
-   * last host.
+   * Scans the next `limit` hosts after `after`, and returns those that have no address, or have released one. `last` is
+   * null after the last host.
    */
   unbound(page: { readonly after: string; readonly limit: number }): {
     readonly names: string[];

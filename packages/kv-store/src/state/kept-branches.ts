@@ -23,8 +23,8 @@ interface KeptRecord {
 type Seek = (from: string) => string | undefined;
 
 /**
- * Tells where a version made its changes, from the old values that are kept for its undo. There may be a million of
- * them, so it seeks in their index and reads only a few.
+ * Finds where a version made its changes, from the old values that are kept for its undo. There may be a million old
+ * values, so this class seeks in their index and reads only a few.
  */
 export class KeptBranches {
   readonly #db: Database.Database;
@@ -78,7 +78,7 @@ export class KeptBranches {
 
   /**
    * Returns a Seek for each table that has old values of the version: `kept`, and the aside tables that a very large
-   * deletion makes.
+   * deletion creates.
    */
   #seeks(version: Version, kind: ChangeKind): Seek[] {
     const aside = asideTables(this.#db, version)

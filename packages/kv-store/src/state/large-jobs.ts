@@ -17,7 +17,7 @@ export interface ApplyInput {
 
 /**
  * Runs a large entry (see `CommandApplier.isLarge`), or the preview (dry run) of a large write, in a worker thread, one
- * at a time, so that the consensus thread can go on sending heartbeats. The worker writes to state.db on its own
+ * at a time, so that the consensus thread can keep sending heartbeats. The worker writes to state.db on its own
  * connection. The caller must write nothing to that file meanwhile.
  */
 export class LargeJobs {
@@ -65,7 +65,7 @@ export class LargeJobs {
     this.#closing.signal.throwIfAborted();
   }
 
-  /** Ends the worker. */
+  /** Terminates the worker. */
   close(): void {
     this.#closing.abort();
   }

@@ -10,8 +10,8 @@ import { hostAbove, type VersionEffects } from './version-effects.ts';
 
 /**
  * Previews a registration (a write that only adds new hosts) from its plan alone, without writing a row. Returns null
- * if only applying the write can tell its effects. That is so if it changes a setting, if it changes data outside the
- * still empty branches `/nodes/NAME` of its hosts, or if it is too large to be undone.
+ * if the effects can be determined only by applying the write. That is the case if the write changes a setting, if it
+ * changes data outside the still empty branches `/nodes/NAME` of its hosts, or if it is too large to be undone.
  */
 export function planPreview(
   { hosts, commands, records }: Registration,

@@ -3,9 +3,9 @@ import { checksumOfPosition, type Position } from '../apply/tables/position.ts';
 import { namingFile, REBUILD_ADVICE, StoreError } from '../files/store-error.ts';
 
 /*
- * A damaged position would mislead a node about its log and its peers, before any comparison could find it. So a state
- * that is closed gets a checksum of its position: the seal. After a crash there is none, but then the newest position is
- * in SQLite's write-ahead log, which has checksums.
+ * A damaged position would mislead a node about its log and its peers, before a consistency check could detect the
+ * damage. So a state that is closed gets a checksum of its position: the seal. After a crash there is no seal, but then
+ * the newest position is in SQLite's write-ahead log, which has checksums.
  *
  * The seal is a view. So it needs no page of its own, and snapshots, which copy the tables, never have it.
  */
@@ -16,7 +16,7 @@ import { namingFile, REBUILD_ADVICE, StoreError } from '../files/store-error.ts'
  */
 export const DROP_SEAL = 'DROP VIEW IF EXISTS seal';
 
-/** Seals a state that is about to be closed. It stays without a seal if the disk is full or the file is damaged. */
+/** Seals a state that is about to be closed. No seal is written if the disk is full or the file is damaged. */
 export function writeSeal(file: string, db: Database.Database, position: Position): void {
   const create = `CREATE VIEW seal AS SELECT '${checksumOfPosition(position)}'`;
   try {
@@ -26,7 +26,7 @@ export function writeSeal(file: string, db: Database.Database, position: Positio
   }
 }
 
-/** Returns whether the state has a seal. Throws a StoreError `damaged` if that does not match this position. */
+/** Returns whether the state has a seal. Throws a StoreError `damaged` if the seal does not match this position. */
 export function checkSeal(file: string, db: Database.Database, position: Position): boolean {
   if (db.prepare("SELECT 1 FROM sqlite_schema WHERE type = 'view' AND name = 'seal'").get() === undefined)
     return false;

@@ -3,7 +3,7 @@ import type { Setting } from '../commands/state-content.ts';
 import type { Version } from '../commands/version.ts';
 import type { AccessChange } from './version-effects.ts';
 
-/** What a write would do to the present state. */
+/** What a write would do to the current state. */
 export interface Preview {
   /** The version of the state before the write. */
   readonly version: Version;
@@ -22,13 +22,13 @@ export interface Preview {
 
 export interface PreviewOptions {
   /**
-   * Lets `changes` be empty for a write that only adds hosts and their data, as its operations already list all
+   * Lets `changes` be empty for a write that only adds hosts and their data, because its operations already list all
    * changes.
    */
   readonly isBrief?: boolean;
 }
 
-/** A row with its stored texts. Null: there is no such row. */
+/** A row with its stored texts. Null means that there is no such row. */
 export interface PreviewedChange {
   readonly kind: ChangeKind;
   readonly path: string;

@@ -10,11 +10,11 @@ import type { Preview, PreviewedChange, PreviewOptions } from './preview.ts';
 import { StateView } from './state-view.ts';
 
 const MAX_CHANGES = 10_000;
-/** The list ends with the change that makes it longer than this. */
+/** The list of changes is truncated after the change that makes it exceed this number of characters. */
 const MAX_CHARACTERS = 4 * 1024 * 1024;
 
 /**
- * Makes previews (dry runs): applies a write on the writer's connection, reads what it did, and rolls it back. A
+ * Creates previews (dry runs): applies a write on the writer's connection, reads what it did, and rolls it back. A
  * registration, which only adds new hosts, is usually previewed from its plan and not applied.
  */
 export class Previewer {
@@ -60,7 +60,7 @@ export class Previewer {
 
   /**
    * Lists the changes of a version, up to the limits. The old values come from the history, or from the values kept for
-   * an undo if they are too large for the history. The new values are the present rows.
+   * an undo if they are too large for the history. The new values are the current rows.
    */
   #changesOf(version: Version): Pick<Preview, 'changes' | 'isTruncated'> {
     const effects = this.#view.effects();

@@ -24,7 +24,7 @@ const FORCED_RESTART_WAL_PAGES = 4 * RESTART_WAL_PAGES;
 
 /** The size of the WAL file on a disk with little free space. It must be enough for deletions. */
 const LOW_DISK_WAL_BYTES = 2 * 1024 * 1024;
-/** On such a disk, a checkpoint is due when the file is half full. */
+/** On a disk with little free space, a checkpoint is due when the WAL file is half full. */
 const LOW_DISK_WAL_PAGES = 250;
 
 /** A task for the worker: run a checkpoint, or run a complete one and then truncate the WAL file. */
@@ -122,10 +122,10 @@ export class StateCheckpoints {
   }
 
   /**
-   * Keeps the WAL from growing without end. SQLite restarts the WAL from its first page only when a write finds all
-   * pages copied. While writes go on, the worker may never achieve that, so the writer must copy the last pages itself.
-   * That is quick if the worker has just copied all others (`isComplete`). Otherwise the writer waits for the worker's
-   * next checkpoint, unless the WAL is much too long.
+   * Keeps the WAL from growing indefinitely. SQLite restarts the WAL from its first page only when a write finds all
+   * pages copied. While writes continue, the worker may never achieve that, so the writer must copy the last pages
+   * itself. That is quick if the worker has just copied all others (`isComplete`). Otherwise the writer waits for the
+   * worker's next checkpoint, unless the WAL is much too long.
    */
   #afterWorker(isComplete: boolean): void {
     this.#isWorkerBusy = false;

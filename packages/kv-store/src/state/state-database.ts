@@ -17,7 +17,10 @@ export interface StateCursor {
 }
 
 export interface StateSource extends StateReader {
-  /** Opens a read transaction on a connection of its own. It makes the write-ahead log grow, so close it soon. */
+  /**
+   * Opens a read transaction on a connection of its own. The write-ahead log grows while the cursor is open, so close
+   * it soon.
+   */
   openCursor(): StateCursor;
 }
 
@@ -28,7 +31,7 @@ interface ReaderOptions {
   readonly turnMs?: number;
 }
 
-/** The page cache of a cursor is small, as a cursor reads most pages once. */
+/** The page cache of a cursor is small, because a cursor reads most pages once. */
 const CURSOR_CACHE_BYTES = 2 * 1024 * 1024;
 
 /** A read-only connection to state.db, for any thread. Reader and writer never wait for each other. */
@@ -72,7 +75,7 @@ export class StateDatabase implements StateSource {
 
   /**
    * Reads version `atLeast` or a newer one. The reads of one turn of the event loop share a transaction while its
-   * version is at least `atLeast`, as starting and ending a transaction costs more than reading a leaf. The shared
+   * version is at least `atLeast`, because starting and ending a transaction costs more than reading a leaf. The shared
    * transaction does not see later writes. So pass the newest version that any client may know, or a client could get
    * older data than it has already seen.
    */
@@ -91,8 +94,8 @@ export class StateDatabase implements StateSource {
   }
 
   /**
-   * Makes the next `readInTurn` see everything that is applied by now. `atLeast` can't ensure that for writes that make
-   * no version, such as the reports of guests.
+   * Makes the next `readInTurn` see everything that is applied by now. `atLeast` can't ensure that for writes that
+   * create no version, such as the reports of guests.
    */
   renewTurn(): void {
     assert(!this.#isReading, 'cannot reset the connection while a read is in progress');

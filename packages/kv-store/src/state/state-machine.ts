@@ -60,9 +60,9 @@ export interface AppliedEntries {
 }
 
 /**
- * state.db: the result of all committed entries. The same entries give the same rows and the same digest on every node,
- * so nothing here may depend on a clock, a random number or a locale. A crash can lose the newest batches, but no part
- * of one. The log replays them.
+ * state.db: the result of all committed entries. The same entries give the same rows and the same digest on every node, so
+ * nothing here may depend on a clock, a random number or a locale. A crash can lose the newest batches, but never part of a
+ * batch. Lost batches are replayed from the log.
  */
 export class StateMachine {
   readonly #db: Database.Database;
@@ -77,7 +77,7 @@ export class StateMachine {
   readonly #settings: SettingsTable;
   readonly #checkpoints: StateCheckpoints;
   readonly #size: DatabaseSize;
-  /** Caches the used size of the file at an applied index, as callers ask for it often. */
+  /** Caches the used size of the file at an applied index, because callers read it often. */
   #used: { readonly index: number; readonly bytes: number } | null = null;
   readonly #walIndexHandle: number;
   /**
@@ -102,14 +102,14 @@ export class StateMachine {
   #position: Position;
   /** Whether the file may still have the seal from the last `close`. */
   #isSealed: boolean;
-  /** Whether a worker may have applied an entry that `#position` lacks. */
+  /** Whether a worker may have applied an entry that `#position` does not include. */
   #isBehindWorker = false;
-  /** Starts at zero, as the writes of the last process may not be on the disk. */
+  /** Starts at zero, because the writes of the last process may not be on the disk. */
   #durable: LogId = ZERO_LOG_ID;
   readonly #error: StickyError;
   /**
-   * Awaited right before a `compareRows` entry is applied, so that a reader can begin a transaction on the rows before
-   * it. Must not reject. While it is set, such an entry counts as large.
+   * Awaited right before a `compareRows` entry is applied, so that a reader can begin a transaction on the rows before it. Must
+   * not reject. While it is set, such an entry is treated as large.
    * @internal
    */
   beforeComparison: ((comparison: { index: LogIndex; trusted: number | null }) => Promise<void>) | null =
@@ -215,9 +215,9 @@ export class StateMachine {
   }
 
   /**
-   * Size of the data, mappings, rules, hosts and other present rows, for the quota. Does not include free pages, nor
-   * the history and the values kept for undo, which have limits of their own and grow with deletions. Nodes with equal
-   * rows may differ a little, as the pages depend on the order of the writes.
+   * Size of the data, mappings, rules, hosts and other current rows, for the quota. Does not include free pages, nor the history
+   * and the values kept for undo, which have limits of their own and grow with deletions. Nodes with equal rows may differ a
+   * little, because the pages depend on the order of the writes.
    */
   get bytes(): number {
     const { index } = this.applied;
@@ -269,8 +269,8 @@ export class StateMachine {
   }
 
   /**
-   * Applies the entries before the first large one, which may be none. An entry is large if it could block this thread
-   * for too long: pass it to `applyLarge`. While a worker runs a preview, each entry counts as large.
+   * Applies the entries before the first large one, which may be none. An entry is large if it could block this thread for too
+   * long: pass it to `applyLarge`. While a worker runs a preview, each entry is treated as large.
    */
   applyUpToLarge(entries: readonly Entry[]): AppliedEntries {
     if (!this.#largeJobs.isPreviewing) return this.#apply(entries, true);
@@ -424,7 +424,7 @@ export class StateMachine {
     }
   }
 
-  /** CommandApplier keeps sums of its rows. They are wrong after a rollback, or after a worker has written rows. */
+  /** CommandApplier keeps in-memory totals of its rows. They are wrong after a rollback, or after a worker has written rows. */
   #recount(): void {
     this.#commands = new CommandApplier(this.#db, this.#limits);
   }

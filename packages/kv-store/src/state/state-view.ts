@@ -21,7 +21,7 @@ export interface StateReader {
   read<T>(query: (view: StateView) => T): T;
 }
 
-/** A version that a write made. */
+/** A version that a write created. */
 export interface HistoryEntry {
   readonly version: Version;
   /**
@@ -31,9 +31,12 @@ export interface HistoryEntry {
   readonly time: number;
   /** The client's address, or `name (address)`; empty if unknown. */
   readonly author: string;
-  /** In no particular order. Null if they were too large to keep, or if the version was made by restoring a backup. */
+  /**
+   * The changes, in no particular order. Null if they were too large to keep, or if the version was created by
+   * restoring a backup.
+   */
   readonly changes: readonly HistoryChange[] | null;
-  /** Whether the values that it replaced are kept. */
+  /** Whether the values that this version replaced are kept. */
   readonly isUndoable: boolean;
 }
 
@@ -65,7 +68,7 @@ export class StateView {
   /** Cached until the transaction ends. */
   #state: StateRow | null = null;
 
-  /** `isInTransaction` asks the connection. */
+  /** `isInTransaction` reports whether the connection has an open transaction. */
   constructor(db: Database.Database, isInTransaction: () => boolean) {
     this.#db = db;
     this.#statements = prepareStatements(db);
@@ -121,7 +124,8 @@ export class StateView {
   }
 
   /**
-   * All `values`, with only one of them in memory. The view can't be used for anything else until the iteration ends.
+   * Iterates over all `values`, loading one at a time. The view can't be used for anything else until the iteration
+   * ends.
    * @internal
    */
   eachValue(tree: TreeName): Iterable<Leaf> {
@@ -164,7 +168,7 @@ export class StateView {
     });
   }
 
-  /** Versions that can still be undone, although the history does not have them any more. Paged like `history`. */
+  /** Versions that can still be undone, although the history does not have them anymore. Paged like `history`. */
   undoableBeforeHistory(page: { readonly before: Version | null; readonly limit: number }): HistoryEntry[] {
     return this.#openAdditions()
       .undoable.all(page.before ?? Number.MAX_SAFE_INTEGER, page.limit)
@@ -219,7 +223,8 @@ export class StateView {
   }
 
   /**
-   * The applied request with this idempotency key. Its author is null if it changed nothing, or has left the history.
+   * The applied request with this idempotency key. Its author is null if the request changed nothing, or if its version
+   * is no longer in the history.
    * @internal
    */
   request(key: string): { readonly author: string | null } | undefined {
@@ -257,7 +262,7 @@ export class StateView {
   }
 
   /**
-   * A row in the form in which the history has old values; null if there is none.
+   * Returns a row in the format that the history uses for old values, or null if the row does not exist.
    * @internal
    */
   text(kind: ChangeKind, name: string): string | null {
@@ -326,7 +331,7 @@ export class StateView {
 
   /**
    * The statements that need tables of later releases. They are prepared at their first use, because a backup of
-   * release 0.1.0 lacks those tables.
+   * release 0.1.0 does not have those tables.
    */
   #openAdditions(): ReturnType<typeof prepareAdditions> {
     this.#open();

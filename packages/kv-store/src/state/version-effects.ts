@@ -53,8 +53,8 @@ export type AccessChange =
 export type EndedHost = readonly [name: string, host: Pick<HostRecord, 'id' | 'networks' | 'tenant'>];
 
 /**
- * Reads what a version has changed, above all who gained which access, from its old values and the present rows. The
- * manage API uses it inside a preview, and after a real write. Must run inside a transaction.
+ * Reads what a version has changed, in particular who gained which access, from its old values and the current rows.
+ * The manage API uses it inside a preview, and after a real write. Must run inside a transaction.
  */
 export class VersionEffects {
   readonly #db: Database.Database;
@@ -69,7 +69,7 @@ export class VersionEffects {
     this.#statements = prepareStatements(db);
   }
 
-  /** The author of a version; undefined if the history lacks the version. */
+  /** The author of a version; undefined if the history does not have the version. */
   author(version: Version): string | undefined {
     return this.#statements.author.get(version);
   }
@@ -104,7 +104,7 @@ export class VersionEffects {
     return text == null ? null : decodeValues(text);
   }
 
-  /** The names that the history lists for a version; null if they were too many. */
+  /** The names that the history lists for a version; null if there were too many to record. */
   names(version: Version): ReturnType<typeof decodeNames> | null {
     const text = this.#statements.changes.get(version);
     return text == null ? null : decodeNames(text);
@@ -117,22 +117,22 @@ export class VersionEffects {
       : this.#registry.row(kind, name)?.touched;
   }
 
-  /** The old values that are kept for an undo, data and files last. Lacks those of a very large deletion. */
+  /** The old values that are kept for an undo, data and files last. Does not include the values of a very large deletion. */
   *kept(version: Version): Generator<AccessPrior> {
     yield* this.#statements.keptAccess.iterate(version);
     for (const kind of ['profile', 'file', 'data']) yield* this.#statements.keptOf.iterate(version, kind);
   }
 
   /**
-   * A page of the kept old values of one kind. Values of the data are replaced by ''. Null if the table `kept` lacks
-   * some.
+   * A page of the kept old values of one kind. Values of the data are replaced by ''. Null if the table `kept` does not
+   * have all of the version's old values.
    */
   keptPage(version: Version, kind: ChangeKind, page: { readonly after: string; readonly limit: number }) {
     if (this.#statements.isUndoable.get(version) !== 1 || this.hasTables(version)) return null;
     return this.#statements.keptPage.all(version, kind, page.after, page.limit);
   }
 
-  /** The present mappings, rules and records, with these old values put back. */
+  /** The current mappings, rules and records, with these old values put back. */
   earlier(priors: Iterable<AccessPrior>): EarlierAccess {
     return new EarlierAccess(this.#rows, this.#registry, priors);
   }
@@ -159,9 +159,9 @@ export class VersionEffects {
   }
 
   /**
-   * Like `accessChanges` for a write with these operations that has ended at `version`. For a registration (a write
-   * that only adds new hosts), the changes follow from the operations. That saves reading its old values and the rows
-   * that it has added.
+   * Like `accessChanges` for a write with these operations that resulted in `version`. For a registration (a write that
+   * only adds new hosts), the changes follow from the operations. That saves reading its old values and the rows that
+   * it has added.
    */
   *accessChangesBy(operations: Operations, version: Version): Generator<AccessChange | undefined> {
     const found = hostsToRegister(operations);
@@ -256,8 +256,8 @@ export class VersionEffects {
   }
 
   /**
-   * Yields the `restored` changes of an undo. Without a list of the restored values, each changed host that has data
-   * counts.
+   * Yields the `restored` changes of an undo. Without a list of the restored values, each changed host that has data is
+   * reported.
    */
   *#restored(
     listed: readonly PriorValue[] | null,

@@ -3,8 +3,8 @@ import type { TreeName } from '../../commands/state-content.ts';
 import type { Version } from '../../commands/version.ts';
 
 // An aside table, such as `kept_data_42`, has the rows that one very large deletion removed from a tree. It stands in
-// for rows of the table `kept`, which has the old values that an undo restores. LargeEdits makes it and puts its rows
-// back; KeptValues removes it after its version has expired.
+// for rows of the table `kept`, which has the old values that an undo restores. LargeEdits creates an aside table and
+// restores its rows. KeptValues removes the table after its version has expired.
 
 /** The name of an aside table. */
 export function asideTable(tree: TreeName, version: Version): string {

@@ -4,7 +4,7 @@ import type { ChangeKind } from '../../commands/command.ts';
 
 /**
  * The value of a path, the rules of a client, or a record before a change; null if there were none. The fourth item is
- * 1 if the change removed it, and `ERASED` if the value is no longer known.
+ * 1 if the change removed the value, and `ERASED` if the value is no longer known.
  */
 export type PriorValue = readonly [
   kind: ChangeKind,
@@ -25,8 +25,8 @@ export function decodeValues(text: string): readonly PriorValue[] | null {
 }
 
 /**
- * Whether the history is enough to undo these changes. It is not if anything was removed: a removal can be undone only
- * while KeptValues has its old values.
+ * Whether the history is enough to undo these changes. Returns false if anything was removed, because a removal can be
+ * undone only while KeptValues has its old values.
  */
 export function areUndoable(values: readonly PriorValue[]): boolean {
   return values.every(([, , , removed]) => removed === undefined);

@@ -7,8 +7,8 @@ export interface HistoryLimits {
   readonly maxVersions: number;
   readonly maxBytes: number;
   /**
-   * A version with larger changes is kept without the old values. If the changed names alone are too large, it is kept
-   * without them as well.
+   * A version with larger changes is kept without the old values. If the changed names alone are too large, the names
+   * are omitted as well.
    */
   readonly maxVersionBytes: number;
 }
@@ -71,7 +71,7 @@ export class HistoryTable {
     return this.#bytes;
   }
 
-  /** Returns a function that resets the sums in memory after a rollback to this point. */
+  /** Returns a function that resets the in-memory totals after a rollback to this point. */
   mark(): () => void {
     const sums = [this.#versions, this.#bytes] as const;
     return () => {
@@ -92,7 +92,7 @@ export class HistoryTable {
     return this.#versions > maxVersions || this.#bytes > maxBytes ? this.#trim() : null;
   }
 
-  /** Replaces the changes of a version by what `edit` makes of them. */
+  /** Replaces the stored changes of a version with the result of `edit`. */
   rewrite(version: Version, edit: (changes: string) => string): void {
     const before = this.#changes.get(version);
     assert(before != null, 'only a version with recorded changes can be rewritten');

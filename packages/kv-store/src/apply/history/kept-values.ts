@@ -38,11 +38,11 @@ export interface KeptVersion {
 }
 
 /**
- * The old values that an undo needs, a row for each: those of versions that removed something, and those that are too
- * large for the history. They are in the table `kept`, and the table `undo` has a row for each of their versions. The
- * leader stamps a budget in bytes into each write. Above that budget, the oldest versions expire: they can't be undone
- * any more. An expired version may have a million rows, so the versions after it remove them in small parts. Must run
- * inside a transaction.
+ * Stores the old values that an undo needs, one row per value. This applies to versions that removed something, and to
+ * versions whose old values are too large for the history. The values are in the table `kept`, and the table `undo` has
+ * a row for each of their versions. The leader stamps a budget in bytes into each write. Above that budget, the oldest
+ * versions expire: they can't be undone anymore. An expired version may have a million rows, so later versions remove
+ * those rows in small batches. Must run inside a transaction.
  */
 export class KeptValues {
   readonly #db: Database.Database;
@@ -65,7 +65,7 @@ export class KeptValues {
     return this.#bytes + this.#expiredBytes;
   }
 
-  /** Returns a function that resets the sums in memory after a rollback to this point. */
+  /** Returns a function that resets the in-memory totals after a rollback to this point. */
   mark(): () => void {
     const sums = [this.#versions, this.#bytes, this.#expiredBytes] as const;
     return () => {
@@ -83,7 +83,7 @@ export class KeptValues {
     );
   }
 
-  /** Must be called after each version. `keptWriter` is null if nothing of it is kept. */
+  /** Must be called after each version. `keptWriter` is null if no old values of the version are kept. */
   end(keptWriter: KeptWriter | null, { version, time, author }: KeptVersion): void {
     if (keptWriter !== null && keptWriter.rows > 0) {
       this.#statements.addVersion.run(version, time, author, keptWriter.bytes);
@@ -95,7 +95,7 @@ export class KeptValues {
     if (this.#expiredBytes > 0) this.#purge(this.#limits.purgedRows + (keptWriter?.rows ?? 0));
   }
 
-  /** Marks a version as expired: it can't be undone any more. */
+  /** Marks a version as expired: it can't be undone anymore. */
   expire(version: Version): void {
     const bytes = this.#statements.expire.get(version);
     if (bytes === undefined) return;
@@ -105,8 +105,8 @@ export class KeptValues {
   }
 
   /**
-   * Removes the data and the files of these versions, which then can't be undone. They don't expire: their hosts,
-   * ranges and rules still tell whether the undo of an earlier version is safe.
+   * Removes the data and the files of these versions, which then can't be undone. The versions are not marked as
+   * expired, because their hosts, ranges and rules still tell whether the undo of an earlier version is safe.
    */
   erase(versions: readonly Version[]): void {
     const db = this.#db;
@@ -163,7 +163,7 @@ export class KeptWriter {
     this.#removeAll = removeAll;
   }
 
-  /** 0 if nothing is kept. */
+  /** The number of kept rows, or 0 if the writer was canceled. */
   get rows(): number {
     return this.#isCancelled ? 0 : this.#rows;
   }
@@ -172,7 +172,7 @@ export class KeptWriter {
     return this.#bytes;
   }
 
-  /** Whether nothing of the version is kept: its values exceeded the budget, or `cancel` was called. */
+  /** Whether the old values of the version were discarded, because they exceeded the budget, or `cancel` was called. */
   get isCancelled(): boolean {
     return this.#isCancelled;
   }
@@ -182,7 +182,7 @@ export class KeptWriter {
     if (this.reserve(1, Buffer.byteLength(name) + Buffer.byteLength(before ?? ''))) this.#add(value);
   }
 
-  /** Counts rows. The caller must add them if this returns true. */
+  /** Charges rows against the budget. If this returns true, the caller must add the rows. */
   reserve(rows: number, textBytes: number): boolean {
     if (this.#isCancelled) return false;
     this.#rows += rows;
@@ -192,7 +192,7 @@ export class KeptWriter {
     return !this.#isCancelled;
   }
 
-  /** Keeps nothing of the version. */
+  /** Discards all old values of the version. */
   cancel(): void {
     this.#isCancelled = true;
     this.#removeAll();

@@ -6,16 +6,16 @@ import type { KeptWriter } from './kept-values.ts';
 const overhead = 16;
 
 /**
- * Stands for the KeptWriter if the write is from a cluster at the first feature level. Such a write keeps its old
+ * Used in place of a KeptWriter if the write is from a cluster at the first feature level. Such a write keeps its old
  * values only in the history.
  */
 export const HISTORY_ONLY = 'historyOnly';
 
-/** Tells the tables which version a change makes, and where its old values go. */
+/** Tells the tables which version a change creates, and where its old values go. */
 export interface Recording {
   /** The version of changed rows; 0 for a command outside a write. */
   readonly version: Version;
-  /** Gets the old values; null if they are not recorded. */
+  /** Receives the old values; null if they are not recorded. */
   readonly prior: PriorValues | null;
 }
 
@@ -27,8 +27,8 @@ export interface Recording {
  */
 export class PriorValues {
   /**
-   * Whether a very large removal may be recorded without its names (`noteMany`). False at the first feature level,
-   * whose history also lacks the mark for a removed name.
+   * Whether a very large removal may be recorded without its names (`noteMany`). False at the first feature level, at
+   * which the history also does not mark removed names.
    */
   readonly takesMany: boolean;
   readonly #maxBytes: number;
@@ -53,7 +53,7 @@ export class PriorValues {
     return this.#keepsValuesForHistory || this.#writesToKeptValues;
   }
 
-  /** If false, `note` does nothing more. */
+  /** If false, `note` records no further changes. */
   get takesNames(): boolean {
     return this.#noted !== null || this.#writesToKeptValues;
   }
@@ -82,8 +82,8 @@ export class PriorValues {
   }
 
   /**
-   * Notes a removal of too many names to list. The caller must keep the old values with the returned writer, unless it
-   * is null.
+   * Records a removal of too many names to list. The caller must keep the old values with the returned writer, unless
+   * it is null.
    */
   noteMany(): KeptWriter | null {
     if (this.#keepsValuesForHistory) this.#dropValues();
@@ -92,7 +92,7 @@ export class PriorValues {
     return this.#keptWriter;
   }
 
-  /** Keeps nothing of this write. An undo calls it when it moves rows back without naming them. */
+  /** Discards all old values of this write. An undo calls this when it moves rows back without listing them. */
   keepNothing(): void {
     this.#keptWriter?.cancel();
     this.#keptWriter = null;

@@ -38,7 +38,7 @@ export class ClientRows {
   }
 
   /**
-   * The host NAME if the client's key `node` leads to `/nodes/NAME`, and the version that set the key. Null otherwise,
+   * The host NAME if the client's key `node` points to `/nodes/NAME`, and the version that set the key. Null otherwise,
    * and outside the default network.
    */
   hostByNodeKey(client: string): { readonly host: string; readonly since: Version } | null {
@@ -65,7 +65,7 @@ export class ClientRows {
   /**
    * Rewrites commands on the mappings: the path of a whole network (`/` for the default network, else `/@NAME`) becomes
    * the paths of its IP addresses. MAC addresses keep their mappings, because the programs that replace all mappings
-   * don't know them.
+   * don't support MAC addresses.
    */
   withinNetworks(commands: readonly TreeCommand[]): readonly TreeCommand[] {
     if (!commands.some(clearsNetwork)) return commands;
@@ -73,7 +73,7 @@ export class ClientRows {
     const networks = new Set<string | null>();
     const rewritten: TreeCommand[] = [];
     const survives = ([path]: Leaf) => !networks.has(coveringNetworkOf(path.split('/', 2)[1] ?? ''));
-    // Goes backwards, as clearing a network also removes the keys that earlier commands have set in it.
+    // Goes backwards, because clearing a network also removes the keys that earlier commands have set in it.
     for (const command of commands.toReversed()) {
       const cleared = clearedBy(command);
       if (command.type === 'deleteValue') rewritten.push(command);

@@ -12,14 +12,14 @@ export type AccessPrior = readonly [kind: ChangeKind, name: string, before: stri
 
 /**
  * Reads mappings, rules and records as they were at an earlier version, by laying old values (`priors`) over the
- * present rows. Without old values it reads the present state.
+ * current rows. Without old values it reads the current state.
  */
 export class EarlierAccess {
   readonly #rows: ClientRows;
   readonly #registry: RegistryView;
-  /** By client: the old values of its mapping keys. Null: the key did not exist. */
+  /** By client: the old values of its mapping keys. Null means that the key did not exist. */
   readonly #keys = new Map<string, [key: string, value: string | null][]>();
-  /** By `KIND NAME`: the old values of rules and records. Null: the row did not exist. */
+  /** By `KIND NAME`: the old values of rules and records. Null means that the row did not exist. */
   readonly #others = new Map<string, string | null>();
 
   constructor(rows: ClientRows, registry: RegistryView, priors: Iterable<AccessPrior> = []) {

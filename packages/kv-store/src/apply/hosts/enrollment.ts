@@ -5,19 +5,20 @@ import { type EnrollHost, type HostRecord, networkNameOf, type PutHost } from '.
 import { indexName, lowerAscii, type RegistryView } from './registry-view.ts';
 import { findRegisteredForOtherTenant } from './tenant-boundary.ts';
 
-// Enrollment creates the host of a VM that asks for boot files. The state decides it, so that the limit of a network is
-// exact, and a VM that asks several nodes at once gets one host. Nodes call the same check to explain a refusal.
+// Enrollment creates the host of a VM that requests boot files. The state machine makes the decision, so that the limit
+// of a network is exact, and a VM that sends requests to several nodes at once gets one host. Nodes call the same check
+// to explain a refusal.
 
-/** These are part of the format. */
+/** These values must not change, because all releases must produce the same rows from the same log. */
 export const DEFAULT_ENROLL_LIMIT = 1000;
 const NAME_DIGITS = 12;
 const ENROLLED_NAME = RegExp(`^vm-[\\da-f]{${NAME_DIGITS}}$`);
 
-/** The settings of a network that the state interprets. */
+/** The settings of a network that the state machine interprets. */
 interface EnrollSettings {
   /** The profiles of every enrolled host. Without any, the network enrolls nothing. */
   readonly enroll?: readonly string[];
-  /** The further profiles that a VM gets if it has a tag of that name. */
+  /** The additional profiles that a VM gets if it has a tag of that name. */
   readonly enrollChoices?: readonly string[];
   readonly enrollLimit?: number;
   readonly enrollFqdn?: boolean;
@@ -29,14 +30,14 @@ export type VmFacts = Pick<EnrollHost, 'network' | 'uuid' | 'nics' | 'tags' | 'p
 /** Why a VM is not enrolled. */
 export type EnrollmentObstacle =
   | { readonly cause: 'off' | 'noUuid' | 'tooManyProfiles' }
-  /** `host` has this NIC of the VM. It is empty if the NIC has only a mapping or rules. */
+  /** `host` already owns this NIC of the VM. `host` is empty if the NIC has a mapping or rules, but no host. */
   | { readonly cause: 'nicTaken'; readonly nic: string; readonly host: string }
   | { readonly cause: 'uuidTaken' | 'vmHasHost'; readonly host: string }
   /** `host` belongs to another tenant, and has a MAC address of the VM as `nic`. */
   | { readonly cause: 'otherTenant'; readonly nic: string; readonly host: string }
   | { readonly cause: 'full'; readonly limit: number };
 
-/** The profiles that the stored text of a network names. */
+/** Returns the profiles that are listed in the stored record of a network. */
 export function profilesOfNetwork(text: string | null): string[] {
   if (!text?.includes('"enroll')) return [];
   const { enroll = [], enrollChoices = [] }: EnrollSettings = JSON.parse(text);
@@ -47,13 +48,19 @@ function settingsOf(registry: RegistryView, network: string): EnrollSettings {
   return JSON.parse(registry.row('network', network)?.value ?? '{}');
 }
 
-/** In the order of the network, never in that of the VM. Case is ignored, because Proxmox lowers the case of tags. */
+/**
+ * Returns the profiles in the order of the network's settings, never in the order of the VM's tags. Case is ignored,
+ * because Proxmox converts tags to lowercase.
+ */
 function profilesFor({ enroll = [], enrollChoices = [] }: EnrollSettings, tags: readonly string[]): string[] {
   const wanted = new Set(tags.map(lowerAscii));
   return [...new Set([...enroll, ...enrollChoices.filter((name) => wanted.has(lowerAscii(name)))])];
 }
 
-/** The number of enrolled hosts by network. Calls on the same state can share it, because counting reads a row for each. */
+/**
+ * The number of enrolled hosts by network. Calls on the same state can share this cache, because counting reads a row
+ * for each host.
+ */
 export type EnrolledCounts = Map<string, number>;
 
 /** Only the state machine passes `featureLevel`. Before it proposes an enrollment, a node applies all checks at any level. */
@@ -86,7 +93,10 @@ export function findEnrollmentObstacle(
   return count < limit ? null : { cause: 'full', limit };
 }
 
-/** Some hosts that are enrolled for this UUID, or have it as their instance id. If there are several, so has the result. */
+/**
+ * Returns hosts that are enrolled for this UUID, or that have it as their instance id. The list may be incomplete, but
+ * if several hosts match, it contains at least two of them.
+ */
 export function hostsWithUuid(registry: RegistryView, uuid: string): string[] {
   return [
     ...registry.hostsBy('vm', uuid, { limit: 2 }),
@@ -100,12 +110,12 @@ export function enrolledNameOf(id: string): string {
   return `vm-${id.slice(-NAME_DIGITS)}`;
 }
 
-/** Whether `enrolledNameOf` can give this name. An admin's host may have such a name too. */
+/** Whether `enrolledNameOf` can generate this name. A host that an administrator created may have such a name too. */
 export function mayBeEnrolledName(name: string): boolean {
   return ENROLLED_NAME.test(name);
 }
 
-/** The parts of the host that a VM gets. */
+/** Returns the fields of the host that is created for a VM. */
 export function enrolledParts(
   registry: RegistryView,
   name: string,

@@ -20,18 +20,21 @@ import { type IndexKind, indexName, mayHaveProfiles } from './registry-view.ts';
  * Changes hosts (the records of VMs) during one write, together with their indexes and bindings. A binding says which
  * host owns a client, which is an address in a network. Each new binding starts an address lease, whose id is `tenure`.
  *
- * A registered host is one that a host command has put. Mappings make hosts, too: a free address of the default network
- * whose key `node` leads to `/nodes/NAME` belongs to the host NAME. Such a host follows its mappings and has no
- * history, until a host command registers it.
+ * A registered host is one that a host command has created or changed. Mappings also create hosts implicitly: a free
+ * address of the default network whose key `node` points to `/nodes/NAME` belongs to the host NAME. Such a host follows
+ * its mappings and has no history, until a host command registers it.
  */
 export class HostEdits {
   readonly records: RecordEdits;
   readonly rows: ClientRows;
-  /** The clients whose owner a host command has decided, whatever their mappings say. */
+  /** The clients whose owner was set by a host command, regardless of their mappings. */
   readonly decidedClients = new Set<string>();
   readonly #version: Version;
   readonly #idSeed: string;
-  /** Set during an undo. It restores the records of registered hosts, so all their addresses count as `decidedClients`. */
+  /**
+   * Set during an undo. An undo restores the records of registered hosts, so all their addresses are treated as
+   * `decidedClients`.
+   */
   isUndoing = false;
   #idCount = 0;
 
@@ -101,7 +104,7 @@ export class HostEdits {
     this.#bind(client, { host, since: this.#version, tenure: this.newId(16), bindsTokens: true });
   }
 
-  /** Frees a client for the host `name`, if its present owner is another host that is not registered. */
+  /** Frees a client for the host `name`, if its current owner is another host that is not registered. */
   takeFromMapped(client: string, name: string): void {
     const owner = this.binding(client)?.host ?? name;
     const host = owner === name ? null : this.host(owner);
@@ -114,7 +117,7 @@ export class HostEdits {
   /**
    * Updates the owners of these clients from their stored mappings and rules, which may have changed. A client stays
    * with a registered host, unless `#staysRegistered` releases it. Any other client goes to the host that its key
-   * `node` leads to, if `#adopt` allows that, and else has no owner.
+   * `node` points to, if `#adopt` allows that, and else has no owner.
    */
   follow(clients: readonly string[]): void {
     const formerOwners = new Set<string>();
@@ -133,14 +136,14 @@ export class HostEdits {
       }
       const isAdopted = mapped !== null && this.#adopt(mapped.host, client);
       // The address keeps its lease: for a client of the Metad API a new target is an ordinary change, and its long
-      // polls go on.
+      // polls continue.
       const lease = () => ({
         tenure: binding?.tenure ?? this.newId(16),
         bindsTokens: binding?.bindsTokens ?? false,
       });
       this.#bind(client, isAdopted ? { ...mapped, ...lease() } : null);
     }
-    // Hosts without an address are removed last, as a host that moves to another address lives on.
+    // Hosts without an address are removed last, because a host that moves to another address must keep its record.
     for (const name of formerOwners)
       if (this.host(name)?.addresses.length === 0) this.#setWithoutHistory(name, null);
     for (const name of new Set(clients.map((client) => this.binding(client)?.host)))
@@ -201,16 +204,16 @@ export class HostEdits {
       if (kind === 'address') clients.push(name);
       else if (kind === 'host') this.#reindex(name, null, value);
     }
-    // `finish` does this too. So both give the same rows, even if the state wrongly has such an index row.
+    // `finish` does this too, so both methods produce the same rows even if the state wrongly has such an index row.
     for (const client of clients) this.records.mark('unnamed', client, false);
     this.records.flush(recording, {});
     return { clients, networks: [] };
   }
 
   /**
-   * Whether a registered host keeps the client. Releases the address in two cases. It has lost both its mapping and its
-   * rules, which is how programs of the Metad API remove a machine. Or its key `node` now leads to another host, whose
-   * guest must not get this host's boot files.
+   * Whether a registered host keeps the client. The address is released in two cases. Either the address has lost both
+   * its mapping and its rules, which is how programs that use the Metad API remove a machine. Or its key `node` now
+   * leads to another host, whose guest must not get this host's boot files.
    */
   #staysRegistered(client: string): boolean {
     const name = this.binding(client)?.host;
@@ -247,7 +250,7 @@ export class HostEdits {
     return true;
   }
 
-  /** Sets or removes a host's record without history, as the change follows from the mappings. */
+  /** Sets or removes a host's record without history, because the change follows from the mappings. */
   #setWithoutHistory(name: string, host: HostRecord | null): void {
     this.records.set('host', name, host && JSON.stringify(host));
   }

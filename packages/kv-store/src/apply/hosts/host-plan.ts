@@ -41,7 +41,7 @@ import { findProfileConflict } from './profile-plan.ts';
 /** Unlike in PutHost, `addresses` has both the IP addresses and the MAC addresses. */
 type HostChange = Omit<PutHost, 'type' | 'name' | 'creates' | 'takesOver' | 'macs'> & {
   readonly takesOver?: boolean;
-  /** Those of `networks` that the host is in even without its MAC addresses. Default: the present ones. */
+  /** The subset of `networks` that the host is in regardless of its MAC addresses. Defaults to the current subset. */
   readonly ownNetworks?: readonly string[] | undefined;
 };
 
@@ -59,7 +59,7 @@ export class HostPlan {
   readonly #grants: PlannedGrants;
   readonly #storedSettings: SettingsTable;
   readonly #settings = new Map<string, string>();
-  /** The names of the files of each host or profile for which this write has set them. */
+  /** The file names that this write has set, by host or profile. */
   readonly #files = new Map<string, readonly string[]>();
   readonly #size = { rows: 0, characters: 0 };
   readonly #keepsNextGrants: boolean;
@@ -282,7 +282,7 @@ export class HostPlan {
     const identity = change.identity === undefined ? host.identity : (change.identity ?? undefined);
     // With `followsSeed`, the instance id is read from the data. OpenStack's Neutron finds a host by its instance id,
     // so a write of data could then decide which guest gets the host's identity tokens. A host with an identity
-    // therefore never follows its seed. Nor does one with profiles, which may get boot files at any time.
+    // therefore never follows its seed. Neither does a host with profiles, which may get boot files at any time.
     const profiles = change.profiles ?? host.profiles ?? [];
     const followsSeed =
       host.followsSeed &&
@@ -339,8 +339,8 @@ export class HostPlan {
   }
 
   /**
-   * Counts a grant, and returns whether the write stays within its limits. Each address gets a copy, which can make
-   * many rows.
+   * Adds the size of a grant to the totals, and returns whether the write stays within its limits. Each address gets a
+   * copy of the grant, which can produce many rows.
    */
   #fitsLimits({ mapping = [], rules }: HostChange): boolean {
     const size = this.#size;
@@ -397,8 +397,8 @@ export class HostPlan {
       address === undefined ? '' : this.#setting(CLIENT_MODE_SETTING + address);
     const first = modeOf(addresses[0]);
     const haveSameMode = first !== '' && addresses.every((address) => modeOf(address) === first);
-    // Set without history. The modes of the addresses are settings, which an undo does not bring back. So an undo must
-    // leave the host with this mode.
+    // This change is not recorded in the history. The modes of the addresses are settings, which an undo does not
+    // restore. So an undo must leave the host with this mode.
     if (haveSameMode) records.set('session', name, first);
     if (session !== undefined) records.record('session', name, session);
     if (haveSameMode || session !== undefined) for (const address of addresses) this.#setMode(address, '');
@@ -427,7 +427,10 @@ function textsAfter(host: HostRecord, { texts }: HostChange): HostRecord['texts'
   return after.length === 0 ? undefined : Object.fromEntries(after.sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 
-/** Returns `HostRecord.macNetworks` for a host with these addresses, which is in the networks `own` anyway. */
+/**
+ * Returns `HostRecord.macNetworks` for a host with these addresses. `own` lists the networks that the host is in
+ * regardless of them.
+ */
 function macNetworksOf(clients: readonly string[], own: readonly string[]): string[] | undefined {
   const { addresses, macs } = byKind(clients);
   const others = new Set([...own, ...addresses.map(networkNameOf)]);
@@ -435,7 +438,7 @@ function macNetworksOf(clients: readonly string[], own: readonly string[]): stri
   return networks.size === 0 ? undefined : [...networks].sort();
 }
 
-/** The address that a new one is copied from: the first one in its network, or else the first one. */
+/** Returns the address that a new address is copied from: the first address in the same network, or else the first of all. */
 function addressToCopy(address: string, others: readonly string[]): string | undefined {
   return others.find((one) => networkNameOf(one) === networkNameOf(address)) ?? others[0];
 }

@@ -14,7 +14,7 @@ export function needsAdmin(host: string): HostConflict {
   return { cause: 'needsAdmin', host, address: '' };
 }
 
-/** The first host that a planned write changes, and that has an identity before or after it. */
+/** The first host that a planned write changes, and that has an identity before or after the write. */
 export function findGuardedHost(hosts: HostEdits, grants: PlannedGrants): string | null {
   const { stored } = hosts.records;
   const hasIdentity = (name: string) => stored.host(name)?.identity !== undefined;

@@ -2,9 +2,9 @@ import { NETWORK_MERGE_LEVEL } from '../../commands/feature-level.ts';
 import { UNSET_NETWORK } from '../../commands/registry.ts';
 
 /**
- * Returns the record that a `setNetwork` leaves, or null for none. From `NETWORK_MERGE_LEVEL` on, the record keeps each
- * setting that the value omits, so a program can't erase a setting that it does not know. The state machine decides
- * this, so that no concurrent change is lost, and a repeated request is the same command.
+ * Returns the record that results from a `setNetwork`, or null for none. From `NETWORK_MERGE_LEVEL` on, the record
+ * keeps each setting that the value omits, so a program can't erase a setting that it does not know. The state machine
+ * decides this, so that no concurrent change is lost, and a repeated request is the same command.
  *
  * A setting outside `UNSET_NETWORK` is stored only while it is set: see `isUnset`.
  */

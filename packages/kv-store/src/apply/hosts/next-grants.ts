@@ -7,7 +7,7 @@ import { type Grant, type HostRecord, type NetworkGrant, networkNameOf } from '.
 
 /**
  * Returns `HostRecord.next` for a host that had the grants `before`, and now has these addresses and sorted networks. A
- * network needs no item if the host never had a grant there, or if its present addresses there already give a new
+ * network needs no item if the host never had a grant there, or if its current addresses there already give a new
  * address the same grant.
  */
 export function nextGrants(
@@ -27,8 +27,8 @@ export function nextGrants(
 }
 
 /**
- * Returns the networks that a host leaves when `addresses` replace its addresses, among those where its address was
- * released. The host would leave these networks too if it still had its addresses there.
+ * When `addresses` replace the addresses of a host, the host also leaves some networks in which its address was already
+ * released. Returns those networks. The host would leave them too if it still had its addresses there.
  */
 export function leftNetworks(host: HostRecord, addresses: readonly string[]): readonly string[] {
   const addressesInNewNetworks = addresses.filter(
@@ -41,7 +41,7 @@ export function leftNetworks(host: HostRecord, addresses: readonly string[]): re
   return hasNoAddress && addressesInNewNetworks.length === addresses.length ? host.networks : [];
 }
 
-/** Returns the grant with its mapping, its rules, or both replaced. An undefined part stays. */
+/** Returns the grant with its mapping, its rules, or both replaced. An undefined part is left unchanged. */
 export function withParts(
   grant: Grant,
   { mapping, rules }: { readonly [part in keyof Grant]?: Grant[part] | undefined },

@@ -9,8 +9,8 @@ interface PlannedGrant {
 }
 
 /**
- * The grants (the mapping and the rules of each client address) as the commands of a write leave them, before any row
- * changes.
+ * The grants (the mapping and the rules of each client address) that will result from the commands of a write. They are
+ * computed before any row changes.
  */
 export class PlannedGrants {
   readonly commands: ContentCommand[] = [];
@@ -31,7 +31,7 @@ export class PlannedGrants {
     return { mapping: [...mapping], rules };
   }
 
-  /** Adds the commands that replace a client's mapping, its rules, or both. An undefined part stays. */
+  /** Adds the commands that replace a client's mapping, its rules, or both. An undefined part is left unchanged. */
   set(
     client: string,
     { mapping, rules }: { readonly [part in keyof Grant]?: Grant[part] | undefined },

@@ -17,11 +17,11 @@ import { mayHaveProfiles, type RegistryView } from './registry-view.ts';
 // write may give a host both profiles and a stored key of that name. Both rules are checked at the end of a write, so
 // the order of its operations does not matter.
 
-/** The profiles, hosts and networks that a write or an undo changes, as it leaves them. Null: it removes that one. */
+/** The profiles, hosts and networks that a write or an undo changes, with their new values. Null marks a removed record. */
 export interface ChangedRecords {
   readonly profiles: ReadonlyMap<string, ProfileRecord | null>;
   readonly hosts: ReadonlyMap<string, HostRecord | null>;
-  /** The stored texts. */
+  /** The networks' records, as stored JSON text. */
   readonly networks: ReadonlyMap<string, string | null>;
 }
 
@@ -67,7 +67,7 @@ export function findMissingProfile(
   return null;
 }
 
-/** Checks a planned write. */
+/** Checks a planned write against the two rules for profiles that are described at the top of this file. */
 export function findProfileConflict(edits: HostEdits, grants: PlannedGrants): HostConflict | null {
   const rows = edits.records.changed();
   // Most writes concern no profile, and a large registration must not parse all its records again.
@@ -86,7 +86,7 @@ export function findProfileConflict(edits: HostEdits, grants: PlannedGrants): Ho
     const stored = edits.records.stored.host(name);
     const host = changed.hosts.has(name) ? changed.hosts.get(name) : stored;
     if (!host?.profiles) continue;
-    // An undo can bring such a key back. It is then hidden, and must not block the host's other writes.
+    // An undo can restore such a key. The key is then hidden, and must not block the host's other writes.
     if (stored?.profiles && hasKey(stored, (one) => edits.rows.grant(one))) continue;
     if (hasKey(host, (one) => grants.get(one))) return { cause: 'ownProfileKey', host: name, address: '' };
   }

@@ -28,7 +28,7 @@ export class RecordEdits {
    * must be equal on all nodes.
    */
   #edits: Edit[] = [];
-  /** By kind, then by name: a key made of both would have to be copied and hashed for each look-up. */
+  /** Indexed by kind and then by name, because a combined key would have to be copied and hashed for each lookup. */
   readonly #byName = new Map<RowKind, Map<string, Edit>>();
   readonly #added: RowInserter<[kind: string, name: string, version: number, touched: number, value: string]>;
   readonly #update: Database.Statement<
@@ -70,8 +70,8 @@ export class RecordEdits {
   }
 
   /**
-   * Adds or removes an index row, which has no value. An added row may be missing until `flush`: don't remove it
-   * earlier.
+   * Adds or removes an index row, which has no value. An added row may not be in the table until `flush`, so do not
+   * remove it before then.
    */
   mark(kind: IndexKind, name: string, isPresent: boolean): void {
     if (isPresent) this.#added.add(kind, name, 0, 0, '');

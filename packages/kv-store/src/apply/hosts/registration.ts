@@ -11,17 +11,17 @@ import { mapsSeed } from './registry-view.ts';
 
 /*
  * A registration is a write that only adds new hosts (records of VMs), with any data. It is planned like any other
- * write, so it has the same refusals. Then its plan saves work:
+ * write, so it is refused for the same reasons. The plan then allows these shortcuts:
  *
  * - Its addresses were free, so no other host can lose an address by the new mappings (`HostEdits.finishNew`).
  * - Its changes of access come from its operations, not from the history (`VersionEffects.accessChangesBy`).
  * - If its data fill the empty branches of its hosts, its preview comes from the plan too (`planPreview`).
  *
  * The rows must equal those of the general code, which older releases run for the same entry. That includes the order
- * of the records in the history. The tests of this file compare both, and so does a test of metad-api.
+ * of the records in the history. The tests of this file compare the two code paths, and so does a test of metad-api.
  */
 
-/** Maximum number of keys in the mapping of a registration, because `firstGrantOf` sorts them without a pause. */
+/** Maximum number of keys in the mapping of a registration, because `firstGrantOf` sorts them without yielding. */
 const MAX_KEYS = 100;
 
 /** The plan of a registration. */
@@ -61,15 +61,16 @@ export function isRegistration(operations: Operations, records: RecordEdits): bo
 }
 
 /**
- * Call it after the plan. The history lists records in the order of their first use, and this check reads records, so
- * an earlier call would change that order.
+ * Call this only after the write was planned. The history lists records in the order of their first use, and this check
+ * reads records, so an earlier call would change that order.
  */
 function areNew(hosts: readonly PutHost[], records: RecordEdits): boolean {
   return hosts.every(({ name }) => !records.wasStored('host', name));
 }
 
 /**
- * Returns the hosts that a write puts, if the write is a registration as long as none of them exists. Otherwise null.
+ * Returns the hosts that a write puts if the write has the form of a registration, and otherwise null. The caller must
+ * still check that none of these hosts exists.
  */
 export function hostsToRegister(operations: Operations): readonly PutHost[] | null {
   const hosts = new Map<string, PutHost>();
@@ -84,8 +85,9 @@ export function hostsToRegister(operations: Operations): readonly PutHost[] | nu
 }
 
 /**
- * Whether the command alone determines the new host. It does not if it takes addresses over, if it gives its addresses
- * neither a mapping nor rules (they then need rows in the index `empty`), or if the data may decide its instance id.
+ * Whether the command alone determines the new host. Returns false if the command takes addresses over, if it gives its
+ * addresses neither a mapping nor rules (they then need rows in the index `empty`), or if the data may decide its
+ * instance id.
  */
 function isSelfContained({ creates, takesOver, mapping, rules }: PutHost): boolean {
   if (!creates || takesOver || (mapping?.length === 0 && rules == null)) return false;

@@ -70,7 +70,7 @@ interface EnrolledRow {
 export interface RecordPage {
   /** Only names that start with this. */
   readonly prefix?: string | undefined;
-  /** The last name of the page before. */
+  /** The last name of the previous page. */
   readonly after?: string | undefined;
   readonly limit: number;
 }
@@ -87,7 +87,7 @@ export function indexName(key: string, host: string): string {
 }
 
 /**
- * Reads the table `registry`: hosts (the records of VMs), address ranges and networks. Every look-up uses the primary
+ * Reads the table `registry`: hosts (the records of VMs), address ranges and networks. Every lookup uses the primary
  * key. For ranges of names: `NAME\0` is the first name after NAME, U+10FFFF is the last character, and `0` follows `/`.
  * Must run inside a transaction.
  */
@@ -174,7 +174,7 @@ export class RegistryView {
     return this.#parsed('profile', name);
   }
 
-  /** The profiles of the host that has this address. This is in the path of guests' uncached reads. */
+  /** The profiles of the host that has this address. This must be fast, because it runs for uncached reads by guests. */
   profilesOf(client: string): readonly string[] | undefined {
     const text = this.#statements.profilesOf.get(client);
     return text == null ? undefined : JSON.parse(text);
@@ -190,7 +190,7 @@ export class RegistryView {
     return SESSION_MODES.find((mode) => mode === value);
   }
 
-  /** The own boot files of a host or a profile, without their content. */
+  /** The boot files that belong directly to a host or a profile, without their content. */
   files(owner: string): { readonly name: string; readonly version: Version }[] {
     return this.#statements.files
       .all(`${owner}/`, `${owner}0`)
@@ -217,7 +217,7 @@ export class RegistryView {
   }
 
   /**
-   * The report that the host's guest posted after its boot, if the report has the host's present id and instance id. A
+   * The report that the host's guest posted after its boot, if the report has the host's current id and instance id. A
    * write of data can change the instance id and leave an old report.
    */
   report(name: string): Report | undefined {
@@ -228,14 +228,14 @@ export class RegistryView {
       : undefined;
   }
 
-  /** The present instance id of a stored host. */
+  /** The current instance id of a stored host. */
   instanceIdOf(host: HostRecord): string {
     return (host.followsSeed ? this.seededInstanceId(host.addresses) : undefined) ?? host.instanceId;
   }
 
   /**
    * The first instance id in the seeds of these clients. A seed is the branch of the data that the key `cloud-init`
-   * leads to.
+   * points to.
    */
   seededInstanceId(clients: readonly string[]): string | undefined {
     const { seedKey, leaf } = this.#statements;
@@ -259,7 +259,7 @@ export class RegistryView {
   }
 }
 
-/** Whether one of these stored texts of a host's record may have profiles. It saves parsing them. */
+/** Whether any of these stored host records may have profiles. This check avoids parsing the records. */
 export function mayHaveProfiles(...records: readonly (string | null)[]): boolean {
   return records.some((text) => text?.includes('"profiles":'));
 }
@@ -280,8 +280,8 @@ function prepareStatements(db: Database.Database) {
     value: db
       .prepare<[kind: string, name: string], string>('SELECT value FROM registry WHERE kind = ? AND name = ?')
       .pluck(),
-    // Without the plus and the cast, SQLite looks at these parameters, and so compiles the statement again for each
-    // run.
+    // Without the plus and the cast, SQLite inspects the values of these parameters, and so compiles the statement
+    // again for each run.
     names: db
       .prepare<[kind: string, prefix: string, from: string, to: string, limit: number], string>(
         'SELECT name FROM registry WHERE kind = +? AND name >= max(?, ?) AND name < ? ORDER BY name LIMIT CAST(? AS INTEGER)',
@@ -337,7 +337,7 @@ function prepareStatements(db: Database.Database) {
   };
 }
 
-/** Lowers the case of ASCII letters only, like SQLite's `lower`. A text for `hostsWith` needs that. */
+/** Converts only ASCII letters to lowercase, like SQLite's `lower`. Use it for the search text of `hostsWith`. */
 export function lowerAscii(text: string): string {
   return text.replace(/[A-Z]+/g, (letters) => letters.toLowerCase());
 }

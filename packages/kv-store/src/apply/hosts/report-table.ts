@@ -4,7 +4,7 @@ import { RegistryView } from './registry-view.ts';
 
 /**
  * The writing side of the reports that guests post after their boot, such as their SSH host keys. Each host has at most
- * one row for them in the table `registry`. A report makes no version. So guests can't push an operator's changes out
+ * one row for them in the table `registry`. A report creates no version. So guests can't push an operator's changes out
  * of the history, and reports invalidate no cache. Must run inside a transaction.
  */
 export class ReportTable {
@@ -36,7 +36,7 @@ export class ReportTable {
     this.#set.run(binding.host, JSON.stringify(report));
   }
 
-  /** Removes the report of a host that was removed or has another instance id. An undo must not bring it back. */
+  /** Removes the report of a host that was removed or has another instance id. An undo must not restore the report. */
   dropOutdated(host: string): void {
     if (this.#stored.report(host) === undefined) this.#remove.run(host);
   }

@@ -3,7 +3,10 @@ import type { RegistryView } from './registry-view.ts';
 
 // A VM that has a host of one tenant must not be enrolled for another tenant, whichever network its gateway reports.
 
-/** Returns the tenant of a network, or else that of the profiles that it gives to each new host. Empty if there is none. */
+/**
+ * Returns the tenant of a network, or else the tenant of the profiles that the network gives to each new host. Empty if
+ * there is none.
+ */
 export function tenantOfNetwork(registry: RegistryView, network: string): string {
   const { tenant, enroll } = JSON.parse(registry.row('network', network)?.value ?? '{}');
   return tenant || tenantOfProfiles(registry, enroll);

@@ -8,17 +8,17 @@ import type { Setting } from '../../commands/state-content.ts';
 import type { SettingsReader } from './key-set.ts';
 
 // The records of backups: one for the last backup anywhere, and one for each place, which is a folder or a prefix in a
-// bucket. They are settings, but they make no version.
+// bucket. They are settings, but they create no version.
 
 export interface BackupPlaceRecord {
   readonly name: string;
   readonly time: number;
-  /** The state does not interpret it. */
+  /** An opaque value, which the state machine does not interpret. */
   readonly value: string;
   /**
-   * Whether more backups are expected here: one was announced as scheduled, or a second one has arrived. A place with a
-   * single backup by hand is not watched. It raises no alert later, and its record can be dropped for a new place once
-   * there are `MAX_BACKUP_PLACES`.
+   * Whether more backups are expected here: a backup was marked as scheduled, or a second backup was recorded. A place
+   * with a single manual backup is not watched. It raises no alert later, and its record can be dropped for a new place
+   * once there are `MAX_BACKUP_PLACES`.
    */
   readonly isWatched: boolean;
 }
@@ -44,7 +44,7 @@ export function backupSettingsAfter(stored: SettingsReader, command: BackupComma
     return [removal(before), ...(isLast ? [lastSetting(others.at(-1))] : [])];
   }
   const { place, value, isScheduled } = command;
-  // A repeated request has the same value, and is no second backup.
+  // A retried request has the same value, and is not treated as a second backup.
   const isWatched = isScheduled || (before !== undefined && (before.isWatched || before.value !== value));
   const settings: Setting[] = [
     [BACKUP_PLACE_SETTING + place, JSON.stringify({ time, value, isWatched })],

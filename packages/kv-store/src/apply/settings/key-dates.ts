@@ -1,16 +1,19 @@
 import type { SigningKey } from '../../commands/issuer.ts';
 
-/** A key whose publication is further in the future than this was dated by a wrong clock. Part of the format. */
+/**
+ * A key whose publication is further in the future than this was dated by a wrong clock. All releases must use the same
+ * value.
+ */
 const MAX_LEAD_MS = 60_000;
 
 /**
  * Returns the signing keys of identity tokens with dates that fit the corrected `time`, or null if their dates already
  * fit.
  *
- * - The time has gone back, so keys were published in the future and would sign for too long. The whole schedule then
+ * - If the clock was set back, keys were published in the future and would sign for too long. The whole schedule then
  *   moves back, until the newest key is published now. Each key remembers its old dates in `former`.
- * - That step back was itself the mistake, and the time has jumped forward again. All moved keys have then stopped
- *   signing at once, and they get their `former` dates again.
+ * - If setting the clock back was itself the mistake and the time jumps forward again, all moved keys stop signing at
+ *   once. They then get their `former` dates again.
  */
 export function redatedKeys(keys: readonly SigningKey[], time: number): SigningKey[] | null {
   const leadMs = lastPublished(keys) - time;
@@ -27,7 +30,7 @@ function movedBack(
   { leadMs, time }: { readonly leadMs: number; readonly time: number },
 ): SigningKey {
   const { published, signsUntil, former = { published, signsUntil } } = key;
-  // A key that still signs may have signed until now, so its end does not move into the past.
+  // A key that still signs may have signed until now, so its `signsUntil` does not move into the past.
   const end = Math.max(signsUntil - leadMs, Math.min(signsUntil, time));
   return { ...key, published: Math.min(published, time), signsUntil: end, former };
 }

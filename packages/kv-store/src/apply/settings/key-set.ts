@@ -13,7 +13,7 @@ import { redatedKeys } from './key-dates.ts';
 
 /** The issuer of identity tokens (JWTs that name a host), and the public keys with which the voters sign them. */
 export interface KeySet {
-  /** Null: identity is off, and there are no keys. */
+  /** Null if identity tokens are disabled. There are no keys in that case. */
   readonly issuer: Issuer | null;
   /** May include expired keys, which the next change removes. */
   readonly keys: readonly SigningKey[];
@@ -45,7 +45,7 @@ export function settingsAfter(before: KeySet, command: IssuerCommand, context: K
   const redated = command.type === 'redateKeys' ? redatedKeys(before.keys, context.time) : null;
   const present = (redated ?? before.keys).filter((key) => keyExpiry(key) > context.time);
   const keys = issuer === null ? [] : keysAfter({ issuer, keys: present }, command, context);
-  // The last value of a name counts.
+  // If a name occurs more than once, the last value is used.
   const settings = new Map([
     ...withdrawals(before.keys),
     ...keys.map((key): Setting => [SIGNING_KEY_SETTING + key.id, JSON.stringify(key)]),

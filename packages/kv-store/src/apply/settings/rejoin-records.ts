@@ -4,15 +4,15 @@ import type { SettingsReader } from './key-set.ts';
 
 // An invited learner is a read replica that joins the cluster by itself, with a secret invitation that allows a number
 // of uses. Its first join counts as one use, and gives it a rejoin record. With that record it can join again after an
-// absence, without another use. The records and the counts of uses are settings, but they make no version. So a group
+// absence, without another use. The records and the counts of uses are settings, but they create no version. So a group
 // of learners that scales up and down can't push an operator's changes out of the history.
 
 /** The setting of a rejoin record is this prefix and the node id. */
 export const REJOIN_SETTING = 'learner-pass/';
-/** This prefix and the id of an invitation name the setting that counts how many learners have joined by it. */
+/** The setting that counts the learners that joined with an invitation is named with this prefix and the invitation's id. */
 export const INVITATION_USES_SETTING = 'invitation-uses/';
 
-/** The number of former members whose rejoin records are kept. Part of the format. */
+/** The number of former members whose rejoin records are kept. All releases must use the same value. */
 export const MAX_FORMER_RECORDS = 1000;
 
 /**

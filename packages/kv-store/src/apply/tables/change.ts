@@ -3,9 +3,9 @@ import { clientAt } from '../../commands/registry.ts';
 import type { Version } from '../../commands/version.ts';
 
 /**
- * What one command changed, for readers that wait in a long poll or a stream. It has names and no values: an affected
- * reader reads again. A command that changes nothing makes no version and no Change. Despite its name, the field
- * `hosts` has client addresses or networks, never host records.
+ * What one command changed, for readers that wait in a long poll or a stream. A Change contains no values, so an
+ * affected reader must read again. A command that changes nothing creates no version and no Change. Despite its name,
+ * the field `hosts` has client addresses or networks, never host records.
  */
 export type Change =
   | ({ readonly type: 'data'; readonly version: Version } & ChangedLeaves)
@@ -26,7 +26,7 @@ export type Change =
  * is no longer hidden. A value that stays hidden is not included.
  */
 export interface ChangedLeaves {
-  /** Those that appeared come first. */
+  /** The paths of the changed leaves. The leaves that appeared come first. */
   readonly paths: readonly string[];
   /** The number of paths that appeared. */
   readonly appeared: number;
@@ -50,7 +50,7 @@ export interface ChangedRows {
   readonly mapping: TreeChange | null;
   /** The clients whose rules changed. */
   readonly rules: readonly string[] | null;
-  /** Whether settings changed, which concern no reader of the trees. */
+  /** Whether any settings changed. Settings do not affect readers of the trees. */
   readonly hasNewSettings?: boolean;
   /**
    * The clients and networks that are affected by changes of records (hosts, profiles, ranges, networks). Null or
@@ -94,7 +94,7 @@ export function clientsOf({ paths }: ChangedLeaves): string[] {
 export function joinChanges(one: TreeChange | null, other: TreeChange | null): TreeChange | null {
   if (one === null || other === null) return one ?? other;
   if (one === 'many' || other === 'many') return 'many';
-  // `one` came first, so it says whether a leaf existed before both.
+  // `one` is the earlier change, so it determines whether a leaf existed before the two changes.
   const appeared = new Set(one.paths.slice(0, one.appeared));
   const shownBefore = new Set(one.paths.slice(one.appeared));
   for (const [i, path] of other.paths.entries()) {

@@ -8,7 +8,7 @@ export interface HiddenPage {
   readonly last: string | null;
 }
 
-/** `hidden` has no index, so a page is limited by the rows that it looks at. */
+/** The column `hidden` has no index, so a page is limited by the number of rows scanned, not by the number of matches. */
 const PAGE_ROWS = 512;
 
 /**

@@ -11,7 +11,7 @@ export interface LargeLimits {
   /** A change of more rows or bytes is large: the node applies it in a worker thread. */
   readonly rows: number;
   readonly bytes: number;
-  /** Maximum number of changed leaves that readers get the names of. */
+  /** The maximum number of changed leaves that are reported to readers by name. */
   readonly names: number;
 }
 
@@ -19,7 +19,7 @@ export const LARGE_LIMITS: LargeLimits = { rows: 10_000, bytes: 8 * 1024 * 1024,
 
 export interface RowSum {
   readonly rows: number;
-  /** Length of their texts. */
+  /** The total length of the rows' paths and values. */
   readonly bytes: number;
 }
 
@@ -33,7 +33,7 @@ interface Range {
 export interface RestoredRows {
   /** All paths; null if there are more than `LargeLimits.names`. */
   readonly paths: readonly string[] | null;
-  /** Paths that were hidden. The rows below them may not exist any more. */
+  /** Paths that were hidden. The rows below them may not exist anymore. */
   readonly hidden: readonly string[];
   /** Paths that the tree already had, with the same value as the restored row. */
   readonly unchanged: ReadonlySet<string>;
@@ -48,8 +48,8 @@ export interface LargeRecording {
 /**
  * Removes any number of rows of one tree, and restores them, without handling them one by one. For an undo, removed
  * rows are kept in a table of their own, the aside table. If most rows of the tree are removed, the tree's table itself
- * becomes the aside table, and the few others are moved to a new one. So deleting everything moves no row. The caller
- * must update the column `hidden`, which says whether a path has rows below it.
+ * becomes the aside table, and the remaining rows are moved to a new table. So deleting everything moves no row. The
+ * caller must update the column `hidden`, which says whether a path has rows below it.
  */
 export class LargeEdits {
   readonly #db: Database.Database;
@@ -104,7 +104,7 @@ export class LargeEdits {
       this.#move(ranges, this.#tree, aside);
       this.#moveSpared(aside);
     } else {
-      // Does not copy the rows, as there may be no space for that.
+      // Does not copy the rows, because there may be no space for that.
       this.#remove(ranges, this.#tree, 'AND path NOT IN (SELECT path FROM spared)');
     }
     db.exec('DROP TABLE spared');
@@ -118,7 +118,7 @@ export class LargeEdits {
   }
 
   /**
-   * Restores the rows that a version removed, unchanged. They replace present rows with the same path. The smaller of
+   * Restores the rows that a version removed, unchanged. They replace current rows with the same path. The smaller of
    * the two tables is copied into the larger one, which then is the tree's table.
    */
   putBack(removedBy: Version): RestoredRows {

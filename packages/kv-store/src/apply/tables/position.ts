@@ -28,8 +28,9 @@ export interface Position {
   /** Time of the last write, in milliseconds since 1970. See `timeOfWrite`. */
   readonly time: number;
   /**
-   * Rows with an older version count as set by this version. It rises when rows change without getting a true version
-   * of their own: in a restore, in the undo of a very large deletion, and by commands of the oldest releases.
+   * Rows with an older version are treated as if this version had set them. The floor rises when rows change without
+   * getting the version of that change: in a restore, in the undo of a very large deletion, and through commands of the
+   * oldest releases.
    */
   readonly versionFloor: Version;
   /** The history has all changes after this version. */
@@ -45,15 +46,15 @@ export interface Effect {
 }
 
 /**
- * A stamp (the time that the leader put into a write) may be this far behind the state's time although no clock was
- * corrected: after a new leader or a retry. Part of the format.
+ * A stamp (the time that the leader put into a write) may be this far behind the state's time even though no clock was
+ * corrected, for example after a leader change or a retry. All releases must use the same value.
  */
 const MAX_STAMP_LAG_MS = 10_000;
 
 /**
  * The time at which a write with this stamp (0 = none) is applied. The time goes back only if the stamp is far behind,
- * as after a clock was corrected. But the stamp may be wrong, and the later time right. So code that reacts to a step
- * back must discard as little as it can: see `redatedKeys` and RequestTable.
+ * as after a clock was corrected. However, the stamp itself may be wrong, and the state's later time correct. So code
+ * that reacts to a step back must discard as little as it can: see `redatedKeys` and RequestTable.
  */
 export function timeOfWrite(stamp: number, { time, featureLevel }: Position): number {
   const wasClockCorrected =
@@ -109,8 +110,8 @@ export const READ_POSITION = `SELECT applied_term, applied_leader, applied_index
   time, version_floor, history_start FROM state`;
 
 /**
- * Reads the position of a state of any format. Older formats lack the last four columns, so it always returns their
- * initial values (feature level 1, and zeros), even if the state has them.
+ * Reads the position of a state of any format. Older formats do not have the last four columns, so it always returns
+ * their initial values (feature level 1, and zeros), even if the state has them.
  */
 export const READ_ANY_POSITION = `SELECT applied_term, applied_leader, applied_index, version, digest,
   membership_term, membership_leader, membership_index, membership, 1, 0, 0, 0 FROM state`;
@@ -182,8 +183,8 @@ export const UPGRADE_ADVICE =
   'start this node with the release that the other nodes run; a feature level can never be lowered';
 
 /**
- * Throws a StoreError `newerFormat` for a feature level that this release does not know. If it guessed, it would make a
- * different state of the same log. `what` starts the message, up to "feature level".
+ * Throws a StoreError `newerFormat` for a feature level that this release does not know. If the node continued, it
+ * would produce a different state from the same log. `what` starts the message, up to "feature level".
  */
 export function checkKnownLevel(level: number, what: string, advice: string): void {
   if (level <= MAX_FEATURE_LEVEL) return;

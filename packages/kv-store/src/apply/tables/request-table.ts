@@ -23,7 +23,7 @@ const trimInterval = 64;
  */
 const spareRequests = 10_000;
 
-/** Size of a row without its key, which is in an index as well. */
+/** The size of a row without its key. The key is counted twice, because it is also stored in an index. */
 const rowBytes = 80;
 
 interface RequestRow {
@@ -84,8 +84,8 @@ export class RequestTable {
   }
 
   /**
-   * Removes the digests of the requests whose result was one of these versions. A retry of such a request then counts
-   * as a reuse of its key: it is refused, not applied again.
+   * Removes the digests of the requests whose result was one of these versions. A retry of such a request then is
+   * treated as a reuse of its key: it is refused, not applied again.
    */
   forgetContent(versions: readonly Version[]): void {
     this.#statements.forget.run(JSON.stringify(versions));
@@ -95,8 +95,8 @@ export class RequestTable {
     const row = this.#statements.find.get(idempotencyKey);
     const oldest = time - this.#limits.maxAgeMs;
     if (row === undefined || row.time < oldest) return null;
-    // A request with a time in the future was stamped by a wrong clock. It keeps that time, but counts as expired as
-    // soon as a request that was applied after it has expired.
+    // A request with a time in the future was stamped by a wrong clock. It keeps that time, but is treated as expired
+    // as soon as a request that was applied after it has expired.
     return row.time > time && this.#statements.laterBefore.get(row.number, oldest) !== undefined ? null : row;
   }
 
@@ -119,8 +119,8 @@ function bytesOf(keyBytes: number): number {
 }
 
 /**
- * A hash of the preconditions and operations, whoever sends them and when. Leaves out `initSettings`, which a retry may
- * change.
+ * A hash of the preconditions and operations, independent of the sender and the time. Leaves out `initSettings`, which
+ * a retry may change.
  */
 function digestOf(write: WriteCommand): Buffer {
   const operations = isUndo(write.operations)

@@ -1,6 +1,6 @@
 import type Database from 'better-sqlite3';
 
-/** Rows in one statement. More would save no further time. */
+/** The maximum number of rows in one statement. Larger statements are not faster. */
 const MAX_ROWS = 16;
 
 /**
@@ -42,7 +42,7 @@ export class RowInserter<Row extends readonly (string | number)[]> {
     statement.run(...values);
   }
 
-  /** Forgets the rows that a failed write has left. */
+  /** Discards the queued rows of a failed write. */
   discard(): void {
     this.#values = [];
     this.#rows = 0;

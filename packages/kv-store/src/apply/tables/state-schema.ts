@@ -96,8 +96,8 @@ const REGISTRY_TABLE = `
 
 /**
  * The replicated state. All nodes that have applied the same entries have the same rows. At the first feature level,
- * this also holds for nodes of release 0.1.0, which lack the tables in `additions`. Here `version` is the number of the
- * file format; the columns named `version` have versions of the state.
+ * this also holds for nodes of release 0.1.0, which do not have the tables in `additions`. Here `version` is the number
+ * of the file format; the columns named `version` have versions of the state.
  */
 export const STATE_FORMAT: FileFormat = {
   title: "a metad node's state",
@@ -136,7 +136,7 @@ export const STATE_FORMAT: FileFormat = {
   `,
   upgrades: {
     1: 'ALTER TABLE state ADD COLUMN feature_level INTEGER NOT NULL DEFAULT 1',
-    // Nobody knows which versions set the existing rows, so they count as set by the newest one.
+    // It is unknown which versions set the existing rows, so all rows are attributed to the newest version.
     2: `
       ALTER TABLE data ADD COLUMN version INTEGER NOT NULL DEFAULT 0;
       ALTER TABLE mapping ADD COLUMN version INTEGER NOT NULL DEFAULT 0;
@@ -162,8 +162,8 @@ export const STATE_FORMAT: FileFormat = {
 };
 
 /**
- * A snapshot is a state with this table, which describes it; see snapshot-manifest.ts. A snapshot that becomes a state
- * loses the table.
+ * A snapshot is a state with this table, which describes it; see snapshot-manifest.ts. The table is dropped when the
+ * snapshot is installed as a node's state.
  */
 export const MANIFEST_TABLE = 'manifest';
 export const DROP_MANIFEST = `DROP TABLE IF EXISTS ${MANIFEST_TABLE}`;
@@ -200,7 +200,7 @@ export const STATE_WORKER_CONNECTION: ConnectionOptions = {
 };
 
 /**
- * Readers don't use mmap. It would save a tenth of their time, but turn a disk error into a signal that ends the
+ * Readers don't use mmap. It would save a tenth of their time, but turn a disk error into a signal that terminates the
  * process.
  */
 export const STATE_READER_CONNECTION: ConnectionOptions = {

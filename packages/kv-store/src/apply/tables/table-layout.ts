@@ -3,13 +3,13 @@ import type Database from 'better-sqlite3';
 /*
  * Releases up to 0.3.0 keep values in tables WITHOUT ROWID. There the whole row is the key of the B-tree, so a search
  * loads each large value that it passes. In the new layout a table has row ids, and its keys are in an index. That
- * stores each key twice, and costs a second look-up for each row that is read. A side table for large values is no
- * alternative: 0.3.0 would ignore it and serve wrong values, and the digests would not show that.
+ * stores each key twice, and costs a second lookup for each row that is read. A side table for large values is not an
+ * option: 0.3.0 would ignore it and serve wrong values, and the digests would not show that.
  *
- * The layout is no part of the format. Every release can use both layouts, also mixed in one file, and a large deletion
- * by an old release makes `data` in the old layout again. So a node converts its state whenever it finds an old table:
- * after an upgrade, a snapshot or a restore. It does so with a StateCopy. All other copies keep the layout, so they
- * need no more disk space than their state.
+ * The layout is not part of the format. Every release can use both layouts, also mixed in one file, and a large
+ * deletion by an old release recreates `data` in the old layout. So a node converts its state whenever it finds an old
+ * table: after an upgrade, a snapshot or a restore. It does so with a StateCopy. All other copies keep the layout, so
+ * they need no more disk space than their state.
  */
 
 /**

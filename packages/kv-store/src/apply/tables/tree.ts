@@ -8,7 +8,7 @@ import type { ChangedLeaves, TreeChange } from './change.ts';
 import { LargeEdits, type LargeLimits, type RestoredRows } from './large-edits.ts';
 import { RowInserter } from './row-inserter.ts';
 
-/** The change of one row. Has no old value, as all old values together may not fit in memory: see PriorValues. */
+/** The change of one row. Has no old value, because all old values together may not fit in memory: see PriorValues. */
 interface Edit {
   /** The old `hidden` of the row; undefined if there was no row. */
   readonly before: number | undefined;
@@ -23,9 +23,9 @@ type HiddenChanges = readonly (readonly [path: string, hidden: 0 | 1])[];
 
 /**
  * The writing side of one tree. Each path with a value has a row, in byte order. A path can have a value and other
- * paths below it; then its value is hidden. The column `hidden` says so, and a listing is therefore one range scan. The
- * cost of a command depends on the rows that it names or removes and on the depth of their paths, not on the size of
- * the tree. Must run inside a transaction.
+ * paths below it; then its value is hidden. The column `hidden` records this, and a listing is therefore one range
+ * scan. The cost of a command depends on the rows that it specifies or removes and on the depth of their paths, not on
+ * the size of the tree. Must run inside a transaction.
  */
 export class Tree {
   readonly #name: TreeName;
@@ -58,8 +58,8 @@ export class Tree {
   }
 
   /**
-   * Applies commands in order, as one change: a row that has its old value in the end is not written. Returns null if
-   * nothing has changed. There are three cases: leaves that only fill empty branches (`#addBranches`), a very large
+   * Applies commands in order, as one change: a row that ends up with its old value is not written. Returns null
+   * if nothing has changed. There are three cases: leaves that only fill empty branches (`#addBranches`), a very large
    * removal (`#applyLarge`), and all other changes, which are planned and written row by row.
    */
   apply(commands: readonly TreeCommand[], recording: Recording): TreeChange | null {
@@ -135,8 +135,8 @@ export class Tree {
   }
 
   /**
-   * The branches that a change fills, if it does nothing else and they have no rows yet; else null. A branch is a
-   * cleared path, or the parent of a leaf that is not inside an earlier branch.
+   * If a change only adds leaves to branches that have no rows yet, returns those branches, and otherwise null. A
+   * branch is a cleared path, or the parent of a leaf that is not inside an earlier branch.
    */
   #newBranches({ cleared, removed, leaves }: NetChange): string[] | null {
     // For one merged value, checking its branch would save nothing.
@@ -157,7 +157,7 @@ export class Tree {
   }
 
   /**
-   * Inserts the leaves of empty branches, without a look-up for each row. This is the usual case when a new host is
+   * Inserts the leaves of empty branches, without a lookup for each row. This is the usual case when a new host is
    * added together with its data.
    */
   #addBranches(branches: string[], leaves: readonly Leaf[], { version, prior }: Recording): ChangedLeaves {
@@ -182,7 +182,7 @@ export class Tree {
     return { paths: [...appeared, ...newlyHidden], appeared: appeared.length };
   }
 
-  /** Whether many more rows are removed than set. The number of set rows is limited by the size of the command. */
+  /** Whether manymore rows are removed than set. The number of set rows is limited by the size of the command. */
   #removesMany({ cleared, leaves }: NetChange): boolean {
     let left = this.#limits.rows + leaves.length;
     return cleared.some((path) => {
@@ -192,8 +192,8 @@ export class Tree {
   }
 
   /**
-   * Applies a very large removal. Only the rows that the commands name are handled one by one; LargeEdits removes the
-   * others.
+   * Applies a very large removal. Only the rows that the commands list explicitly are handled one by one; LargeEdits
+   * removes the others.
    */
   #applyLarge({ cleared, removed, leaves }: NetChange, { version, prior }: Recording): TreeChange {
     const namedPaths = new Set([...cleared, ...removed, ...leaves.map(([path]) => path)]);
@@ -204,13 +204,13 @@ export class Tree {
     this.#write(edits, version);
     const toRecheck = this.#findRowsToRecheck(edits);
     for (const path of this.#nearestAbove([...namedPaths])) toRecheck.add(path);
-    // A leaf whose value is unchanged needs the check too, as the rows that hid it may be removed.
+    // A leaf whose value is unchanged needs the check too, because the rows that hid it may be removed.
     for (const [path] of leaves) toRecheck.add(path);
     const { paths, appeared } = this.#refreshEdited(edits, toRecheck, version);
     return removedLeaves === null ? 'many' : { paths: [...paths, ...removedLeaves], appeared };
   }
 
-  /** The rows that really change. Writes nothing. */
+  /** Returns the edits for the rows that actually change. Writes nothing. */
   #plan({ cleared, removed, leaves }: NetChange, prior: PriorValues | null): Edits {
     const edits: Edits = new Map();
     for (const path of cleared) this.#planClear(edits, path);
@@ -244,8 +244,8 @@ export class Tree {
   }
 
   /**
-   * Notes the old values of removed rows, with the mark 1 for a removal. `#planSet` has noted the old values of set
-   * rows.
+   * Records the old values of removed rows, with the mark 1 for a removal. `#planSet` has already recorded the old
+   * values of set rows.
    */
   #noteRemoved(edits: Edits, prior: PriorValues): void {
     for (const [path, { value }] of edits) {
@@ -285,7 +285,7 @@ export class Tree {
     return { paths: [...appeared, ...shownBefore], appeared: appeared.length };
   }
 
-  /** Updates `hidden` of existing rows. Returns those where it was wrong. */
+  /** Updates the column `hidden` of existing rows. Returns the rows in which it changed. */
   #refreshHidden(paths: ReadonlySet<string>, version: Version): HiddenChanges {
     const hiddenChanges: [string, 0 | 1][] = [];
     for (const path of paths) {
@@ -312,7 +312,7 @@ export class Tree {
     return toRecheck;
   }
 
-  /** The nearest row above each path. After a deletion of these paths, only their `hidden` may be wrong. */
+  /** The nearest row above each path. After a deletion of these paths, only the `hidden` of these rows may be wrong. */
   #nearestAbove(paths: readonly string[]): Set<string> {
     const nearest = new Set<string>();
     const walked = new Set<string>();

@@ -10,7 +10,7 @@ import { RegistryView } from '../hosts/registry-view.ts';
 /**
  * Finds hosts to which an undo would expose data, in ways that the rows of mappings and rules don't show. Since the
  * undone version, a host (the record of a VM) may have been added, or removed and added again, which gives it a new id.
- * It may also have got a new tenant, a new network, or another grant (mapping and rules) for its next address.
+ * It may also have received a new tenant, a new network, or another grant (mapping and rules) for its next address.
  */
 export class HostExposure {
   readonly #rows: ClientRows;
@@ -26,8 +26,8 @@ export class HostExposure {
         "SELECT name, value FROM registry WHERE kind = 'host' AND version > ? ORDER BY name",
       )
       .raw();
-    // The values right after the version: the old values of each name's first later change.
-    // Only the history has those of versions that removed nothing.
+    // The values right after the version: the old values of each name's first later change. If that change removed
+    // nothing, its old values are only in the history.
     const kinds = "('host', 'mapping', 'rules')";
     this.#priors = db
       .prepare<{ version: number }, AccessPrior>(
@@ -43,11 +43,11 @@ export class HostExposure {
 
   /**
    * Returns the first host to which the undo would expose data; null if there is none. `shows` tests whether a grant
-   * shows the restored data. Only hosts that changed after the version count, in three cases:
+   * shows the restored data. Only hosts that changed after the version are considered, in three cases:
    *
    * - The host can read the data, now or at a next address, and has another id or tenant than at the version.
    * - Its next address in some network could read the data, and that network or its grant there is new.
-   * - It has got a profile that has the data.
+   * - The host has received a profile that contains the data.
    */
   findReader(version: Version, shows: (grant: Grant) => boolean): string | null {
     const present = new EarlierAccess(this.#rows, this.#registry);

@@ -17,7 +17,10 @@ import { needsAdmin } from '../hosts/identity-guard.ts';
 import { changedRecordsOf, findMissingProfile } from '../hosts/profile-plan.ts';
 import { RegistryView } from '../hosts/registry-view.ts';
 
-/** A record that the version changed. `removed` is 1 if it removed the record; `before` is null if it created it. */
+/**
+ * A record that the version changed. `removed` is 1 if the version removed the record; `before` is null if the version
+ * created the record.
+ */
 interface KeptRecord {
   readonly kind: RecordKind;
   readonly name: string;
@@ -35,10 +38,10 @@ interface HostLife {
  * The part of an undo that concerns records (hosts and profiles with their boot files, address ranges, networks) and the owners of
  * addresses. "The version" is always the version that is undone. Must run inside `Undo.withOldValues`.
  *
- * An undo never takes an address from a host that got it later. From `NEXT_GRANTS_LEVEL` on, it does give back an
- * address that the version itself moved to another host, if that host is unchanged since. It never gives a mapping or
- * rules back to an address that its host has lost. A host that it brings back has its old ids but new address leases,
- * so its old session tokens stay invalid.
+ * An undo never takes an address from a host that got it later. From `NEXT_GRANTS_LEVEL` on, an undo does return an
+ * address that the version itself moved to another host, if that host is unchanged since. An undo never restores the
+ * mapping or rules of an address that its host has lost. A restored host has its old ids but new address leases, so its
+ * old session tokens stay invalid.
  */
 export class RegistryUndo {
   readonly #stored: RegistryView;
@@ -78,7 +81,7 @@ export class RegistryUndo {
     return changed === undefined ? null : { type: 'overwrites', kind: changed.kind, name: changed.name };
   }
 
-  /** Restores the records. Returns the commands that clear the addresses which their hosts lose by that. */
+  /** Restores the records. Returns the commands that clear the addresses that hosts lose as a result. */
   restore(version: Version, hosts: HostEdits): ContentCommand[] {
     hosts.isUndoing = true;
     const lostAddresses: string[] = [];
@@ -93,7 +96,7 @@ export class RegistryUndo {
       lostAddresses.push(...(present?.addresses.filter((one) => !restored?.addresses.includes(one)) ?? []));
       if (present !== null && present.id !== restored?.id) hosts.save(name, null);
       for (const address of restored?.addresses ?? []) hosts.takeFromMapped(address, name);
-      // The host stays registered, as it may have a session mode or files that must not outlive it.
+      // The host stays registered, because it may have a session mode or files that must not outlive it.
       hosts.save(name, restored && { ...restored, isRegistered: true });
       if (restored !== null) continue;
       hosts.records.record('session', name, null);
@@ -124,7 +127,7 @@ export class RegistryUndo {
     ];
   }
 
-  /** A host that the undo changes, and that has an identity before or after it. */
+  /** A host that the undo changes, and that has an identity before or after the undo. */
   #findGuardedHost(version: Version, hosts: readonly KeptRecord[]): string | undefined {
     const restored = hosts.find(({ before }) => hostIn(before)?.identity !== undefined);
     if (restored !== undefined || this.#stored.names('identity', { limit: 1 }).length === 0)
@@ -151,7 +154,8 @@ export class RegistryUndo {
 
   /**
    * Checks one host that the version changed. The conflict is `taken` if an address that the host would get back is in
-   * use. It is `movedOn` if the host was removed or replaced later, or has changed again and lacks such an address.
+   * use. It is `movedOn` if the host was removed or replaced later, or has changed again and does not have such an
+   * address.
    */
   #checkHost(
     kept: KeptRecord,
@@ -198,7 +202,8 @@ export class RegistryUndo {
       if (owner !== undefined && this.#stored.host(binding.host)?.id === owner.id) continue;
       const taken = { cause: 'taken', host: binding.host, address } as const;
       if (this.#stored.host(binding.host)?.isRegistered) return taken;
-      // A host that is not registered counts as a new owner only if the version removed the key `node` of another host.
+      // A host that is not registered is treated as a new owner only if the version removed the key `node` of another
+      // host.
       const removed = hostNamedBy(this.#statements.removedTarget.get(version, `/${address}/node`) ?? '');
       if (removed !== null && removed !== binding.host) return taken;
     }
@@ -240,8 +245,8 @@ function prepareStatements(db: Database.Database) {
         `SELECT ${clientSql('name')} ${kept} 'mapping' UNION SELECT name ${kept} 'rules' ORDER BY 1`,
       )
       .pluck(),
-    // The records right after the version: the old values of each host's first later change.
-    // Only the history has those of versions that removed nothing.
+    // The records right after the version: the old values of each host's first later change. If that change removed
+    // nothing, its old values are only in the history.
     hostsAt: db
       .prepare<{ version: number }, [name: string, before: string | null]>(
         `SELECT name, before, min(version) FROM (

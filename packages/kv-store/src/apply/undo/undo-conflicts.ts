@@ -32,9 +32,9 @@ export interface UndoAreas {
 
 /**
  * Finds the reasons to refuse an undo: later writes changed the same paths, or newer rules or mappings could show the
- * restored data. The sender can override both. "The version" is always the version that is undone, and the table `kept`
- * has its old values. Reads the present rows in the smallest branch (the area) that has all restored values, and not
- * each restored value, as there may be a million. Must run inside `Undo.withOldValues`.
+ * restored data. The sender can override both reasons. "The version" is always the version that is undone, and the
+ * table `kept` has its old values. Reads the current rows in the smallest branch (the area) that has all restored
+ * values, and not each restored value, because there may be a million. Must run inside `Undo.withOldValues`.
  */
 export class UndoConflicts {
   readonly #db: Database.Database;
@@ -60,8 +60,8 @@ export class UndoConflicts {
     const others = asideTables(this.#db, version).map(
       ({ tree, table }) => `UNION ALL SELECT ${version}, '${tree}', path, 1, value FROM main.${table}`,
     );
-    // The view replaces the table of the same name, so that all statements include the aside tables, which have the
-    // rows of a very large deletion.
+    // The view shadows the table of the same name, so that all statements include the aside tables, which have the rows
+    // of a very large deletion.
     this.#db.exec(`CREATE TEMP VIEW kept AS
       SELECT version, kind, name, removed, before FROM main.kept ${others.join(' ')}`);
     try {
@@ -86,7 +86,7 @@ export class UndoConflicts {
   #areaOf(version: Version, tree: TreeName): string | null {
     const { first, last } = this.#statements;
     const areas = [this.#areaFrom(version, tree, [first.get(version, tree), last.get(version, tree)])];
-    // One query for each table: for the view SQLite would sort all names.
+    // Each table is queried separately, because a query on the view would make SQLite sort all names.
     for (const { table } of asideTables(this.#db, version).filter((aside) => aside.tree === tree)) {
       const end = (which: 'min' | 'max') =>
         this.#db.prepare<[], string>(`SELECT ${which}(path) FROM main.${table}`).pluck().get();
@@ -121,14 +121,15 @@ export class UndoConflicts {
   }
 
   /**
-   * Finds a path that changed after the version. That is a later row at a restored path, or above or below it, as one
-   * of the two would hide the other. Or it is a path that the version set and that was removed later.
+   * Finds a path that changed after the version. This is either a newer row at, above or below a restored path (one of
+   * the two values would hide the other), or a path that the version set and that was removed later.
    */
   #findLaterRow({ version, floor }: Undone, tree: TreeName): string | null {
     const area = this.#areaOf(version, tree);
     if (area === null) return null;
     const { rowAt, rowsBelow, missing } = this.#statements[tree];
-    // Rows that an undo has moved back are new, but have old versions: then all rows must be checked (-1).
+    // Rows that an undo has moved back keep their old versions. After such an undo, -1 makes the queries check all
+    // rows.
     const since = floor > version ? -1 : version;
     for (let at: string | null = area; at !== null; at = parentOf(at)) {
       const row = rowAt.get(at, since);
@@ -141,7 +142,7 @@ export class UndoConflicts {
   }
 
   /**
-   * Whether a present row conflicts with the undo. A row that is not newer than the version conflicts only if a later
+   * Whether a current row conflicts with the undo. A row that is not newer than the version conflicts only if a later
    * undo has moved it back to a path that the version changed. A newer row conflicts if the version changed its path,
    * or if the undo restores a value above or below it.
    */
@@ -238,7 +239,7 @@ function prepareStatements(db: Database.Database) {
       )
       .raw(),
     // The clients of a removed range fall back to a range with a shorter prefix, which may be old. So after the removal
-    // of any range, all ranges count as new.
+    // of any range, all ranges are treated as new.
     rangesSince: db
       .prepare<{ version: number }, [range: string, grant: string]>(
         `SELECT name, value FROM registry WHERE kind = 'range' AND (version > :version OR EXISTS (
@@ -247,8 +248,8 @@ function prepareStatements(db: Database.Database) {
       )
       .raw(),
     rulesOf: db.prepare<[host: string], 1>('SELECT 1 FROM rules WHERE host = ?'),
-    // Clients that may have lost their rules later. Only the history has versions of which nothing is kept: those of
-    // the first feature level, and those written while the state was at its quota.
+    // Clients that may have lost their rules later. The history is searched too, because `kept` has no rows for
+    // versions that were written at the first feature level or while the state was at its quota.
     lostRulesSince: db
       .prepare<{ version: number }, string>(
         `SELECT name FROM undo JOIN kept ON kept.version = undo.version AND kind = 'rules' AND removed = 1

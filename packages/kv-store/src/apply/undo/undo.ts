@@ -7,7 +7,7 @@ import { IS_UNDOABLE } from '../history/kept-values.ts';
 import type { LargeLimits } from '../tables/large-edits.ts';
 import { decodeRules, type RuleCommand } from '../tables/rule-table.ts';
 
-/** Makes commands that restore the values which a version replaced. Must run inside a transaction. */
+/** Builds commands that restore the values which a version replaced. Must run inside a transaction. */
 export class Undo {
   readonly #limits: LargeLimits;
   readonly #statements: ReturnType<typeof prepareStatements>;
@@ -19,12 +19,13 @@ export class Undo {
 
   /**
    * Runs `act` while the table `kept` has the old values of the version. A version that removed something has stored
-   * them there. For any other version, they are copied from the history, and deleted after `act`.
-   * Returns null if the values are not known any more.
+   * them there. For any other version, they are copied from the history, and deleted after `act`. Returns null if the
+   * values are not known anymore.
    */
   withOldValues<T>(version: Version, act: () => T): T | null {
     const { expired, changes, add, removeAll } = this.#statements;
-    // 1: expired or erased. 0: `kept` has the values. Undefined: only the history can have them.
+    // The result is 1 if the values are expired or erased, 0 if `kept` has them, and undefined if only the history can
+    // have them.
     const isExpired = expired.get(version);
     if (isExpired === 1) return null;
     if (isExpired === 0) return act();
