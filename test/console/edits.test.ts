@@ -179,7 +179,7 @@ test('only the changed lines of a mapping become keys', () => {
     ['/gone', null],
     ['/role', ['/site', '/db']],
   ]);
-  expect(changedKeys(mapping, 'role=/web\nrole=/db').fault).toMatch(/^role has two lines/);
+  expect(changedKeys(mapping, 'role=/web\nrole=/db').fault).toMatch(/^role appears on two lines/);
 });
 
 test('a host like another may read its own data as that one may, and nothing else that is forbidden to that one', () => {

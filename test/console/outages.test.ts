@@ -33,7 +33,7 @@ describe('the console in an outage', NEEDS_CHROMIUM, () => {
     await tab.button('Edit').click();
     await tab.field('Value').fill('boutique');
     proxy.fault = 'cut';
-    await tab.sees('This node does not answer');
+    await tab.sees('This node does not respond');
     const other = `http://127.0.0.1:${cluster.node(2).ports.manage}/console/#/data/clusters/shop/name`;
     expect(await tab.link('Node 2').getAttribute('href')).toBe(other);
     expect(await tab.field('Value').inputValue()).toBe('boutique');
@@ -50,7 +50,7 @@ describe('the console in an outage', NEEDS_CHROMIUM, () => {
     await tab.sees(`To repair it, start node ${await killed.promise}`);
     await tab.page
       .getByRole('img', { name: /leader/ })
-      .and(tab.page.getByRole('img', { name: `node ${await killed.promise}: no answer` }))
+      .and(tab.page.getByRole('img', { name: `node ${await killed.promise}: no response` }))
       .waitFor();
   });
 
@@ -58,13 +58,13 @@ describe('the console in an outage', NEEDS_CHROMIUM, () => {
     const { tab } = stage;
     await cluster.kill9(2, 3);
     await tab.go('#/cluster');
-    await tab.sees('To repair it, start node 2, node 3. If they run');
+    await tab.sees('To repair it, start node 2, node 3. If those nodes are running');
     await tab.expectAccessible();
     await tab.sees('This node has no quorum');
     await tab.go('#/guests');
     await tab.sees(/^Node 2: /);
-    await tab.sees('may have asked a node that is missing here');
-    await tab.sees('what expires at node 2, node 3 is not known');
+    await tab.sees('may have sent requests to an unreachable node');
+    await tab.sees('the expiry dates on node 2, node 3 are not known');
     await tab.go('#/hosts/db-1');
     await tab.page.reload();
     await tab.sees('db-1.shop.internal');
@@ -97,7 +97,7 @@ describe('the console in an outage', NEEDS_CHROMIUM, () => {
     await direct.go('#/cluster');
     await direct.sees('all tests pass');
     await cluster.kill9(9);
-    await direct.sees('This node does not answer');
+    await direct.sees('This node does not respond');
     expect(await direct.page.getByText(/all tests pass|1 of 1|^leader$|Invite a learner/).count()).toBe(0);
   });
 
@@ -141,8 +141,8 @@ describe('the console in an outage', NEEDS_CHROMIUM, () => {
       body: JSON.stringify({ ...HEALTHY, vms: [guideVm('52:54:00:00:00:13@lan', { smbios })] }),
     });
     await direct.go('#/hosts/b-web-2');
-    await direct.sees('Its reboots depend on the cluster');
-    await direct.sees('To protect it, remove its ds=nocloud');
+    await direct.sees('This VM's reboots depend on the cluster');
+    await direct.sees('To protect the VM, remove its ds=nocloud');
     await direct.sees('<i>PC');
   });
 });

@@ -21,11 +21,14 @@ describe("the console's words", () => {
     [{ parameter: 'search' }, 'wrong'],
     [{ parameter: 'limit' }, 'limit: wrong'],
     [{ advice: 'wait' }, 'wrong; wait'],
-    [{ advice: 'API', remedy: 'takeOver' }, 'wrong; release it first, or take it over'],
-    [{ advice: 'API', remedy: 'overwrite' }, 'wrong; choose below whether to overwrite that'],
-    [{ advice: 'API', remedy: 'expose' }, 'wrong; check them, then choose below whether to restore it'],
+    [{ advice: 'API', remedy: 'takeOver' }, 'wrong; release the address first, or take it over'],
+    [{ advice: 'API', remedy: 'overwrite' }, 'wrong; choose below whether to overwrite the later change'],
+    [
+      { advice: 'API', remedy: 'expose' },
+      'wrong; check those later changes, then choose below whether to restore the data',
+    ],
     [{ advice: 'API', remedy: 'readHistory' }, 'wrong'],
-    [{ advice: 'API', remedy: 'useRange' }, 'wrong; ranges are on the page Networks'],
+    [{ advice: 'API', remedy: 'useRange' }, 'wrong; you can add a range on the Networks page'],
     [{ advice: 'API', remedy: 'sessionOff' }, 'wrong; turn its session tokens off'],
   ])('follow the details %j, and not the message', ([more, expected]) => {
     const details = { cause: 'wrong', ...more };

@@ -73,7 +73,7 @@ async function expectService(): Promise<void> {
     expect(await cluster.read(id, 'bulk/0')).toBe(VALUE);
     const refused = await nextRefusal(id);
     expect([refused.status, refused.headers['retry-after']]).toEqual([507, '30']);
-    expect(refused.text).toMatch(/nearly full: node \d.*make room on them, or delete data/);
+    expect(refused.text).toMatch(/nearly full: node \d.*free up space on those nodes, or delete data/);
   }
 }
 

@@ -170,9 +170,14 @@ test(`a salvage fails if a table has lost rows, seed ${SEED}`, () => {
 });
 
 test.for([
-  ['the type of a table', 'tableregistry', 5, 'a name in its schema has changed'],
-  ['a CHECK', '1)),\n      value', 1, 'its definition of data has changed'],
-  ['the name of a column', 'touched INTEGER', 5, 'its definition of registry has changed'],
+  ['the type of a table', 'tableregistry', 5, 'a table or index name in its schema is corrupt'],
+  ['a CHECK', '1)),\n      value', 1, 'its SQL definition of data differs from the expected schema'],
+  [
+    'the name of a column',
+    'touched INTEGER',
+    5,
+    'its SQL definition of registry differs from the expected schema',
+  ],
 ] as const)('a flip in %s is found, and a salvage has our own definitions', ([, text, bit, reason]) => {
   const [file] = damaged('state.db', inText('sqlite_schema', text, bit));
   expect(() => copyOf(file)).toThrow(reason);
@@ -220,7 +225,9 @@ test('a state or a backup without the table of its hosts is refused, and tables 
       db.close();
       return '';
     })[0];
-  expect(() => copyOf(change('DROP TABLE registry'))).toThrow('its schema lacks registry');
+  expect(() => copyOf(change('DROP TABLE registry'))).toThrow(
+    'its schema is missing the table or index registry',
+  );
   const later = change('CREATE TABLE later (a)', 'ALTER TABLE kept ADD COLUMN later TEXT');
   expect(lostRows(tablesOf(at('whole/state.db')), copyOf(later))).toEqual([]);
 });

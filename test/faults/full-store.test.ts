@@ -15,7 +15,7 @@ const missing = whyNoSmallDisk(join(root, 'probe'));
 
 const FULL = expect.objectContaining({
   code: 'full',
-  message: expect.stringContaining('make room on this disk'),
+  message: expect.stringContaining('free up space on this disk'),
 });
 
 let disk: SmallDisk;

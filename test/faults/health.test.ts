@@ -166,7 +166,11 @@ describe('a voter and a learner', () => {
     await expectFailures(cluster, 1).toEqual({ strays: expect.stringMatching(remedy) });
     await expectFailures(cluster, 2).toMatchObject({ leader: expect.stringMatching(remedy) });
     await logs(cluster, 2, remedy);
-    await logs(cluster, 2, /"warn".*this node is stale: the voters of this node belong to another cluster/);
+    await logs(
+      cluster,
+      2,
+      /"warn".*this node is stale: most voters that this node knows belong to another cluster/,
+    );
     expect(cluster.process(2).log).not.toContain('member remove 1');
     expect((await cluster.manage(2, 'GET', '/ready')).text).toMatch(remedy);
     await expect(cluster.metadata(2, '/', '10.0.0.1')).rejects.toMatchObject({

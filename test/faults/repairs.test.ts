@@ -86,7 +86,7 @@ describe('one damaged voter of three', () => {
     const { changes } = await cluster.client([1]).history('/', { limit: 1 });
     expect(changes).toMatchObject([{ version, author: 'a repair', changed: [], undo: false }]);
     expect(await metadctlOk('history', ...cluster.endpoints(1))).toMatch(
-      /^Version \d+ .* a repair .*\n {2}no value changed; all guests read again\n/,
+      /^Version \d+ .* a repair .*\n {2}no value changed, but all watching guests were made to read their data again\n/,
     );
     expect(await metadctlOk('history', '/dns', ...cluster.endpoints(1))).not.toContain('a repair');
   });
@@ -141,7 +141,9 @@ describe('three voters', () => {
     await cluster.stop(3);
     for (const key of ['a', 'b']) {
       await cluster.write(1, key, 'x');
-      expect(await backUp()).toContain('an unconfirmed backup prunes nothing, and is unrecorded');
+      expect(await backUp()).toContain(
+        'this backup is unconfirmed, so no older backups are removed, and metadctl status and check health do not report it',
+      );
     }
     // This folder has no confirmed backup of the period.
     const timer = ['backup', cluster.scratch('timer'), '--every', '366d', ...cluster.endpoints(1)];
@@ -151,8 +153,8 @@ describe('three voters', () => {
     });
     const again = await metadctlOk(...timer);
     for (const text of [
-      'skipped: this period has the unconfirmed',
-      'is unrecorded',
+      'skipped: this period already has the unconfirmed',
+      'check health do not report it',
       'run metadctl check data',
     ])
       expect(again).toContain(text);
@@ -161,7 +163,7 @@ describe('three voters', () => {
       /\.gz\n.*\.gz +unconfirmed\n.*\.gz +newest, unconfirmed\n$/,
     );
     expect(await metadctlOk('restore', folder, '--data_dir', cluster.scratch('restored'))).toContain(
-      `to use the last confirmed one, name ${confirmed.location}`,
+      `to use the last confirmed backup, specify ${confirmed.location}`,
     );
     await cluster.start(3, ...FLAGS);
     await waitUntil(

@@ -12,7 +12,7 @@ test('each command and each of its options is in a man page', () => {
     for (const { flags, hidden } of command.options)
       if (!hidden) expect(page).toContain(`.TP\n\\fB${flags}\\fR\n`);
   }
-  expect(textOf('metad.8')).toContain('.TP\n\\fB--data_dir <path>\\fR\nDirectory for the log');
+  expect(textOf('metad.8')).toContain('.TP\n\\fB--data_dir <path>\\fR\nDirectory for the Raft log');
 });
 
 test('roff reads no help text as a request', () => {

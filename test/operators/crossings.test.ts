@@ -323,7 +323,7 @@ describe('a new lease', () => {
     const site = await restricted(BLUE);
     await site.must(release, `host edit ${BLUE} --allow /nodes/x`, 'host edit web --path site=/other');
     expect(await site.must('host show web')).toMatch(
-      /the next address in red, at most\n.*forbid \/roles\/web\/secret/s,
+      /the next address in red gets at most this access:\n.*forbid \/roles\/web\/secret/s,
     );
     await site.must('put /nodes/x 1', bind);
     expect([

@@ -95,7 +95,7 @@ test('prune removes nothing for an empty or skipped folder or file', async () =>
     [{ 'data.yaml': 'a: x', 'hosts.xlsx': '' }, 'default', 'hosts.xlsx is not read'],
     [{ 'hosts.yaml': APP, 'cloud-init/': '' }, 'default', 'cloud-init is empty'],
     [{ 'hosts.yaml': APP, 'ranges.yaml': '' }, 'default', 'ranges.yaml is empty'],
-    [{ 'hosts.csv': 'name,ip\n,10.2.0.5\ndb,10.2.0.6' }, 'default', 'hosts.csv:2: this row is left out'],
+    [{ 'hosts.csv': 'name,ip\n,10.2.0.5\ndb,10.2.0.6' }, 'default', 'hosts.csv:2: this row is skipped'],
   ];
   for (const [files, scope, cause] of cases) {
     const { code, output } = await site.run(`apply ${folderOf(site, files)} --prune ${scope} --yes`);
@@ -159,7 +159,7 @@ test('a table warns before it gives a host to what may be another machine', asyn
   expect(await apply('10.2.0.5')).toEqual([]);
   expect(await apply('10.2.0.5 10.2.0.6')).toEqual([]);
   expect(await apply('10.3.0.5')).toEqual([
-    expect.stringMatching(/csv:2: db exists with 10.2.0.5, .* another machine/),
+    expect.stringMatching(/csv:2: db exists with 10.2.0.5, .* a different machine/),
   ]);
 });
 
@@ -167,7 +167,7 @@ test('each host that several rows make gets its warning', async () => {
   const site = await Site.open();
   const rows = Array.from({ length: 24 }, (_, at) => `vm${at % 12},10.2.0.${at + 1}`);
   const output = await site.must(`apply ${tableOf(site, `VM,IP\n${rows.join('\n')}`)} --dry-run`);
-  expect(warningsIn(output)).toEqual(Array(12).fill(expect.stringContaining('become the one host')));
+  expect(warningsIn(output)).toEqual(Array(12).fill(expect.stringContaining('are merged into the host')));
 });
 
 test('hosts lose an address that turns out to be shared, and keep the others', async () => {
@@ -373,6 +373,6 @@ test('networkdata goes with network_data.json, but not with network-config', asy
   const add = (other: string) =>
     `host add a 10.0.0.1 --cloud-init ${folder}/networkdata --cloud-init ${folder}/${other}`;
   await site.must(add('network_data.json'));
-  expect((await site.run(add('network-config'))).output).toContain('would both be the network-config');
+  expect((await site.run(add('network-config'))).output).toContain('would both be stored as network-config');
   expect(await site.must(`host edit a --cloud-init ${folder}`)).not.toContain('is ignored');
 });

@@ -273,7 +273,7 @@ async function checkCounts(world: World): Promise<string[]> {
         })
         .join(' and ');
     if (lockedOut)
-      expectedWarnings.push(`network ${network}: ${share('refused')} that have asked are refused`);
+      expectedWarnings.push(`network ${network}: ${share('refused')} that sent requests are refused`);
     if (failed > 0)
       expectedWarnings.push(
         `network ${network}: ${share('failed')} could not apply a change at the step reload`,
@@ -298,7 +298,7 @@ test('every report says of the guests what they got', async () => {
   });
   await fc.assert(agrees, { ...RUNS, examples: [[TOUR]] });
   expect([...causes].sort()).toEqual(['noAccess', 'noBootFiles', 'proxy', 'tokenInvalid', 'tokenMissing']);
-  for (const words of ['without a host that have asked are refused', 'hosts could not apply'])
+  for (const words of ['without a host that sent requests are refused', 'hosts could not apply'])
     expect([...warnings]).toContainEqual(expect.stringContaining(words));
 });
 

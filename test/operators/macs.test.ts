@@ -29,7 +29,7 @@ test('a host with only a MAC address is added, found, changed and removed', asyn
   expect(await site.must('explain web')).toContain('/self/node → /nodes/web');
   expect(await site.must('host list --network lan -o value')).toBe(`${MAC}\n`);
   expect(await site.must('host list --format ansible')).toMatch(/"web":\n {2}children:\n {4}network_lan:/);
-  expect((await site.run(`host add db ${MAC}`)).output).toContain('is already web');
+  expect((await site.run(`host add db ${MAC}`)).output).toContain('already belongs to web');
 
   await site.must('host edit web --address 10.0.0.5@lan', `host edit web --address ${OTHER}`);
   expect(await site.manage('/v1/hosts/web')).toMatchObject({ addresses: ['10.0.0.5@lan'], macs: [OTHER] });
@@ -142,13 +142,15 @@ test('below its feature level, a MAC address is refused and nothing is written',
 test('a new address in a network that nothing leads to gets a warning', async () => {
   const site = await siteWithGateway();
   const warnings = async (line: string) => warningsIn(await site.must(line)).join();
-  expect(await warnings('host add a 10.0.0.6@rde')).toContain('nothing leads to the network rde');
+  expect(await warnings('host add a 10.0.0.6@rde')).toContain('no proxy or listener serves the network rde');
   expect(await warnings('host add b 52:54:00:00:00:01@red')).toContain('no gateway serves the network red');
-  expect(await warnings('host add c 10.0.0.6@lan')).toContain('nothing leads to the network lan');
+  expect(await warnings('host add c 10.0.0.6@lan')).toContain('no proxy or listener serves the network lan');
   expect(await warnings(`host add d 10.0.0.7@lan ${MAC} 10.0.0.7@red 10.0.0.7`)).toBe('');
   const hosts = { e: { addresses: ['10.0.0.8@green'] }, f: { addresses: ['10.0.0.8@gren'] } };
   const file = site.fileWith({ hosts, networks: { green: { proxies: ['10.0.9.1'] } } });
-  expect(await warnings(`apply ${file} --yes`)).toMatch(/^nothing leads to the network gren, [^,]*,[^,]*$/);
+  expect(await warnings(`apply ${file} --yes`)).toMatch(
+    /^no proxy or listener serves the network gren, [^,]*,[^,]*$/,
+  );
   expect(await site.must('network list')).toMatch(/^gren .*^lan .*^rde /ms);
   expect(await site.must('network list -o value')).toBe('blue\ndefault\ngreen\nred\n');
   expect(await site.must('network list -o value --all')).toContain('rde\n');

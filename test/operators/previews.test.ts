@@ -38,7 +38,9 @@ test('a takeover is not undone after its new owner has changed', async () => {
 test('at level 3, a takeover suggests no undo', async () => {
   const site = await Site.open(3);
   const output = await site.must(`host add old ${RED}`, `host add new ${RED} --take-over`);
-  expect(output).toMatch(/Done\. Below feature level 4, an undo can't give the address back\.\n$/);
+  expect(output).toMatch(
+    /Done\. This can't be undone yet: returning an address to its previous owner needs feature level 4\.\n$/,
+  );
   expect(await site.run(`undo ${site.version} --yes`)).toEqual(NEW_OWNER);
 });
 

@@ -188,10 +188,10 @@ test.for([2, 1100])('one apply creates, and one removes, a profile with %i hosts
   );
   const created = await site.must(`apply ${site.fileWith({ hosts, profiles: { web } })} --yes`);
   expect(warningsIn(created)[0]).toMatch(/fleet.json:1: user-data: /);
-  expect(created).not.toContain('a later write is refused');
+  expect(created).not.toContain('a later write of this plan will be refused');
   expect(await site.read('10.0.0.1', '/self/profile/port')).toBe('80');
   const apply = `apply ${site.fileWith({ data: { a: 1 } })} --yes --prune /profiles`;
-  expect(await site.run(apply)).toEqual({ code: 4, output: expect.stringContaining('hosts still have') });
+  expect(await site.run(apply)).toEqual({ code: 4, output: expect.stringContaining('hosts still use') });
   await site.must(`${apply} --prune default`);
   expect((await site.manage('/v1/profiles')).profiles).toEqual([]);
 });
@@ -209,7 +209,9 @@ test('a host moves from its own user-data to that of a profile, and keeps its va
   await site.must('profile set base --remove-file vendor-data');
   expect((await site.manage('/v1/profiles/base')).files).toEqual(['meta-data']);
   const exported = await site.must(`export ${folder}/export --exclude /profiles/web`);
-  expect(exported).toContain('the boot files of /profiles/web are exported all the same');
+  expect(exported).toContain(
+    'the boot files of /profiles/web are exported even though their path is excluded',
+  );
 });
 
 test('a table sets profiles and values, and an empty cell sets nothing', async () => {

@@ -59,12 +59,14 @@ describe('host show and host list', () => {
     await gateway.report([guideVm(NIC)]);
     const listed = await site.must('host list --reboot at-risk');
     expect(listed).toMatch(new RegExp(`^web +${NIC} +vm on hv +${VM_UUID} +at risk: the instance id`, 'm'));
-    expect(warningsIn(listed)).toEqual(['the risk of 2 more hosts is unknown; see --reboot unknown']);
+    expect(warningsIn(listed)).toEqual([
+      'it is unknown whether 2 more hosts can reboot without the cluster; list them with --reboot unknown',
+    ]);
     expect(await site.must('host list --reboot at-risk -o json')).toContain(VM_UUID);
     await site.must('profile set base', 'host edit a --profile base');
     for (const filter of ['--profile base', '--prefix b'])
       expect(warningsIn(await site.must(`host list --reboot at-risk ${filter}`)), filter).toEqual([
-        'the risk of 1 more host is unknown; see --reboot unknown',
+        'it is unknown whether 1 more host can reboot without the cluster; list them with --reboot unknown',
       ]);
   });
 

@@ -46,7 +46,7 @@ test('host bind and undo name their own flags', async () => {
     '/a has changed after this version; add --overwrite to undo it anyway',
   );
   expect((await runReworded(site, `undo ${deleted} --yes --overwrite`)).output).toContain(
-    '; check them, then add --expose',
+    '; review them, then add --expose to undo it anyway',
   );
 });
 

@@ -157,7 +157,7 @@ function testWithOneNode(name: 'SeaweedFS' | 'Swift', start: () => Promise<S3Ser
 
   test('a key that may only store gets its backups recorded, with a warning', async () => {
     const ran = await runAs(server.dropper, 'backup', at('dropped'), recipient);
-    expect(ran).toEqual(ended(0, 'nothing shows that restore would find it'));
+    expect(ran).toEqual(ended(0, 'could not list the bucket to check that a restore would find it'));
     expect((await lastBackup())?.location).toBe((await listed('dropped'))[0]);
     expect(await run('verify', at('dropped'), '--identity', key)).toEqual(ended(0, 'is intact'));
   });

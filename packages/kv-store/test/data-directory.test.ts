@@ -62,7 +62,7 @@ test.for<[string, (file: string) => void, string]>([
   ['is empty', (file) => truncateSync(file, 0), 'ends at entry 0'],
   ['is missing', (file) => rmSync(file), 'ends at entry 0'],
   ['is no database', (file) => flip(file, 0, 1), 'not a database'],
-  ['is marked as read-only', (file) => flip(file, 18, 4), 'forbids writing'],
+  ['is marked as read-only', (file) => flip(file, 18, 4), 'marks it as read-only'],
   ['is of another kind', (file) => edit(file, 'PRAGMA application_id = 7'), "is not a metad node's state"],
   ['has a higher format', (file) => edit(file, 'PRAGMA user_version = 19'), 'has format 19'],
   ['has a lower format', (file) => edit(file, 'PRAGMA user_version = 2'), 'duplicate column'],
@@ -83,7 +83,7 @@ test.for<[string, (file: string) => void, string]>([
     'has another membership',
     (file) =>
       edit(file, "DROP VIEW seal; UPDATE state SET membership = replace(membership, '21003', '21007')"),
-    'its membership is not',
+    'its membership differs',
   ],
 ])('a state that %s is set aside, and repaired', ([, damage, reason]) => {
   const directory = stopped();
@@ -241,7 +241,7 @@ test.for<[string, (store: Store) => unknown, (directory: string) => void, string
     (directory) => edit(join(directory, 'state.db'), 'DROP TABLE data'),
     'has applied entry 30',
   ],
-  ['a snapshot is ahead', (store) => store.takeSnapshotSync(), cutOff, 'a snapshot holds entry 30'],
+  ['a snapshot is ahead', (store) => store.takeSnapshotSync(), cutOff, 'a snapshot includes log entry 30'],
   [
     'the terms differ',
     () => null,

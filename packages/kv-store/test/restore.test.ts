@@ -157,7 +157,7 @@ test('a restore does not replace the files of a node', async () => {
   const plan = { backup, dataDir, membership: membershipOf(7), identity };
   for (const name of ['log.db', 'state.db', 'state-2.db.part', 'snapshots']) {
     writeFileSync(join(dataDir, name), '');
-    expect(() => restoreBackup(plan)).toThrow(`${dataDir} holds ${name} of a node`);
+    expect(() => restoreBackup(plan)).toThrow(`${dataDir} already contains a node's data (${name})`);
     rmSync(join(dataDir, name));
   }
 });

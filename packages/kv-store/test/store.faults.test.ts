@@ -140,7 +140,11 @@ test('the error of a damaged state does not say so if the node cannot rebuild it
 test('a lost log is detected after a snapshot was installed', () => {
   const directory = installedDirectory();
   rmSync(join(directory, 'log.db'));
-  const message = ['log.db belongs to state.db, but there is only state-2.db', 'lost or replaced', advice];
+  const message = [
+    'log.db refers to the state file state.db, but there is only state-2.db',
+    'lost or replaced',
+    advice,
+  ];
   expect(() => Store.open(directory)).toThrow(damaged(...message));
   expect(readdirSync(directory), 'and the state stays, for whoever looks into it').toContain('state-2.db');
 });
@@ -148,7 +152,7 @@ test('a lost log is detected after a snapshot was installed', () => {
 test('a lost log is detected by a newer snapshot', () => {
   const directory = compactedDirectory(true);
   for (const name of ['log.db', 'state.db']) rmSync(join(directory, name));
-  const message = 'a snapshot holds entry 30, but log.db ends at entry 0: log.db was lost';
+  const message = 'a snapshot includes log entry 30, but log.db ends at entry 0: log.db was lost';
   expect(() => Store.open(directory)).toThrow(damaged(message, advice));
 });
 

@@ -24,7 +24,7 @@ const LASTING = { lasting: true };
 const SET_ASIDE = expect.objectContaining({
   name: 'StoreError',
   code: 'damaged',
-  message: expect.stringContaining('set its state aside'),
+  message: expect.stringContaining('cannot use its damaged state database'),
 });
 
 function edit(file: string, sql: string): void {
@@ -209,9 +209,11 @@ test('a snapshot that the log does not lead to is no repair', () => {
   const store = member(20);
   store.setStateAside('outvoted', LASTING);
   expect(() => store.adoptRepair(receiveFrom(member(21), store).last, 1)).toThrow(
-    'the log has the last entry',
+    'the log must contain the last entry',
   );
-  expect(() => store.adoptRepair(receiveFrom(member(19), store).last, 1)).toThrow('does not go back');
+  expect(() => store.adoptRepair(receiveFrom(member(19), store).last, 1)).toThrow(
+    'must not lower the applied index',
+  );
 });
 
 test.for(['adoptRepair', 'write'] as const)(

@@ -117,7 +117,9 @@ describe('a follower refuses what would break its log or its quorums:', () => {
   test('a second leader in its term', () => {
     const solo = following();
     const second = append(solo, { from: 3, term: 2, previous: [1, 1] });
-    expect(solo.raft.findImpossible(second)).toBe('term 2 has another leader');
+    expect(solo.raft.findImpossible(second)).toBe(
+      'the sender acts as the leader, but term 2 has another leader',
+    );
   });
 
   test.each([
@@ -131,8 +133,16 @@ describe('a follower refuses what would break its log or its quorums:', () => {
   });
 
   test.each([
-    ['of a term that has not started', { last: logIdAt(3, 5) }, 'no entry of an earlier leader'],
-    ['with a membership from after it', { membershipLogId: logIdAt(2, 6) }, 'of a later entry'],
+    [
+      'of a term that has not started',
+      { last: logIdAt(3, 5) },
+      'the last entry of the snapshot has index 0, or a later term',
+    ],
+    [
+      'with a membership from after it',
+      { membershipLogId: logIdAt(2, 6) },
+      'a log entry that the snapshot does not include',
+    ],
   ])('a snapshot %s', (_, changed, reason) => {
     const solo = following();
     expect(solo.raft.findImpossible(snapshotOf(solo, changed))).toContain(reason);
@@ -150,6 +160,8 @@ describe('a follower refuses what would break its log or its quorums:', () => {
     const entries = [{ ...logIdAt(2, 2), payload: { type: 'membership', membership } as const }];
     const inLog = { ...append(solo, { from: 2, term: 2, previous: [1, 1] }), entries };
     for (const sent of [inLog, snapshotOf(solo, { membership })])
-      expect(solo.raft.findImpossible(sent)).toBe('a membership has no voters, or unknown ones');
+      expect(solo.raft.findImpossible(sent)).toBe(
+        'a membership must have one or two non-empty lists of voters, without duplicate or unknown nodes',
+      );
   });
 });

@@ -107,7 +107,7 @@ describe('changes of a membership', () => {
     expect(moved.membership.configs).toEqual(present.configs);
     expect(move({ 1: '10.0.0.2:21001' })).toEqual({
       type: 'conflict',
-      message: '10.0.0.2:21001 would be the address of nodes 1 and 2',
+      message: '10.0.0.2:21001 would be the address of nodes 1 and 2; each member needs its own address',
     });
     expect(move({ 9: '10.0.0.9:21001' })).toEqual({ type: 'learnerNotFound', node: 9 });
   });

@@ -35,7 +35,7 @@ export function accessFlows(stage: Stage): void {
     await scoped.shows(scoped.page.getByRole('navigation').getByRole('link'), ['Data', 'History']);
     await scoped.shows(scoped.page.getByRole('treeitem'), ['/roles', 'db', 'web', '/sites', 'fra']);
     await scoped.go('#/hosts');
-    await scoped.sees('Your token may not see this');
+    await scoped.sees('Your token is not allowed to see this');
     await scoped.go('#/data/roles/db');
     await scoped.rows('Values').first().waitFor();
     await scoped.shows(scoped.region('Selected path').getByRole('button'), ['Content', 'History']);
@@ -73,7 +73,7 @@ export function accessFlows(stage: Stage): void {
     await scoped.button('Edit').click();
     await scoped.field('Value').fill('2');
     await scoped.button('Review changes').click();
-    await scoped.sees('Your token may not see whom this reaches.');
+    await scoped.sees('Your token is not allowed to see which hosts this change affects.');
     await scoped.submit('Save');
     await scoped.shows(scoped.region('Stored value'), ['2']);
     expect(await scoped.page.getByText(/rollout|Readers/i).count()).toBe(0);
@@ -82,7 +82,7 @@ export function accessFlows(stage: Stage): void {
     await scoped.sees('write /team');
     await scoped.field('Path').fill('/sites');
     await scoped.button('Filter').click();
-    await scoped.sees('This needs the scope read for /sites.');
+    await scoped.sees('This needs the scope "read" for /sites.');
   });
 
   test('offers a read-only token no change on any page', async () => {

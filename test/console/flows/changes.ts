@@ -85,12 +85,12 @@ export function changeFlows(stage: Stage): void {
     await tab.shows(tab.rows('Readers').locator('th'), ['roll-1', 'roll-2', 'roll-3']);
     await tab.button('Content').click();
     await tab.button('Delete').click();
-    await tab.dialog.getByText('This reaches 3 hosts.').waitFor();
+    await tab.dialog.getByText('This change affects 3 hosts.').waitFor();
     await tab.button('Cancel').click();
     await tab.button('Edit').click();
     await tab.field('Value').fill('2');
     await tab.button('Review changes').click();
-    await tab.sees('Present readers of /rolled/release: roll-1, roll-2, roll-3.');
+    await tab.sees('Current readers of /rolled/release: roll-1, roll-2, roll-3.');
     await tab.submit('Save');
     const states = tab.page.getByRole('list', { name: 'Hosts by state' });
     await tab.shows(states, ['0 delivered 2 behind 1 idle']);
@@ -122,6 +122,6 @@ export function changeFlows(stage: Stage): void {
     await tab.go('#/data/rolled/release');
     await tab.go(`#/history/${next}`);
     await tab.shows(states, ['0 applied 2 failed 0 delivered 0 behind 1 idle']);
-    await tab.sees("1 host was failing before this version. An undo won't mend that.");
+    await tab.sees("1 host was failing before this version. Undoing this version won't fix those failures.");
   });
 }

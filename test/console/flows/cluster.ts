@@ -104,10 +104,10 @@ export function clusterFlows(stage: Stage): void {
     await tab.button('Invite a learner').click();
     await tab.field('Learners').fill('3');
     await tab.field('Expires').fill('soon');
-    await tab.button('Make the invitation').click();
+    await tab.button('Create the invitation').click();
     await tab.dialog.getByRole('alert').waitFor();
     await tab.field('Expires').fill('never');
-    await tab.button('Make the invitation').click();
+    await tab.button('Create the invitation').click();
     const secret = await tab.region('Invitation').innerText();
     expect(secret).toMatch(/^metad_invitation_\S+$/);
     await tab.expectAccessible();
@@ -122,7 +122,7 @@ export function clusterFlows(stage: Stage): void {
     });
     expect(await tab.page.content()).not.toContain(secret);
     await tab.button(`Revoke ${made?.id}`).click();
-    await tab.sees('None is valid.');
+    await tab.sees('There are no valid invitations.');
     expect((await client.cluster.invitations()).at(-1)).toMatchObject({ state: 'revoked' });
   });
 }

@@ -67,7 +67,7 @@ export function guestFlows(stage: Stage): void {
     await tab.sees(`alice changed the network ${network} (session tokens)`);
     await look();
     await tab.button(`Undo version ${version}`).click();
-    await tab.dialog.getByText('This reaches 5 hosts.').waitFor();
+    await tab.dialog.getByText('This change affects 5 hosts.').waitFor();
     await tab.submit('Undo');
 
     const after = await askAll();
@@ -148,12 +148,12 @@ export function guestFlows(stage: Stage): void {
       expect.stringMatching(/^jade-2 served failed version \d+ of \/self\/role failed at the step reload/),
     ]);
     await tab.link('jade-2').click();
-    await tab.sees('Its guest could not apply a change');
+    await tab.sees("This host's guest could not apply a change");
     const failing = tab.rows('Requests').filter({ hasText: 'failed at the step reload' });
     await tab.shows(failing.locator('.badge.warn'), ['200']);
     await tab.page.goBack();
     await tab.page.goBack();
-    await tab.region('Upkeep').getByText(`the invitation ${id} expire`).waitFor();
+    await tab.region('Maintenance').getByText(`the invitation ${id} expire`).waitFor();
     await tab.link('1 silent in jade').click();
     await tab.shows(tab.rows('Hosts').locator('th'), ['jade-6']);
   });
@@ -171,7 +171,7 @@ export function guestFlows(stage: Stage): void {
     expect(await ask()).toBe(401);
     await tab.go('#/guests');
     await tab.sees('1 in flint.');
-    await tab.sees('Guests that only a range serves are not counted here.');
+    await tab.sees('Guests that have no host and are served through an address range are not counted here.');
     await tab.link('the changes of flint').click();
     await tab.sees('changed the network flint (session tokens)');
   });
@@ -258,9 +258,9 @@ export function guestFlows(stage: Stage): void {
     await tab.go('#/hosts/imported-7');
     await tab.button(`Undo version ${version}`).click();
     await tab.shows(tab.dialog.locator('.body > :first-child'), [
-      expect.stringMatching(/^Removes 60 hosts and 60 values This reaches 60 hosts\./),
+      expect.stringMatching(/^Removes 60 hosts and 60 values This change affects 60 hosts\./),
     ]);
-    await tab.sees('It reverses this: alice added 60 hosts and 60 values in /nodes.');
+    await tab.sees('This reverts the following change: alice added 60 hosts and 60 values in /nodes.');
     await tab.expectAccessible();
     await tab.page.setViewportSize({ width: 360, height: 600 });
     await expect.poll(() => tab.lookOf('Undo'), PATIENT).toEqual({ colour: RED, isInView: true });

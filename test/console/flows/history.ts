@@ -90,8 +90,10 @@ export function historyFlows(stage: Stage): void {
     await client.data.merge('/undone', '3');
     await tab.go(`#/history/${version}`);
     await tab.button(`Undo version ${version}`).click();
-    await tab.sees('A later change is in the way');
-    await tab.sees('/undone has changed after this version; choose below whether to overwrite that.');
+    await tab.sees('A later change conflicts with this undo');
+    await tab.sees(
+      '/undone has changed after this version; choose below whether to overwrite the later change.',
+    );
     expect(await tab.button('Undo').isDisabled()).toBe(true);
     await tab.page.getByLabel('Overwrite later changes').check();
     await tab.shows(tab.dialog.getByRole('listitem'), ['~ /undone 3 → 1']);

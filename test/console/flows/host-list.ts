@@ -53,7 +53,7 @@ export function hostListFlows(stage: Stage): void {
     await tab.field('Search hosts').fill('10.0.8.7');
     await tab.page.keyboard.press('Enter');
     await tab.sees('The range 10.0.8.0/24 serves this address.');
-    await tab.sees('It sees 3 of 3 values here.');
+    await tab.sees('The client sees 3 of 3 values here.');
   });
 
   test('counts hosts by network, and finds any part of a name or an address', async () => {

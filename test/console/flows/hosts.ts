@@ -76,7 +76,7 @@ export function hostFlows(stage: Stage): void {
     await tab.field('Name').fill('too-long');
     await tab.field('Addresses').fill('10.30.0.1');
     await tab.paste(tab.field('user-data'), `${'x'.repeat(99)} `.repeat(11_000));
-    await tab.sees('This has 1,100,000 characters, and the console takes at most 1,048,576.');
+    await tab.sees('This text has 1,100,000 characters, but the console accepts at most 1,048,576.');
     await tab.button('Review changes').click();
     tab.agrees = false;
     await tab.button('Discard').click();
@@ -109,7 +109,7 @@ export function hostFlows(stage: Stage): void {
     await tab.button('Cancel').click();
     await tab.field('Take addresses from their present owners').check();
     await tab.button('Review changes').click();
-    await tab.sees('This makes the new network rde');
+    await tab.sees('This creates the new network rde');
     await tab.sees('this lets the network rde read its data');
     await tab.dialog.getByText('host of 10.31.0.9').waitFor();
     await tab.expectAccessible();

@@ -54,7 +54,7 @@ export function networkFlows(stage: Stage): void {
       .getByText(/1 guest that asked .* would be refused: a session token is required/i)
       .waitFor();
     await tab.shows(tab.region('Size of the change'), [
-      'Changes 1 network This reaches 1 host. 1 guest would be refused.',
+      'Changes 1 network This change affects 1 host. 1 guest would be refused.',
     ]);
     expect(await tab.lookOf('Save')).toEqual({ colour: RED, isInView: true });
     await tab.button('Cancel').click();

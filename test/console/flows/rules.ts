@@ -67,7 +67,7 @@ export function ruleFlows(stage: Stage): void {
     await tab.button('Allow').click();
     proxy.fault = 'cut';
     await tab.button('Save rules').click();
-    await tab.sees('No answer arrived');
+    await tab.sees('No response arrived');
     proxy.fault = null;
     await tab.button('Remove allow /sites').click();
     await tab.button('Close').click();

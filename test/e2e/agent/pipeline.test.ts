@@ -114,7 +114,7 @@ test("the manual's pipeline, after a restart of every node", {
   );
   const { code, output } = await run('4');
   expect([code, await values(), files()], output).toEqual([0, ['4', '4'], '4,4,4']);
-  expect(output).toContain('warning: left out 1 host that was failing before');
+  expect(output).toContain('warning: ignored 1 host that was failing before');
 
   // No node remembers that the canary has ever asked.
   await guests[0]?.kill();

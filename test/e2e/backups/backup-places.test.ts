@@ -59,7 +59,7 @@ test('a job that goes on does not hide one that has died, until its place is ret
   await run('backup', folder, '--every', '1d', '--place', 'the "near" \\ one');
   await waitUntil(async () => (await places()).some(({ overdue }) => overdue), 'an overdue place');
   expect((await run('check', 'health')).output.match(/backups: .*/g)).toEqual([
-    expect.stringContaining(`the last one in ${BUCKET_NAME} is `),
+    expect.stringContaining(`the last backup in ${BUCKET_NAME} is `),
   ]);
   expect(await run('status')).toEqual(
     ended(0, /last backup: .*\n {2}in s3:.*\(overdue\).*\n {2}in the "near"/),
@@ -70,8 +70,8 @@ test('a job that goes on does not hide one that has died, until its place is ret
     'metad_backup_place_overdue{place="the \\"near\\" \\\\ one"} 0',
   ]);
 
-  expect(await run('backup-place', 'retire', PLACE)).toEqual(ended(3, 'no place is named'));
-  expect(await run('backup-place', 'retire', BUCKET_NAME)).toEqual(ended(0, 'its backups stay'));
+  expect(await run('backup-place', 'retire', PLACE)).toEqual(ended(3, 'no backup place is named'));
+  expect(await run('backup-place', 'retire', BUCKET_NAME)).toEqual(ended(0, 'existing backups are kept'));
   expect((await run('backup-place', 'list', '-o', 'value')).output).toBe('the "near" \\ one\n');
   expect((await run('check', 'health')).output).not.toContain('backups');
   expect(await cluster.client().cluster.metrics()).not.toContain(BUCKET_NAME);
@@ -124,7 +124,9 @@ test('beyond the limit of places, a backup is still the last one, with a warning
     const place = { name: `job ${i}`, scheduled: true, checked: true };
     await cluster.client().cluster.recordBackup({ ...record, place });
   }
-  expect(await run('backup', folder)).toEqual(ended(0, /limit of 32 places.*\nrecorded it in the cluster\n/));
+  expect(await run('backup', folder)).toEqual(
+    ended(0, /limit of 32 backup places.*\nrecorded it in the cluster\n/),
+  );
   expect((await records()).last_backup?.location).toContain(folder);
   expect(await names()).toHaveLength(MAX_BACKUP_PLACES);
 });
@@ -146,7 +148,10 @@ test('an endpoint that ends in the bucket records nothing, also with a key that 
 test('a key that may only store gets its backups recorded as unchecked', async () => {
   bucket.fault = ({ method }, response) => method !== 'PUT' && refuse(response, 403, 'AccessDenied');
   expect(await run('backup', PLACE, '--every', '1d', '--keep', '1')).toEqual(
-    ended(0, /nothing shows that restore would find it.*recorded it.*older ones remain/s),
+    ended(
+      0,
+      /could not list the bucket to check that a restore would find it.*recorded it.*older ones remain/s,
+    ),
   );
   expect(await run('backup-place', 'list')).toEqual(ended(0, /1d +\d+s ago.*, unchecked/));
 });
@@ -220,7 +225,9 @@ test('only the bucket is reached through a proxy, whose password is never shown'
     'backups',
     PLACE,
   );
-  expect(refused).toEqual(ended(1, `through the proxy http://${host} of https_proxy: the proxy answers 407`));
+  expect(refused).toEqual(
+    ended(1, `through the proxy http://${host} of https_proxy: the proxy returned 407`),
+  );
   expect(refused.output).not.toContain('hush');
 });
 

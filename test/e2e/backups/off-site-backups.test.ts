@@ -142,7 +142,9 @@ describe('off-site backups', skipFor(spawnSync('age', ['--version']).error ? 'ag
     );
     expect(await cluster.client([9]).cluster.metrics()).toContain('metad_backup_overdue 1');
     await metadctlOk('backup', folder, ...restored);
-    expect(await metadctlOk('check', 'health', ...restored)).toContain('no backup of its own in earlier');
+    expect(await metadctlOk('check', 'health', ...restored)).toContain(
+      'has not yet been backed up in earlier',
+    );
     await metadctlOk('backup', cluster.scratch('later'), '--place', 'earlier', ...restored);
     expect(await metadctlOk('check', 'health', ...restored)).not.toContain('backups');
     await cluster.kill9(9);
@@ -170,7 +172,7 @@ describe('off-site backups', skipFor(spawnSync('age', ['--version']).error ? 'ag
     for (const name of [...others, ...own]) bucket.objects.set(PREFIX + name, Buffer.from('x'));
     const before = await lastBackup();
     bucket.fault = ({ method }, response) => method === 'PUT' && refuse(response, 403, 'AccessDenied');
-    expect(await run('backup', PLACE, encrypted, '--keep', '1')).toEqual(failed('answers 403 AccessDenied'));
+    expect(await run('backup', PLACE, encrypted, '--keep', '1')).toEqual(failed('returned 403 AccessDenied'));
     expect([bucket.objects.size, (await lastBackup())?.time]).toEqual([8, before?.time]);
 
     bucket.fault = ({ method }, response) => method === 'DELETE' && refuse(response, 403, 'AccessDenied');
@@ -220,7 +222,7 @@ describe('off-site backups', skipFor(spawnSync('age', ['--version']).error ? 'ag
     expect(names[0]).toBe(nameAt('20200101'));
     for (const name of names.slice(1))
       expect(await run('verify', join(folder, name), '--identity', ANN)).toEqual(ok('is intact'));
-    expect(await run(...args)).toEqual(ok('skipped: this period has the backup'));
+    expect(await run(...args)).toEqual(ok('skipped: this period already has the backup'));
     expect(filesIn(folder)).toEqual(names);
   });
 
@@ -313,8 +315,8 @@ describe('off-site backups', skipFor(spawnSync('age', ['--version']).error ? 'ag
     expect(await run('backup', PLACE, encrypted)).toEqual(ok('recorded it'));
     expect([bucket.methods, bucket.objects.size]).toEqual([['PUT', 'PUT', 'GET'], 1]);
     bucket.fault = (_, response) => Boolean(response.end('<html>Sign in</html>'));
-    expect(await run('backup', PLACE, encrypted)).toEqual(failed('has not confirmed the object'));
-    expect(await run('backups', PLACE)).toEqual(failed('the answer is no listing'));
+    expect(await run('backup', PLACE, encrypted)).toEqual(failed('did not confirm the upload'));
+    expect(await run('backups', PLACE)).toEqual(failed('the response is not a bucket listing'));
   });
 
   test('an https endpoint needs a known authority', async () => {
@@ -337,7 +339,7 @@ describe('off-site backups', skipFor(spawnSync('age', ['--version']).error ? 'ag
         encrypted,
       );
     try {
-      expect([await backUp(''), bucket.methods]).toEqual([failed('name that in AWS_CA_BUNDLE'), []]);
+      expect([await backUp(''), bucket.methods]).toEqual([failed('set AWS_CA_BUNDLE'), []]);
       expect([await backUp(join(folder, 'ca.crt')), bucket.objects.size]).toEqual([ok('recorded it'), 1]);
     } finally {
       front.close();
@@ -357,7 +359,7 @@ describe('off-site backups', skipFor(spawnSync('age', ['--version']).error ? 'ag
       [failed('expected a number', 2), 'backup', PLACE, '--keep', '0'],
       [failed('other URLs are not supported', 2), 'backup', 'gs://bucket/a/'],
       [failed('expected a path or s3://', 2), 'backup', 's3:/bucket/a/'],
-      [failed('a prefix has', 2), 'backup', 's3://bucket/a/../b'],
+      [failed('a prefix must have', 2), 'backup', 's3://bucket/a/../b'],
       [
         failed('does not work with --endpoint', 2),
         'backup',
@@ -422,14 +424,14 @@ describe('off-site backups', skipFor(spawnSync('age', ['--version']).error ? 'ag
       return found?.overdue ? found : null;
     }, 'an overdue backup');
     expect(await asAdmin('check', 'health')).toMatch(
-      /WARNING +backups: the last one in \S+ is \d+s old, but one is expected every 1s/,
+      /WARNING +backups: the last backup in \S+ is \d+s old, but one is expected every 1s/,
     );
     const metrics = await manage().cluster.metrics();
     expect(metrics).toContain('metad_backup_overdue 1');
     expect(metrics).toContain(`metad_backup_timestamp_seconds ${Date.parse(last.time) / 1000}`);
     const { time: _, age_ms: __, overdue: ___, ...record } = last;
     await expect(manage().cluster.recordBackup({ ...record, cluster: 'other' })).rejects.toThrow(
-      'of another cluster',
+      'taken from another cluster',
     );
   });
 
@@ -441,7 +443,7 @@ describe('off-site backups', skipFor(spawnSync('age', ['--version']).error ? 'ag
     await cluster.kill9(2, 3);
     await waitUntil(async () => (await manage().cluster.status()).current_leader === null, 'no leader');
     expect(await run('backup', folder, encrypted, '--keep', '1', '--every', '1d')).toEqual(
-      ok('is unrecorded, and prunes nothing'),
+      ok('is not recorded in the cluster, and no older backups are removed'),
     );
     expect(filesIn(folder)).toEqual([nameAt('20200101'), local, marker]);
     expect(await run('verify', folder, '--identity', ANN)).toEqual(ok('-local.backup.gz.age is intact'));
@@ -449,7 +451,7 @@ describe('off-site backups', skipFor(spawnSync('age', ['--version']).error ? 'ag
     bucket.objects.set(PREFIX + nameAt('20200101'), Buffer.from('old'));
     const endpoints = `${cluster.endpoints(2)[1]},${cluster.endpoints(3)[1]},${cluster.endpoints(1)[1]}`;
     expect(await run('backup', PLACE, encrypted, '--keep', '1', '--endpoints', endpoints)).toEqual(
-      ok('is unrecorded, and prunes nothing'),
+      ok('is not recorded in the cluster, and no older backups are removed'),
     );
     expect([...bucket.objects.keys()]).toEqual([PREFIX + nameAt('20200101'), marker, local]);
     expect(await run('verify', PLACE, '--identity', ANN)).toEqual(ok('-local.backup.gz.age is intact'));

@@ -66,5 +66,5 @@ test('a spare node among the endpoints does not stop status --wait', LONG_ONLY, 
   const endpoints = nodes.map(({ ports }) => `127.0.0.1:${ports.manage}`).join();
   const waiting = new ScriptProcess(METADCTL, ['status', '--wait', '--endpoints', endpoints], PATIENT);
   expect(await waiting.exited, waiting.log).toMatchObject({ code: 0 });
-  expect(waiting.log).toContain('node 6 is no member');
+  expect(waiting.log).toContain('node 6 is not a member');
 });

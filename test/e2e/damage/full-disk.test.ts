@@ -45,7 +45,8 @@ describe(
       await waitUntil(() => statSync(reserve).size === 8 * 1024 ** 2, 'the whole reserve');
       disk.fill();
       expect((await compareAll(cluster)).result).toBe('outvoted');
-      const waitsForSpace = /the repair waits, because this node has refused the leader's snapshot: .*disk/;
+      const waitsForSpace =
+        /the repair is blocked, because this node has refused the leader's snapshot: .*disk/;
       await waitUntil(
         async () => waitsForSpace.test((await cluster.manage(3, 'GET', '/ready')).text),
         'the reason',

@@ -67,7 +67,7 @@ test('an invited learner is told to join by an invitation again', async () => {
     return now.includes('quarantined') && now;
   }, 'the quarantine');
   await cluster.stop(4);
-  expect(text).toContain('an invitation that has a use left');
+  expect(text).toContain('an invitation that is not used up');
   expect(text).not.toContain('--standby');
 });
 

@@ -94,7 +94,7 @@ test('--trust changes nothing while a majority agrees, and takes only a voter', 
   });
   expect(await run('check data --trust 9')).toEqual({
     code: 2,
-    output: 'metadctl: --trust: node 9 is no voter; the voters are 1, 2, 3\n',
+    output: 'metadctl: --trust: node 9 is not a voter; the voters are 1, 2, 3\n',
   });
   expect(await run('check data --yes')).toMatchObject({ code: 2 });
 });
@@ -164,6 +164,8 @@ test('"The majority was wrong" brings back the state that a repair has replaced'
   expect(await siteAt(4)).toEqual({ ...VALUES, ntp: '10.0.0.91' });
   expect(await metadctl('check', 'data', ...cluster.endpoints(4))).toEqual({
     code: 0,
-    output: expect.stringMatching(/\nnode 4 has nobody to compare with\. It passes SQLite's own checks/),
+    output: expect.stringMatching(
+      /\nnode 4 has no other node to compare its data with\. It passes SQLite's own checks/,
+    ),
   });
 });

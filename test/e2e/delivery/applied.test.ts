@@ -74,7 +74,9 @@ test('a host that never says what it applies is named, and does not pass', async
   await waitUntil(async () => (await run('requests web-1')).output.includes(`applied ${version}`), 'a claim');
   const { code, output } = await run(`rollout ${version} --applied --timeout 1s`);
   expect(code).toBe(1);
-  expect(output).toMatch(/^delivered +web-2 .* never said .*\nA delivered host .*applied=VERSION/m);
+  expect(output).toMatch(
+    /^delivered +web-2 .* never said .*\nA host in the state delivered .*applied=VERSION/m,
+  );
   expect(output).toContain('is not applied after 1s: 1 only delivered, 0 behind and 0 unknown');
   expect((await run(`rollout ${version} --wait`)).code).toBe(0);
   expect((await run(`rollout ${version} --state failed`)).code).toBe(2);
@@ -108,7 +110,9 @@ test('a host whose agent never started passes, unless --min-applied demands it',
     code: 1,
     outcome: 'timed out',
   });
-  expect((await run(`rollout ${nobody} --min-applied 1`)).output).toContain('concerns too few hosts');
+  expect((await run(`rollout ${nobody} --min-applied 1`)).output).toContain(
+    'affects fewer hosts than --min_applied requires',
+  );
   for (const minimum of ['0', '0%', '101%', '1.5', '1000001', '%'])
     expect((await run(`rollout ${version} --min-applied ${minimum}`)).code).toBe(2);
 });
@@ -157,7 +161,9 @@ test('a host that was failing before a version gets no advice to undo it, and ca
   });
   expect(await run(`rollout ${version} --ignore-failing --min-applied 3`)).toMatchObject({
     code: 1,
-    output: expect.stringContaining('Too few hosts are left without those that were failing before.'),
+    output: expect.stringContaining(
+      'Too few hosts remain for --min_applied after ignoring those that were already failing.',
+    ),
   });
 });
 

@@ -44,9 +44,9 @@ test('readers and a dry run say whom a value reaches', async () => {
   );
   expect(await ok('readers /roles --limit 1')).toContain('there may be more readers');
   expect(await ok('readers /none')).toBe('Nobody can see a value at or below /none.\n');
-  expect(await ok('put /roles/web/secret y --dry-run')).toMatch(/\nThis reaches 2 hosts\.\n$/);
-  expect((await run('delete /roles/*')).output).toContain('"This reaches 3 hosts. Remove 2 values?"');
-  expect(await ok(`undo ${version} --dry-run`)).toContain('This reaches 1 host.');
+  expect(await ok('put /roles/web/secret y --dry-run')).toMatch(/\nThis change affects 2 hosts\.\n$/);
+  expect((await run('delete /roles/*')).output).toContain('"This change affects 3 hosts. Remove 2 values?"');
+  expect(await ok(`undo ${version} --dry-run`)).toContain('This change affects 1 host.');
 });
 
 test('each voter lists the requests of all members, as plain text', async () => {
@@ -93,7 +93,7 @@ test('rollout waits for the hosts that are behind, wherever they ask next', asyn
   const late = await run(`rollout ${version} --timeout 1s`, 2);
   expect(late.code).toBe(1);
   expect(late.output).toMatch(
-    /^behind +web-2 +10\.0\.0\.2 +1 +\/self +\d+ +\w+ ago\nmetadctl requests HOST .*\n.*1 delivered, 1 behind, 1 idle/m,
+    /^behind +web-2 +10\.0\.0\.2 +1 +\/self +\d+ +\w+ ago\nTo see .* run metadctl requests HOST\. .*\n.*1 delivered, 1 behind, 1 idle/m,
   );
   const done = run(`rollout ${version} --wait`);
   await readAt(2, HOSTS['web-2']);
@@ -111,7 +111,7 @@ test('rollout fails at once for a version that was undone before a host read it,
   const { code, output } = await run(`rollout ${Number(missed)} --timeout 10m`);
   expect(code).toBe(1);
   expect(output).toMatch(new RegExp(`^behind +web-2 .* version ${undone} has replaced the change$`, 'm'));
-  expect(output).toContain(`Follow it with metadctl rollout ${undone}`);
+  expect(output).toContain(`Track the newer version with metadctl rollout ${undone}`);
   expect(await ok(`rollout ${version} --wait`)).toContain('2 delivered');
 });
 
@@ -142,9 +142,11 @@ test('a member that is down is named, and its restart leaves its hosts unknown',
   const { code, output } = await run(`rollout ${version} --timeout 1s -o value`);
   expect(code).toBe(1);
   expect(output).toMatch(
-    new RegExp(`warning: node ${id} has not answered.*\nweb-1\nweb-3\n.*\n.*0 behind and 2 unknown`),
+    new RegExp(`warning: node ${id} did not respond.*\nweb-1\nweb-3\n.*\n.*0 behind and 2 unknown`),
   );
-  expect(output).toMatch(/has been away for \d+s\. Run this with an --active time below that/);
+  expect(output).toMatch(
+    /has been unreachable for \d+s\. Start the node, or ignore it by running this command with an --active time shorter than that/,
+  );
   expect(await ok(`rollout ${version} --active 1h`)).toContain('2 unknown');
   await waitUntil(
     async () => (await run(`rollout ${version} --active 1s --timeout 1s`)).code === 0,

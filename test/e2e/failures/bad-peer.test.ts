@@ -92,7 +92,7 @@ describe('a false claim is refused:', () => {
     const [identity, self] = [await identityOf(2), await identityOf(1)];
     const remembers = `${self['X-Metad-Instance']} 999.999.999`;
     const reply = await dial(1, { ...identity, 'X-Metad-To': '1', 'X-Metad-Remembers': remembers });
-    expect([statusOf(reply), reply]).toEqual([409, expect.stringContaining('set back')]);
+    expect([statusOf(reply), reply]).toEqual([409, expect.stringContaining('rolled back')]);
   });
 
   test('a message for another node, or from the node itself', async () => {

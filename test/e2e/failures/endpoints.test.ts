@@ -210,7 +210,8 @@ describe('without a quorum', () => {
     );
   });
 
-  const WARNING = /warning: this is a local backup: it may lack recent writes/;
+  const WARNING =
+    /warning: this is a local backup: it was taken from one node without a quorum, so it may be missing recent writes/;
   const lists = isLong
     ? STATES.filter((bad) => bad !== 'stops in a body' && bad !== SLOW_STATE).flatMap((bad): List[] => [
         [2, bad, 'down'],

@@ -33,7 +33,7 @@ async function metric(id: number, name: string): Promise<number> {
 
 async function expectDifferent(id: number): Promise<void> {
   const reason = new RegExp(
-    `this node is quarantined, because this node has applied other entries up to index \\d+ than node \\d and node \\d: ` +
+    `this node is quarantined, because this node has applied different log entries up to index \\d+ than node \\d and node \\d: ` +
       `its digest is [0-9a-f]{64}, and theirs is [0-9a-f]{64}. Stop it and rebuild it: .*metadctl cluster replace ${id}. Otherwise remove it with metadctl member remove ${id}`,
   );
   await waitUntil(() => reason.test(cluster.process(id).log), `node ${id} to detect the difference`);
@@ -63,7 +63,7 @@ function copyDisk(id: number): () => void {
 }
 
 const SET_BACK =
-  /quarantined, because its disk was set back in time, .* had entry \d+ and was in term \d+, and node \d remembers entry \d+ and term \d+. Stop it and rebuild it: .*remove it with metadctl member remove \d; .*A lost majority/;
+  /quarantined, because its disk was rolled back, .* had entry \d+ and was in term \d+, and node \d remembers entry \d+ and term \d+. Stop it and rebuild it: .*remove it with metadctl member remove \d; .*A lost majority/;
 
 async function expectSetBack(id: number): Promise<void> {
   await waitUntil(
@@ -92,7 +92,7 @@ async function rebuild(id: number): Promise<void> {
   await cluster.ready(id);
 }
 
-describe('a node that has applied other entries than the others', () => {
+describe('a node that has applied different log entries than the others', () => {
   test('nodes with equal state are not quarantined', async () => {
     for (const id of [1, 2, 3]) {
       expect(await metric(id, 'metad_digest_mismatch_total')).toBe(0);
@@ -109,7 +109,7 @@ describe('a node that has applied other entries than the others', () => {
     await expectDifferent(odd);
     await cluster.write(leader, 'goes/on', 'without it');
     const other = cluster.ids.find((id) => id !== leader && id !== odd) ?? 0;
-    expect(cluster.process(other).log).toMatch(new RegExp(`node ${odd} has applied other entries`));
+    expect(cluster.process(other).log).toMatch(new RegExp(`node ${odd} has applied different log entries`));
 
     const { code } = await cluster.stop(odd);
     expect(code).toBe(0);
@@ -255,7 +255,7 @@ describe('a disk that was set back in time', () => {
     await cluster.ready(3);
     for (const id of cluster.ids) {
       expect(await cluster.read(id, 'away/49')).toBe('written');
-      expect(cluster.process(id).log).not.toMatch(/set back/);
+      expect(cluster.process(id).log).not.toMatch(/set back|rolled back/);
     }
   });
 

@@ -52,7 +52,7 @@ test.for([true, false])('a VM with a new UUID gets its host back; with a proof: 
   const command = `host reattach ${host} ${vm.uuid} ${nicOf(vm)}`;
   for (const line of ['host prune --yes', 'requests --unknown', `host show ${host}`, 'check health'])
     expect(commandsIn((await site.run(line)).output), line).toEqual(hasProof ? [command] : []);
-  expect(await ok('host prune --yes')).toMatch(/stay: 1.*other UUID.*No host was removed/s);
+  expect(await ok('host prune --yes')).toMatch(/may still exist: 1.*other UUID.*No host was removed/s);
   expect(await ok(`host edit ${host} --instance-id ${vm.uuid}`)).toContain('still serves only');
   const undo = (await ok(command)).match(/undo \d+/);
   expect([await site.boot(vm), await site.boot(before)]).toEqual([host, '']);
@@ -79,7 +79,7 @@ test.for([true, false])(
     const [vm, host] = await enrolled(hasSnippet ? { drive: 'snippet' } : {});
     vm.uuid = site.fresh().uuid;
     const afterUuid = await ok(commandsIn(await ok(`host show ${host}`)).join());
-    expect(afterUuid.includes('reboots need the cluster')).toBe(!hasSnippet);
+    expect(afterUuid.includes('reboots depend on the cluster')).toBe(!hasSnippet);
     expect(afterUuid).not.toContain('first boot');
     vm.mac = site.fresh().mac;
     const shown = await ok(`host show ${host}`);
@@ -175,7 +175,7 @@ test('apply --prune says which data of an enrolled host it spares, and how to re
   );
   const apply = `apply ${state} --prune /nodes/${host}/ssh-keys --dry-run --exit-code`;
   expect((await site.run(apply)).output).toMatch(
-    /spares 1 value .*\/bob; .*metadctl delete PATH.*Nothing else.*differs/s,
+    /keeps 1 value .*\/bob; .*metadctl delete PATH.*Nothing else.*differs/s,
   );
   await ok(`delete /nodes/${host}/ssh-keys/bob`);
   expect(await ok(apply)).toBe('Nothing to change.\n');

@@ -103,7 +103,7 @@ test('after a restore, a learner says why it has no link', async () => {
   const { addr, dataDir } = cluster.node(2);
   rmSync(dataDir, { recursive: true });
   await cluster.start(2, '--restore', backup);
-  const advice = `no link with the voter at ${addr}: it belongs to another cluster; after a restore, start with a new invitation`;
+  const advice = `could not connect to the voter at ${addr}: the voter belongs to another cluster; after a restore, start this learner with a new invitation`;
   await waitUntil(() => cluster.process(EARLY).log.includes(advice), 'the advice');
 });
 
@@ -114,7 +114,9 @@ test('the restored cluster has only new invitations, and they need an empty dire
   const made = await api.invite();
   await cluster.addInvited(LATE, made.invitation);
   expect(await cluster.launch(LATE).exited).toEqual({ code: 1, signal: null });
-  expect(cluster.process(LATE).log).toMatch(/the invitation is for another cluster .* use an empty data_dir/);
+  expect(cluster.process(LATE).log).toMatch(
+    /the invitation is for a different cluster .* use an empty data_dir/,
+  );
   expect(await new TestLearner(made.invitation).verdictOf(cluster.node(2).addr)).toEqual({
     type: 'admitted',
   });

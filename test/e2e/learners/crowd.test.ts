@@ -58,7 +58,7 @@ test('of those that race for two uses, exactly two join', async () => {
 test('those beyond the limit are told so, and a removal makes room', async () => {
   const { invitation } = await api().invite({ uses: null });
   const room = MAX_INVITED_LEARNERS - (await members()).length;
-  const refusal = expect.stringContaining('final: the cluster has its limit of 100 invited learners');
+  const refusal = expect.stringContaining('final: the cluster has reached its limit of 100 invited learners');
   expect(await race(invitation, room + 3)).toEqual([refusal, refusal, refusal]);
   const [first = 0, ...others] = await members();
   expect(others).toHaveLength(MAX_INVITED_LEARNERS - 1);

@@ -107,7 +107,7 @@ describe('nothing changes', () => {
     for (const learner of [new TestLearner(invitation), member])
       expect(await (await begin(learner)).say({ levels: { known: 3, allowed: 3 } })).toEqual({
         type: 'final',
-        reason: expect.stringContaining('this release is too old: it knows feature levels up to 3'),
+        reason: expect.stringContaining('this release is too old: it supports feature levels up to 3'),
       });
   });
 
@@ -124,7 +124,7 @@ describe('nothing changes', () => {
     expect(await (await begin(member)).say({ run: 'second' })).toEqual({
       type: 'final',
       isCopy: true,
-      reason: expect.stringContaining(`another process has a link as node ${member.id}`),
+      reason: expect.stringContaining(`another process is already connected as node ${member.id}`),
     });
     expect(await first.after()).toBe('open');
   });

@@ -23,7 +23,7 @@ import { LEVELS, TestLearner } from './test-learner.ts';
 
 // A learner verifies the cluster before it proves anything. The servers are the test's; `verifyVoter` is the real one.
 
-const NO_VOTER = 'it has not proved that it is a voter of this cluster';
+const NO_VOTER = 'the server has not proved that it is a voter of this cluster';
 const [first, second, stranger] = [newKey(), newKey(), newKey()];
 
 function newKey(): KeyPair {

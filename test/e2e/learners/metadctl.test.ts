@@ -34,7 +34,7 @@ test('invite explains its string, and revoke ends it', async () => {
   );
   const id = (await ok('member invitations -o value')).trim();
   expect(await ok('member invitations')).toMatch(new RegExp(`\\n${id} +valid +0 of 1 +0 .* UTC +1d +- `));
-  expect(await ok(`member revoke ${id}`)).toContain('Its learners stay members');
+  expect(await ok(`member revoke ${id}`)).toContain('Learners that already joined with it remain members');
   expect(await ok('member invitations')).toContain(`${id}  revoked`);
   expect(await through(1, 'member revoke 0123456789ab')).toEqual({
     code: 3,
@@ -127,7 +127,7 @@ test('erase names the absent learner, and does not wait for it', async () => {
 test('a voter that leaves is a reason to revoke the valid invitations', async () => {
   expect(await ok(`member promote ${BY_HAND}`)).not.toContain('warning');
   expect(await ok(`member remove ${BY_HAND}`)).toContain(
-    `warning: new learners of the valid invitations (${invitation}) still trust the key of node ${BY_HAND}.`,
+    `warning: learners that join with the existing invitations (${invitation}) still trust the key of node ${BY_HAND}.`,
   );
 });
 
@@ -144,6 +144,6 @@ test('remove deletes the pass of a learner that was removed for absence', async 
   const id = cluster.idOf(GOES);
   await cluster.stop(GOES);
   await waitUntil(async () => (await status()).invited?.[id] === undefined, 'its removal');
-  expect(await ok(`member remove ${id}`)).toContain(`node ${id} had left already`);
+  expect(await ok(`member remove ${id}`)).toContain(`node ${id} had already left`);
   expect(await ok(`member remove ${id}`)).toContain(`node ${id} is not a member`);
 });

@@ -107,7 +107,7 @@ test('after a restart without any voter, only the member serves', async () => {
 test('a voter without a quorum changes nothing for them, and refuses a new copy', async () => {
   cluster.launch(1);
   await logs(FIRST, 'connected with the voter');
-  await logs(REMOVED, 'it has no leader with a quorum');
+  await logs(REMOVED, 'the voter has no leader with a quorum');
   await copy(REBOOTED, LATE_COPY);
   cluster.launch(LATE_COPY);
   await refusalOf(LATE_COPY, IS_COPY);
@@ -144,7 +144,7 @@ test('an admission ends the refusal, and leave_on_stop says how long a return is
   await cluster.addInvited(REMOVED, invitation);
   await cluster.start(REMOVED, '--leave_on_stop');
   expect([await served(REMOVED), isStored(REMOVED)]).toEqual(['new', false]);
-  await logs(REMOVED, `can come back with it only until ${expires}`);
+  await logs(REMOVED, `lets it rejoin only until ${expires}`);
   await expect.poll(warnings).not.toContain('refuses');
 });
 
@@ -153,5 +153,5 @@ test('it warns again when it leaves for good', async () => {
   await manage().cluster.revokeInvitation(invited?.[cluster.idOf(REMOVED)]?.invitation ?? '');
   await cluster.metadata(REMOVED, '/self?consistency=linearizable', GUEST);
   await cluster.stop(REMOVED);
-  expect(cluster.process(REMOVED).log).toContain("can't come back with it, because it is revoked");
+  expect(cluster.process(REMOVED).log).toMatch(/cannot rejoin after it leaves, .* invitation \S+ is revoked/);
 });

@@ -90,7 +90,9 @@ async function expectRemoved(id: number): Promise<void> {
   expect(status).toEqual({
     code: 1,
     output: expect.stringMatching(
-      new RegExp(`\nmetadctl: node ${id} was removed from the cluster; .*ask one of the members above.*\n$`),
+      new RegExp(
+        `\nmetadctl: node ${id} was removed from the cluster; .*query one of the members above.*\n$`,
+      ),
     ),
   });
   expect((await cluster.manage(id, 'GET', '/metrics')).text).toMatch(/^metad_removed 1$/m);

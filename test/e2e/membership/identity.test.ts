@@ -78,14 +78,14 @@ test('a copy of a running node is refused, and the node itself is not disturbed'
     }),
   );
   const advice = new RegExp(
-    `node 2 runs twice: at ${addr}, and here on a copy of its data directory; stop this process`,
+    `node 2 is running twice: at ${addr}, and here on a copy of its data directory; stop this process`,
   );
   await says(twin, advice);
   await expectNotReady(manage);
   const moved = await cluster.post(1, '/add-learner', [2, `127.0.0.1:${peers}`]);
   expect([moved.status, moved.text]).toEqual([
     409,
-    expect.stringContaining(`node 2 runs twice, at ${addr} and at 127.0.0.1:${peers}`),
+    expect.stringContaining(`node 2 is running twice, at ${addr} and at 127.0.0.1:${peers}`),
   ]);
   await cluster.ready(2);
   await twin.end('SIGTERM');
@@ -154,9 +154,9 @@ describe('a node that was removed', () => {
     const returned = spawnMetad(words(3, { '--data_dir': old() }));
     await says(
       returned,
-      /node 3 has another data directory than the one that joined .*metadctl member remove 3; .*metadctl member add 3 /,
+      /node 3 has a different data directory from the one that joined .*metadctl member remove 3; .*metadctl member add 3 /,
     );
-    await says(cluster.process(1), /node 3 runs on another data directory than its membership record says/);
+    await says(cluster.process(1), /node 3 has a different data directory from the one recorded in/);
     await expectNotReady(cluster.node(3).ports.manage);
     await returned.end('SIGKILL');
     await cluster.start(3);

@@ -84,7 +84,7 @@ describe('a voter that comes back with an empty disk', () => {
     await cluster.listening(3);
     const logs = (): string => [1, 2, 3].map((id) => cluster.process(id).log).join('');
     await waitUntil(
-      () => /node 3 .*another data directory.*remove/.test(logs()),
+      () => /node 3 .*different data directory.*remove/.test(logs()),
       'a message that says what to do',
     );
     expect((await cluster.manage(3, 'GET', '/ready')).status).toBe(503);
@@ -165,7 +165,7 @@ describe('a cluster with a token', () => {
     await withToken.add(3, '--join', withToken.node(1).addr, '--cluster_token_file', other);
     const process = withToken.launch(3);
     await waitUntil(
-      () => /not added yet.*|cluster token is missing or wrong/.test(process.log),
+      () => /not been added to the cluster yet.*|cluster token is missing or wrong/.test(process.log),
       'the reason in the log',
     );
     expect(process.log).toContain('start both nodes with the same cluster_token');

@@ -124,7 +124,7 @@ describe('move', () => {
       new RegExp(`look for this node at .*; run metadctl member move 2=${cluster.node(2).addr}`),
     );
     expect(await metadctlOk('member', 'move', ...moves(), ...cluster.endpoints(1))).toBe(
-      `told 127.0.0.1:${cluster.node(1).ports.manage}\nthe cluster has recorded the new addresses\n`,
+      `sent the new addresses to 127.0.0.1:${cluster.node(1).ports.manage}\nthe cluster has recorded the new addresses\n`,
     );
     await expectWhole();
   });
@@ -145,7 +145,7 @@ describe('move', () => {
     expect(await metadctl('member', 'move', ...moves(), '--endpoints', endpoints)).toEqual({
       code: 5,
       output: expect.stringMatching(
-        /^told .*\n(.*a node was not told: .*ECONNREFUSED.*\n){2}.*no leader has recorded the addresses yet/,
+        /^sent the new addresses to .*\n(.*could not send the new addresses to a node: .*ECONNREFUSED.*\n){2}.*no leader has recorded the addresses yet/,
       ),
     });
     await cluster.kill9(1);

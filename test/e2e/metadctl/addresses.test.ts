@@ -74,12 +74,14 @@ test('a further address gets the rules and the boot files, and later edits reach
 
 test('addresses that differ keep their own rules, until the operator makes them equal', async () => {
   await manage.hosts.put('split', { addresses: ['10.0.1.1', '10.0.1.2'] });
-  expect(await must('host edit 10.0.1.2 --forbid /nodes/split/key')).toContain('addresses of split differ');
+  expect(await must('host edit 10.0.1.2 --forbid /nodes/split/key')).toContain(
+    'addresses of split have different mappings or rules',
+  );
   await must('host edit split --path name=/nodes/web/name');
   expect(await read('10.0.1.1', '/self/node/key')).toBe('key of split');
   expect(await read('10.0.1.2', '/self/node/key')).toBe(404);
   expect(await read('10.0.1.2', '/self/name')).toBe('web');
-  expect(await must('host show split')).toContain('The addresses differ.');
+  expect(await must('host show split')).toContain('The addresses have different mappings or rules.');
   await must('host edit split --like 10.0.1.2');
   expect(await read('10.0.1.1', '/self/node/key')).toBe(404);
 });
@@ -219,7 +221,7 @@ test.each([
   ['--remove_proxies 10.0.9.3', 0, 'Nothing to change'],
   ['--remove_proxies 10.0.10.3', 4, 'overlaps the proxy 10.0.10.0/28'],
   ['--remove_proxies 10.0.9.0/24', 4, 'overlaps the proxy 10.0.9.2'],
-  ['--remove_proxies 10.0.9.2 --add_proxies 10.0.9.2', 2, 'both added and taken off'],
+  ['--remove_proxies 10.0.9.2 --add_proxies 10.0.9.2', 2, 'both added and removed'],
   ['--remove_proxies 10.0.9.2,hv1', 2, '"hv1" is not an IP address'],
   ['--remove_proxies ,', 2, 'is not an IP address'],
   ['--add_proxies 10.0.9.3 --proxies 10.0.9.4', 2, 'cannot be used with'],

@@ -281,7 +281,7 @@ test('a large plan writes restrictions first, then whole hosts, and can be run a
   const folder = folderOf({ 'hosts.csv': `name,address,zone\n${rows}`, 'hosts/zz.yaml': 'rules: []' });
   expect((await run(`apply ${folder} --dry_run`)).output).toContain('This takes 3 writes');
   const stop = async (writes: number) => writes === 1 && Promise.reject(new Error('cut'));
-  await expect(applyWith(folder, stop)).rejects.toThrow(/1 write got through/);
+  await expect(applyWith(folder, stop)).rejects.toThrow(/1 write succeeded/);
   const { hosts, data } = await state();
   expect(hosts.at(-1)).toMatchObject({ name: 'zz', rules: [] });
   expect([hosts.length - 1, data.length]).toEqual([499, 499]);

@@ -62,7 +62,7 @@ test('contexts are made, used and removed', async () => {
   expect((await run('context', 'list', '-o', 'value')).output).toBe('two\n');
   expect(await run('get', '/', '--context', 'one')).toEqual({
     code: 3,
-    output: `metadctl: ${config} has no context "one"; it has two\n`,
+    output: `metadctl: ${config} has no context "one"; the saved contexts are two\n`,
   });
 });
 

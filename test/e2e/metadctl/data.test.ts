@@ -53,7 +53,7 @@ test('put stores a value exactly as typed', async () => {
   }
   expect(await run('set', '/x', 'a', '--dry-run')).toEqual({
     code: 0,
-    output: '~ /x  "" → a\nThis reaches 0 hosts.\n',
+    output: '~ /x  "" → a\nThis change affects 0 hosts.\n',
   });
   expect(await data('/x')).toBe('');
 });
@@ -68,7 +68,8 @@ test('put does not hide a value behind the values below it', async () => {
 });
 
 test('put shows the value that it hides', async () => {
-  const hidden = '- /nodes/db-1/ip          10.0.0.1\n+ /nodes/db-1/ip/v4/main  x\nThis reaches 0 hosts.\n';
+  const hidden =
+    '- /nodes/db-1/ip          10.0.0.1\n+ /nodes/db-1/ip/v4/main  x\nThis change affects 0 hosts.\n';
   expect(await run('put', '/nodes/db-1/ip/v4/main', 'x', '--dry-run')).toEqual({ code: 0, output: hidden });
   const file = fileWith('ip: { v4: { main: x } }');
   expect(await run('put', '/nodes/db-1', '-f', file, '--dry-run')).toEqual({ code: 0, output: hidden });
@@ -164,7 +165,7 @@ test('edit saves the text, unless somebody else changed the content', async () =
   const late = await edit(`${meanwhile}; sed -i s/api/app/`, '/nodes/web-1', metadctlProcess);
   expect(late).toMatchObject({ code: 4, output: expect.stringContaining('nothing was written') });
   expect(await data('/nodes/web-1')).toEqual({ role: 'api', ip: '10.0.0.5' });
-  const draft = /Your text is in (\S+)\. /.exec(late.output)?.[1] ?? '';
+  const draft = /Your edits were not stored, but are kept in (\S+)\. /.exec(late.output)?.[1] ?? '';
   expect(readFileSync(draft, 'utf8')).toContain('role: app');
 });
 
@@ -196,5 +197,5 @@ test('edit leaves the line breaks of other values, and put says when the tail of
   const file = join(cluster.scratch('tail'), 'keys.yaml');
   writeFileSync(file, 'keys: [ann, bob]\n');
   const { output } = await metadctlWith({}, 'put', '/files', '-f', file, ...cluster.endpoints(1));
-  expect(output).toContain('/files/keys keeps items that the new list lacks');
+  expect(output).toContain('/files/keys keeps old items that are not in the new list');
 });

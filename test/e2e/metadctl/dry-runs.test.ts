@@ -41,9 +41,11 @@ beforeAll(async () => {
 test('the dry run of a lock-out has a reach and warns', async () => {
   const output = await ok(`${LOCK_OUT} --dry-run`);
   expect(output).toContain(`metadctl: warning: ${REFUSED}`);
-  expect(output).toMatch(/\nThis reaches 3 hosts\.\n$/);
+  expect(output).toMatch(/\nThis change affects 3 hosts\.\n$/);
   expect(await ok('network remove red --dry-run -o json')).toMatch(/"refused": 3,\s+"refusedExact": true/);
-  expect(await ok('host release web-2 10.0.0.2@red --dry-run')).toMatch(/1 guest .*This reaches 1 host\./s);
+  expect(await ok('host release web-2 10.0.0.2@red --dry-run')).toMatch(
+    /1 guest .*This change affects 1 host\./s,
+  );
   const preview = await cluster.client([2]).dryRun.sessions({ default: 'required' }, { reach: true });
   expect(preview?.reach).toMatchObject({ hosts: 3, refused: 3 });
   expect(await statusAt(2)).toBe(200);

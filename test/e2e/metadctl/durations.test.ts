@@ -54,7 +54,7 @@ test.each([
   ['network set red --max_lag 2d', 2, 'Expected 0 to 86400 seconds'],
   ['member invite --expires 90', 2, 'expected a time such as'],
   ['member invite --remove_after 0s', 2, 'expected a time such as'],
-  ['member invite --remove_after 1500ms', 1, 'expected a time of whole seconds'],
+  ['member invite --remove_after 1500ms', 1, 'expected a duration in whole seconds'],
   ['identity setup --lifetime 90', 2, 'Expected a duration such as'],
   ['identity setup --lifetime 90500ms', 2, 'Expected a duration of whole seconds'],
 ])('%s ends with %i', async (line, code, text) => {

@@ -89,7 +89,7 @@ test('network set turns enrollment on and off, and the columns appear only when 
     enrollLimit: 5,
   });
   expect(await ok('network list')).toMatch(/ENROLL +CHOICES +LIMIT.*\nlan .* base,none +none +5 /);
-  expect(await ok('profile show none')).toContain('The network lan enrolls VMs with it.');
+  expect(await ok('profile show none')).toContain('The network lan enrolls VMs with this profile.');
   expect(await run('profile remove none')).toMatchObject({
     code: 4,
     output: expect.stringContaining('the network lan'),
@@ -120,7 +120,7 @@ test('apply creates a profile before the network that names it, and removes it a
   });
   expect(await apply({ profiles: { two: {} } }, ' --prune /profiles')).toMatchObject({
     code: 4,
-    output: expect.stringContaining('would remove the profile one of the network lan'),
+    output: expect.stringContaining('would remove the profile one, which the network lan uses'),
   });
   expect(node.replica.version()).toBe(version);
 
@@ -186,7 +186,7 @@ test('export and apply --prune leave enrolled hosts and their data alone, unless
     expect(existsSync(join(exported, path)), path).toBe(false);
   expect(readFileSync(join(exported, 'data/nodes/db.yaml'), 'utf8')).toBe('role: db\n');
   expect(await ok(`apply ${exported} --prune / --prune /profiles --prune lan --yes`)).toMatch(
-    /spares 1 value .*\n.*spares 1 enrolled host.*\nNothing else to change.\n$/,
+    /keeps 1 value .*\n.*keeps 1 enrolled host.*\nNothing else to change.\n$/,
   );
 
   // Its name only looks like that of an enrolled host.
@@ -199,7 +199,7 @@ test('export and apply --prune leave enrolled hosts and their data alone, unless
   });
   expect(await run(`apply ${other} --prune /profiles --prune lan --yes`)).toMatchObject({
     code: 4,
-    output: expect.stringContaining('the profile base, which hosts still have'),
+    output: expect.stringContaining('the profile base, which hosts still use'),
   });
   await ok(`apply ${other} --prune / --prune lan --yes`);
   expect(await names()).toEqual([name]);
@@ -288,7 +288,7 @@ test('host prune writes nothing if a host or its data change, or its VM returns,
   }
 
   agreeAfter(async () => void hypervisor.vms.add(1));
-  expect(await prune()).toMatchObject({ code: 4, output: expect.stringContaining('has its VM again') });
+  expect(await prune()).toMatchObject({ code: 4, output: expect.stringContaining('its VM has reappeared') });
   expect(await names()).toEqual([name]);
   hypervisor.vms.clear();
   agreeAfter(async () => undefined);

@@ -60,7 +60,7 @@ test('explain names the range and the layer of each value, in a network too', as
   const flags = ['--path', 'config=/sites/a,/roles/web', '--forbid', '/roles/web/secret'];
   expect(await run('range', 'set', '10.0.8.0/24@red', ...flags)).toMatchObject({ code: 0 });
   expect((await run('explain', '10.0.8.5@red')).output).toMatch(
-    /^10.0.8.5@red: It gets none of its metadata: the network red has no proxy/,
+    /^10.0.8.5@red: The client gets none of its metadata: the network red has no proxy/,
   );
   expect(await run('network', 'set', 'red', '--proxies', '10.0.9.1')).toMatchObject({ code: 0 });
   expect((await run('explain', '10.0.8.5@red')).output).toBe(`10.0.8.5@red (in the range 10.0.8.0/24@red)
@@ -79,7 +79,7 @@ hidden    all other paths                                  nothing allows them
 test('explain and get --as say that a host needs a session token', async () => {
   expect(await run('network', 'set', 'red', '--session', 'required')).toMatchObject({ code: 0 });
   const refusal =
-    /10.0.8.5@red: It gets 401 without a session token .*: the network red has the session mode/;
+    /10.0.8.5@red: The client gets 401 without a session token .*: the network red has the session mode/;
   expect((await run('explain', '10.0.8.5@red')).output).toMatch(refusal);
   expect((await run('get', '/self/config/port', '--as', '10.0.8.5@red')).output).toMatch(refusal);
 });

@@ -75,7 +75,7 @@ test('a host keeps its view with a new address', async () => {
 test('an address belongs to one host', async () => {
   expect(await run('host', 'add', 'web-2', '10.0.0.12')).toMatchObject({
     code: 4,
-    output: expect.stringContaining('10.0.0.12 is already web-1; change it with metadctl host edit'),
+    output: expect.stringContaining('10.0.0.12 already belongs to web-1; change it with metadctl host edit'),
   });
   expect(await run('host', 'add', '10.0.0.13', 'web-2')).toMatchObject({ code: 2 });
 });
@@ -151,7 +151,7 @@ test('a single file is the user-data, and leaves the other boot files and the in
   expect(await hosts.file('one', 'user-data')).toMatchObject({ value: Buffer.from('#!/bin/b') });
 });
 
-test('host edit changes several hosts in one write, after a question, and one undo reverses it', async () => {
+test('host edit changes several hosts in one write, after a confirmation prompt, and one undo reverses it', async () => {
   const { hosts } = cluster.client();
   const tenants = { 'app-1': 'shop', 'app-2': 'shop', 'app-3': 'blog', store: 'shop' };
   for (const [name, tenant] of Object.entries(tenants)) await hosts.put(name, { addresses: [], tenant });
@@ -165,7 +165,7 @@ test('host edit changes several hosts in one write, after a question, and one un
   for (const [words, code, message] of [
     ['--prefix app-', 2, 'Change 3 values?'],
     ['app-1 nobody --yes', 3, 'no host is called "nobody"'],
-    ['app-1 app-2 --instance-id i-1', 2, '--instance-id is for a single host'],
+    ['app-1 app-2 --instance-id i-1', 2, '--instance-id can be used only when you edit a single host'],
     ['app-1 --prefix app-', 2, 'either'],
     ['--tenant shop', 2, '--of-tenant'],
     ['--prefix=', 2, 'empty'],
@@ -239,7 +239,7 @@ test('--cloud-init takes several files, each as the boot file that it is named a
   expect(await hosts.file('named', 'vendor-data')).toMatchObject({ value: Buffer.from('#!/bin/v') });
   expect(await run('host', 'edit', 'named', ...userData, ...flagFor('b.sh', '#!/bin/b'))).toEqual({
     code: 2,
-    output: expect.stringContaining('b.sh would both be the user-data'),
+    output: expect.stringContaining('b.sh would both be stored as user-data'),
   });
 
   flagFor('meta-data', 'region: a');
@@ -265,7 +265,7 @@ test('shared boot files get a warning about one host name', async () => {
   const folder = cluster.scratch('shared');
   writeFileSync(join(folder, 'meta-data'), 'local-hostname: web');
   const { output } = await run('host', 'edit', '--prefix', 'many-', '--cloud-init', folder, '--yes');
-  expect(output).toContain('gives all these guests one host name');
+  expect(output).toContain('gives all these guests the same hostname');
 });
 
 test('a table without addresses changes existing hosts, and adds none', async () => {
@@ -303,5 +303,5 @@ test('a plan of several writes does not claim the reach of one of them', async (
   const table = join(cluster.scratch('large'), 'large.csv');
   const rows = Array.from({ length: 1100 }, (_, i) => `large-${i},10.9.${i >> 7}.${i & 127}`);
   writeFileSync(table, ['Name,IP', ...rows].join('\n'));
-  expect((await run('apply', table, '--dry-run')).output).toContain('\nThis reaches at least ');
+  expect((await run('apply', table, '--dry-run')).output).toContain('\nThis change affects at least ');
 });

@@ -57,7 +57,7 @@ test('certificates are never ignored', async () => {
   });
   expect(await run(`etcd https://${stores.address} --source_cert me.pem`)).toEqual({
     code: 2,
-    output: 'metadctl: --source-cert and --source-key: set both\n',
+    output: 'metadctl: --source-cert and --source-key must be used together\n',
   });
 });
 

@@ -66,7 +66,7 @@ test('check data is refused, and the cluster is healthy without comparisons', as
   expect(await run('check data')).toEqual({
     code: 1,
     output: expect.stringMatching(
-      /^metadctl: a comparison needs feature level 6, but the cluster has level 2; /,
+      /^metadctl: a consistency check needs feature level 6, but the cluster has level 2; /,
     ),
   });
   expect((await run('check health')).output).toMatch(/^ok +data$/m);

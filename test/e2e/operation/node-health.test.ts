@@ -35,7 +35,7 @@ test('a stuck HTTP thread fails /health of the cluster port, and check health', 
   const stuckFirst = [1, 2].map((id) => cluster.endpoints(id)[1]).join(',');
   const { output } = await metadctl('check', 'health', '--endpoints', stuckFirst);
   expect(output).toMatch(/^FAILED +threads: a thread of node 1 is stuck/m);
-  expect(output).toMatch(/^WARNING +log: node 1: 7 lines were dropped/m);
+  expect(output).toMatch(/^WARNING +log: node 1: 7 log lines were dropped/m);
   expect(await metadctlOk('status', ...cluster.endpoints(2))).toMatch(
     /^1 .* http thread stuck, 7 log lines dropped$/m,
   );

@@ -42,7 +42,7 @@ test('a backup warns that it has only one of the clusters', async () => {
   expect(await metadctlWith(PATIENT, 'backup', join(cluster.scratch('one'), 'backup'), ...endpoints)).toEqual(
     {
       code: 0,
-      output: expect.stringMatching(/warning: the backup is of only one cluster: .*2 different clusters/),
+      output: expect.stringMatching(/warning: the backup covers only one cluster: .*2 different clusters/),
     },
   );
 });

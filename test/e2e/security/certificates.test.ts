@@ -121,16 +121,16 @@ describe('a link', async () => {
     }) as const;
 
   test.for([
-    ['without a certificate', null, /asks its peers for a certificate/],
+    ['without a certificate', null, /requires its peers to present a certificate/],
     [
       'with that of another authority',
       await issueNode(second, { id: nodeId(9), addresses: [], days: 1 }),
-      /asks its peers/,
+      /requires its peers/,
     ],
     [
       'with that of a client',
       await issueClient(first, { name: 'ops', days: 1 }),
-      /names urn:metad:client:ops, not/,
+      /identifies urn:metad:client:ops, not/,
     ],
     [
       'with that of another node',

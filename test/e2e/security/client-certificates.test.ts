@@ -157,7 +157,7 @@ test('metadctl shows a certificate instead of a token', async () => {
   for (const [code, words, reason] of [
     [1, ['transfer-leader', ...own], 'the credential "ops" lacks the scope "membership"'],
     [1, ['status', ...endpoint], 'token'],
-    [2, ['status', ...endpoint, '--cert', opsCert], '--cert and --key: set both'],
+    [2, ['status', ...endpoint, '--cert', opsCert], '--cert and --key must be used together'],
     [1, ['status', ...endpoint, '--cert', key, '--key', opsKey], 'expected PEM files'],
     [1, ['status', ...endpoint, '--cert', opsCert, '--key', key], 'is not the private key of'],
     [

@@ -49,7 +49,7 @@ test('after an erase, no data directory and no new backup has the secret', async
   await writing;
   expect(erased).toMatchObject({
     code: 5,
-    output: expect.stringMatching(/^3 versions have.*^node 3: does not answer/ms),
+    output: expect.stringMatching(/^3 versions have.*^node 3: does not respond/ms),
   });
   expect(erased.output).not.toMatch(/node [12]/);
   for (const id of [1, 2]) expect(filesWith(SECRET, cluster.node(id).dataDir)).toEqual([]);

@@ -38,7 +38,7 @@ test('each error about an expired certificate names the command that renews it, 
   const logs = (id: number, text: RegExp) => waitUntil(() => text.test(cluster.process(id).log), `${text}`);
   await logs(1, /certificate has expired; to renew a node's tls_cert, run metadctl cluster renew/);
   await logs(2, /the certificate expired on [\d-]+; run metadctl cluster renew/);
-  await logs(2, /if that of the peer has expired, run metadctl cluster renew/);
+  await logs(2, /if the peer's certificate has expired, run metadctl cluster renew/);
 
   const expired = endpoint(2, root.pem);
   const [ofCa, ...others] = await Promise.all([

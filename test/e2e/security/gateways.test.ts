@@ -90,9 +90,9 @@ test('gateway add writes one private file, and holds early guests only in an unu
 test.each([
   ['--network Red', 2, 'lower-case'],
   ['--network red=br0:4095', 2, 'VLAN tag from 1 to 4094'],
-  ['--network red=br0 --network blue=br0', 2, 'already in the network red'],
+  ['--network red=br0 --network blue=br0', 2, 'already assigned to the network red'],
   ['--network red --network blue', 2, 'name the bridge of each'],
-  ['--network red --nodes http://127.0.0.1:1', 2, 'only a manage port with TLS'],
+  ['--network red --nodes http://127.0.0.1:1', 2, 'only to a manage port with TLS'],
   ['--network red --expires 2001-01-01', 1, 'is in the past'],
 ])('gateway add refuses %s, and leaves no file', async (flags, code, reason) => {
   const before = readdirSync(files);
@@ -322,7 +322,7 @@ test('a restored cluster serves the same gateway, and says so', async () => {
   await cluster.add(RESTORED, ...tls.flags);
   await cluster.start(RESTORED, '--restore', backup);
   expect(await hv1.ask(port(RESTORED), { nic: BLUE, path: SECRET })).toMatchObject({ text: 'blue' });
-  await waitUntil(() => cluster.process(RESTORED).log.includes('the backup keep their keys'), 'the warning');
+  await waitUntil(() => cluster.process(RESTORED).log.includes('the backup are valid again'), 'the warning');
 });
 
 test('a node that stops answers the long polls of gateways, and a stale one tells them', async () => {

@@ -41,7 +41,7 @@ test('one command revives an expired cluster of 0.6.0, and one upgrades it', SLO
   }
   await site.ok('apt-get install metad.deb');
   expect(await site.run(`metadctl cluster upgrade ${PACKAGE}`)).toEqual(
-    refusal(/no member of the cluster answers: .*ECONNREFUSED/, 5),
+    refusal(/no member of the cluster responds: .*ECONNREFUSED/, 5),
   );
 
   expect(await site.ok('metadctl cluster renew --ssh admin --days 365')).toContain('the cluster works');
@@ -119,13 +119,13 @@ test('all machines are lost, and one command restores the cluster at other addre
     'metad-gateway use https://10.0.0.4:9611,https://10.0.0.5:9611,https://10.0.0.2:9611',
   );
   expect(begun).toMatch(/stopped the old node 1\n.*serves the new cluster/s);
-  expect(output).toMatch(/could not stop the old node 3 at 10\.0\.0\.3 for good, so it is not retired/);
+  expect(output).toMatch(/could not stop the old node 3 at 10\.0\.0\.3 permanently, so it is not retired/);
   expect(output).toContain('add them on each new machine too');
   expect(site.record.cluster).toBe(cluster);
   await site.expectWorking(['10.0.0.2', '10.0.0.4', '10.0.0.5']);
   expect(await lab.ok('10.0.0.2', 'metadctl verify /var/lib/metad/old-*')).toContain('is intact');
   expect(await site.ok(`metadctl backups ${SHARE}`)).toContain(cluster.slice(0, 8));
-  expect(await site.ok(`${restore} --checksum ${checksum}`)).toContain('restored from there already');
+  expect(await site.ok(`${restore} --checksum ${checksum}`)).toContain('already restored from this backup');
 });
 
 test('a single machine needs no SSH to schedule, move, upgrade and restore', SLOW, async () => {
@@ -178,19 +178,20 @@ test('a command that is refused changes no machine and no key', SLOW, async () =
   const faults = {
     'replace 2 10.0.0.3': /10\.0\.0\.3 has a node that does not use the token and the CA in pki/,
     'replace 2 10.0.0.4': /data of another node: \/var\/lib\/metad/,
-    'replace 2 10.0.0.1': /10\.0\.0\.1 is the voter 1/,
+    'replace 2 10.0.0.1': /10\.0\.0\.1 already belongs to voter 1/,
     'replace 9': /has no voter 9/,
     'schedule-backups /srv/metad --every 1m': /expected at least 1h/,
-    'renew --context typo': /found no keys/,
+    'renew --context typo': /found no cluster keys/,
     'renew --dir rotated --context rotated': /does not use the token and the CA in rotated/,
     'add-learner 10.0.0.2': /has the keys of a voter/,
     'add-learner 10.0.0.4': /has the data of another node/,
     'add-learner 10.0.0.5 --for 10.0.0.33': /Make sure that "ssh admin@10\.0\.0\.33" works/,
     'move 10.0.0.41': /would cost the cluster its quorum/,
-    'move 10.0.0.77 --force': /10\.0\.0\.77: this machine does not have that address/,
+    'move 10.0.0.77 --force':
+      /10\.0\.0\.77: this machine does not have the address that the node would listen on/,
     'move 10.0.0.41 10.0.0.77': /two of these addresses lead to node 1/,
     'renew 10.0.0.1 10.0.0.5': /10\.0\.0\.5 has no node/,
-    'schedule-backups /tmp/backups': /the timer can't write/,
+    'schedule-backups /tmp/backups': /metad-backup service can't write/,
     'schedule-backups "/srv/$(reboot)x y"': /expected an absolute path/,
     'schedule-backups /var/lib/file': /10\.0\.0\.2: the user metad must be able to write/,
     'schedule-backups s3://backups': /10\.0\.0\.1: a bucket needs AWS_ACCESS_KEY_ID/,

@@ -54,7 +54,7 @@ test('init writes nothing if a machine is not ready', NEEDS_ROOT, async () => {
     '10.0.0.1 --ssh root --package ../gateway.deb': /--package is metad-gateway, not metad/,
     '10.0.0.33 --ssh root': /10\.0\.0\.33: ssh: connect.*\nMake sure that "ssh root@10\.0\.0\.33" works/,
     '10.0.0.2 --ssh admin': /a password is required\nadmin needs sudo without a password/,
-    '10.0.0.1 --ssh root': /10\.0\.0\.1 lacks the Debian package/,
+    '10.0.0.1 --ssh root': /10\.0\.0\.1 does not have the metad Debian package/,
   };
   for (const [args, fault] of Object.entries(faults))
     expect((await lab.run(OPERATOR, `metadctl init ${args}`)).output).toMatch(fault);
@@ -99,7 +99,7 @@ test(
     expect(await lab.ok(OPERATOR, INIT)).toContain(
       'pki/setup-3.yaml to 10.0.0.3\nThen run this command again.',
     );
-    expect(await lab.run(OPERATOR, INIT)).toEqual(refusal(/node 1 does not answer/, 5));
+    expect(await lab.run(OPERATOR, INIT)).toEqual(refusal(/node 1 does not respond/, 5));
     const setup = (id: number): string => `metadctl setup ${lab.path(OPERATOR, `home/pki/setup-${id}.yaml`)}`;
     for (const [at, node] of NODES.entries()) await lab.ok(node, setup(at + 1));
     expect(await lab.run('10.0.0.1', setup(2))).toEqual(
@@ -109,7 +109,7 @@ test(
     await expectThreeVoters(lab);
     for (const node of NODES) await lab.ok(node, WIPE);
     expect(await lab.run(OPERATOR, `${INIT} --ssh root`)).toEqual(
-      refusal(/was founded with these keys before/),
+      refusal(/was already bootstrapped with these keys/),
     );
   },
 );
@@ -148,7 +148,7 @@ test('init founds no second cluster, whatever is lost', LONG, async () => {
   expect(await lab.run(OPERATOR, `${anew} --dir third --context third`)).toEqual(
     refusal(/is a node of the context prod/),
   );
-  expect(await lab.run(OPERATOR, anew)).toEqual(refusal(/was founded with these keys before/));
+  expect(await lab.run(OPERATOR, anew)).toEqual(refusal(/was already bootstrapped with these keys/));
   expect(await lab.run(OPERATOR, `rm pki/cluster.json; ${anew}`)).toEqual(
     refusal(/has the tokens of an existing cluster/),
   );
@@ -159,7 +159,9 @@ test('two runs at once make one cluster, and each failure says what to do', LONG
   const init = 'metadctl init 10.0.0.1 --ssh root';
   const [first, second] = await Promise.all([lab.ok(OPERATOR, init), lab.ok(OPERATOR, init)]);
   expect(first).toContain(/the cluster \S+ is ready/.exec(second)?.[0]);
-  expect((await lab.run('10.0.0.1', 'metadctl status')).output).toContain('Run metadctl where you ran init');
+  expect((await lab.run('10.0.0.1', 'metadctl status')).output).toContain(
+    'Run metadctl on the machine where you ran init',
+  );
 
   const add = 'metadctl init --add 10.0.0.2 --ssh root';
   await lab.ok(OPERATOR, 'metadctl init --add 10.0.0.2');
@@ -168,7 +170,10 @@ test('two runs at once make one cluster, and each failure says what to do', LONG
   // For the leader, another port is like a firewall.
   await lab.ok(OPERATOR, `sed -i '/ listen: /d; s/:21001/:21002/' pki/setup-2.yaml`);
   expect(await lab.run(OPERATOR, add)).toEqual(
-    refusal(/new nodes run, but .*\nYou must reach .* each other on 21001/, 5),
+    refusal(
+      /new nodes are running, but .*\nCheck that this machine can reach .* each other on port 21001/,
+      5,
+    ),
   );
 });
 

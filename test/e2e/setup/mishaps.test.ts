@@ -47,7 +47,7 @@ test(
     await expectRefusal(
       site,
       `${restore} --yes ${COPY}`,
-      /has a quorum.*node 1 runs.*its manage port gives/s,
+      /has a quorum.*node 1 runs.*its manage port failed/s,
     );
     await site.ok('cp pki/manage-token copy');
 
@@ -164,12 +164,12 @@ test('a fault is named before it replaces what works', SLOW, async () => {
   await expectRefusal(
     site,
     `renew ${COPY}`,
-    /another metadctl cluster command works on this machine, that of process \d+/,
+    /another metadctl cluster command is working on this machine \(process \d+/,
   );
   for (const args of [`--add 10.0.0.2 --ssh admin ${PACKAGE}`, '--add 10.0.0.2', `${ONE} --ssh admin`])
     expect(await site.run(`metadctl init ${args} ${COPY}`), args).toEqual({
       code: 4,
-      output: expect.stringContaining('another metadctl cluster command works'),
+      output: expect.stringContaining('another metadctl cluster command is working'),
     });
   expect(await site.ok('metadctl cluster renew --dry-run')).toContain('1. give 10.0.0.1 a new certificate');
   await site.ok('kill -KILL $(cat pid)');
@@ -198,7 +198,7 @@ test('dry runs and unanswered questions change nothing', LONG, async () => {
     [`add-learner 10.0.0.4 ${PACKAGE}`]: 'set up an invited learner at 10.0.0.4',
     [`replace 2 10.0.0.4 ${PACKAGE}`]: 'let node 4 vote in place of node 2',
     'move 10.0.0.41': 'restart node 1 at 10.0.0.41',
-    [`restore ${SHARE} 10.0.0.4 --force ${PACKAGE}`]: 'stop node 3 at 10.0.0.3, and retire its data',
+    [`restore ${SHARE} 10.0.0.4 --force ${PACKAGE}`]: 'stop node 3 at 10.0.0.3, and mark its data as retired',
   };
   for (const [args, step] of Object.entries(plans))
     expect(await site.ok(`metadctl cluster ${args} --dry-run`)).toContain(step);
@@ -209,23 +209,33 @@ test('dry runs and unanswered questions change nothing', LONG, async () => {
   await expectRefusal(
     site,
     newKey,
-    /backup\.key opens the present backups, but will not open the new ones/,
+    /backup\.key decrypts the existing backups, but will not decrypt the new ones/,
     2,
   );
   await expectRefusal(site, `${newKey} --identity pki/backup.key`, /none of these keys/, 2);
   await lab.ok('10.0.0.3', 'systemctl kill; touch /etc/metad.held');
-  await expectRefusal(site, `replace 2 10.0.0.4 ${PACKAGE}`, /Node 2 works, and will be removed.*node 3/, 2);
+  await expectRefusal(
+    site,
+    `replace 2 10.0.0.4 ${PACKAGE}`,
+    /Node 2 is healthy, but will be removed.*node 3/,
+    2,
+  );
   await expectRefusal(site, `upgrade ${PACKAGE}`, /10\.0\.0\.3: the package is on hold/);
   await lab.ok('10.0.0.3', 'echo "xff: [" >> /etc/metad/metad.yaml');
   await expectRefusal(site, 'replace 3', /would not start with its settings/, 1);
   await lab.ok('10.0.0.3', 'sed -i "s/xff.*/listen: 10.0.0.99:80/" /etc/metad/metad.yaml');
-  await expectRefusal(site, 'replace 3', /does not have that address \(listen: 10\.0\.0\.99\)/, 1);
+  await expectRefusal(
+    site,
+    'replace 3',
+    /does not have the address that the node would listen on \(listen: 10\.0\.0\.99\)/,
+    1,
+  );
   await lab.ok('10.0.0.3', 'sed -i /^listen:/d /etc/metad/metad.yaml; systemctl enable metad');
   await lab.ok(ONE, 'sed -i s,lib/metad,lib/typo, /etc/metad/metad.yaml');
   await expectRefusal(
     site,
     `restore ${SHARE} --force --yes`,
-    /lib\/typo lacks the data of the running node/,
+    /lib\/typo does not contain the data of the running node/,
     1,
   );
   await lab.ok(ONE, 'sed -i s,lib/typo,lib/metad, /etc/metad/metad.yaml');
@@ -298,7 +308,7 @@ test(
     await site.ok(`metadctl cluster restore first.backup ${ONE} --yes`);
     await site.expectWorking([ONE]);
     expect(await site.ok('metadctl cluster restore first.backup --force --dry-run')).toMatch(
-      /It is of the cluster \S+, but pki names another one/,
+      /The backup is from the cluster \S+, but pki records a different cluster/,
     );
     await site.ok('age-keygen -o pki/backup.key && metadctl verify pki/backups');
     expect(await site.ok('metadctl cluster restore pki/backups --force --yes')).toMatch(

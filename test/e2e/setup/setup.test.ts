@@ -29,7 +29,9 @@ test(
     );
     expect(await lab.run(ONE, 'metadctl setup')).toEqual({
       code: 4,
-      output: expect.stringMatching(/kept \/etc\/metad\/metad\.yaml.*was founded with these keys before/s),
+      output: expect.stringMatching(
+        /kept \/etc\/metad\/metad\.yaml.*was already bootstrapped with these keys/s,
+      ),
     });
     expect(lab.read(ONE, 'etc/metad/metad.yaml')).toContain('log_level: debug');
   },
@@ -63,7 +65,7 @@ test('setup completes after a crash at each of its steps, with one key for the g
   expect((await lab.despiteCrashes(ONE, 'metadctl setup --bridge br0', /./)).length).toBeGreaterThan(40);
   expect(JSON.parse(await lab.ok(ONE, 'metadctl gateway list -o json'))).toHaveLength(1);
   expect((await lab.run(ONE, 'metadctl setup --bridge other')).output).toContain(
-    'is for another bridge or network',
+    'is configured for another bridge or network',
   );
   const installed = '/etc/metad-gateway/gateway.yaml';
   await lab.ok(ONE, `echo '# mine' >> ${installed}; metadctl setup --bridge br0; grep mine ${installed}`);

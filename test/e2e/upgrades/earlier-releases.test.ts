@@ -189,11 +189,13 @@ async function backUpEarly(folder: string, release: Release): Promise<void> {
       expect(await backUp(id)).toContain(`recorded it in the cluster${hasPlaces ? ', for the place' : '\n'}`);
     return;
   }
-  expect(await backUp(1)).toContain('unrecorded: recording a backup needs feature level 5');
+  expect(await backUp(1)).toContain(
+    'not recorded in the cluster, so metadctl status does not show it: recording a backup needs feature level 5',
+  );
   // That release has no backups on its manage port.
   if (release === '0.1.0') return;
   expect(await backUp(2, '--keep', '1')).toMatch(
-    /unrecorded: the node runs an earlier release.*older ones remain/s,
+    /not recorded in the cluster, so metadctl status does not show it: the node runs an earlier release.*older ones remain/s,
   );
   expect(await backUp(2, '--every', '366d')).toMatch(/^skipped/);
 }
@@ -339,7 +341,7 @@ test.for(releases)(
     const { silent } = await cluster.client([1]).audience.requests();
     if (level >= PEER_QUERY_LEVEL) await followRollouts(release);
     else {
-      expect(silent).toEqual([2, 3].map((node) => ({ node, reason: 'its release records no requests' })));
+      expect(silent).toEqual([2, 3].map((node) => ({ node, reason: 'its release has no request log' })));
       await expect(cluster.client([2]).audience.requests()).rejects.toThrow(
         'has no /v1/requests; upgrade it',
       );

@@ -116,7 +116,7 @@ test('a node with the earlier release is not added, and is told why', async () =
   expect([refused.status, refused.text]).toEqual([
     409,
     expect.stringContaining(
-      `node 4 at ${addr} runs an older release: it knows feature levels up to ${before}, and this cluster is at level ${newer.level}`,
+      `node 4 at ${addr} runs an older release: it supports feature levels up to ${before}, and this cluster is at level ${newer.level}`,
     ),
   ]);
   await cluster.stop(4);

@@ -39,7 +39,7 @@ export async function setBackDisk(cluster: Cluster, id: number): Promise<void> {
   cpSync(copy, dataDir, { recursive: true });
   rmSync(copy, { recursive: true });
   cluster.launch(id);
-  await reports(cluster, id, /quarantined, because its disk was set back in time/);
+  await reports(cluster, id, /quarantined, because its disk was rolled back/);
   await cluster.kill9(id);
   empty(dataDir);
   cluster.launch(id);

@@ -123,7 +123,7 @@ describe('mishaps', WITH_SEAWEED, () => {
       until ssh ann@10.0.0.2 "sudo sh -c 'grep -qs archives/lock /usr/lib/tmp.*/log'"; do kill -0 $!; sleep 0.2; done
       timeout 60 ${upgrade} ${COPY} || echo "exit code $?"
       ssh ann@10.0.0.2 sudo touch /run/go; wait $!`);
-    expect(output).toMatch(/another metadctl cluster command works.*exit code 4/s);
+    expect(output).toMatch(/another metadctl cluster command is working.*exit code 4/s);
     expect((await operate('metadctl status')).match(/ 0\.7\.0 /g)).toHaveLength(2);
     expect((await follow(RUNNING, '## Roll back an upgrade')).match(/:21001 .* 0\.7\.0 /g)).toHaveLength(3);
     await expectServed();
@@ -133,7 +133,7 @@ describe('mishaps', WITH_SEAWEED, () => {
     for (const [at, address] of OLD.entries()) await on(address, `ip address add ${MOVED[at]}/24 dev eth0`);
     await on(HYPERVISOR, `iptables -A OUTPUT -d ${MOVED.join()} -j DROP`);
     await expect(follow(RUNNING, '## Move to new addresses')).rejects.toThrow(
-      /exit code 4.*node 3 stays at its address.*hv1/s,
+      /exit code 4.*node 3 was not moved.*hv1/s,
     );
     await expectServed();
     await on(HYPERVISOR, 'iptables -F OUTPUT');

@@ -124,7 +124,7 @@ test('a rewrite leaves no byte of an erased value, and a crash at any step loses
   expect(dump(join(last, 'state-2.db'))).toEqual(dump(store.stateFile));
 });
 
-test('a copy replays large entries, waits for a backup, and is given up when the log has moved on', async () => {
+test('a copy replays large entries, waits for a backup, and is given up when the copy of the state database cannot catch up', async () => {
   const store = openStore();
   writeCommands(store, LEVEL, put('/secret', SECRET));
   const copy = await store.copyState(NEVER);
@@ -141,7 +141,7 @@ test('a copy replays large entries, waits for a backup, and is given up when the
   writeCommands(store, put('/other', '1'));
   store.compact(store.state.applied.index);
   expect(store.adoptCopy(copy)).toBe('behind');
-  await expect(copy.advance()).rejects.toThrow('the log has moved on');
+  await expect(copy.advance()).rejects.toThrow('the copy of the state database cannot catch up');
 });
 
 test('a snapshot that is being sent keeps a node from finishing', async () => {

@@ -183,7 +183,9 @@ test.for([null, 300])(
     expect(decodeCommand(bytes)).toEqual(command);
     expect(levelsThatAllow(command)).toEqual(LEVELS.filter((level) => level >= 6));
     expect(mayGrowState(command)).toBe(false);
-    expect(() => encodeCommand(writeWith(command as never))).toThrow(/a write cannot start a comparison/);
+    expect(() => encodeCommand(writeWith(command as never))).toThrow(
+      /a write cannot start a consistency check/,
+    );
     expect(() => encodeCommand({ ...command, trusted: 0 })).toThrow(/invalid node id/);
   },
 );
@@ -199,8 +201,12 @@ test('renewVersion needs level 7, has its code, and is no part of a write', () =
   expect([...encodeCommand(command)]).toEqual([1, 0x91, 10]);
   expect(decodeCommand(encodeCommand(command))).toEqual(command);
   expect(levelsThatAllow(command)).toEqual(LEVELS.filter((level) => level >= 7));
-  expect(() => encodeCommand(writeWith(command as never))).toThrow(/a write cannot renew the version/);
-  expect(() => decodeCommand(Uint8Array.of(1, 0x92, 10, 1))).toThrow(/a renewal has no fields/);
+  expect(() => encodeCommand(writeWith(command as never))).toThrow(
+    /a write cannot contain a renewVersion command/,
+  );
+  expect(() => decodeCommand(Uint8Array.of(1, 0x92, 10, 1))).toThrow(
+    /a renewVersion command must not have fields/,
+  );
 });
 
 test('setFeatureLevel has its code outside a write, is allowed at every level, and needs no quota', () => {

@@ -113,7 +113,7 @@ test('a snapshot or backup of an unknown level is refused', async () => {
   edit(file, 'DROP TABLE manifest; UPDATE state SET feature_level = 4');
   sealSnapshot(file, { cluster: null });
   expect(() => verifyBackup(file)).toThrow(expect.objectContaining(UNKNOWN));
-  expect(() => verifyBackup(file)).toThrow(/run the release of the cluster that it is from/);
+  expect(() => verifyBackup(file)).toThrow(/use the same release as the cluster that created this file/);
   expect(() => StateMachine.open(file)).toThrow(expect.objectContaining(UNKNOWN));
 });
 
@@ -130,7 +130,7 @@ test('a state of the first release has level 1, which can be raised', () => {
 test('the command can be decoded, and invalid levels are refused', () => {
   for (const level of [1, 2, 127]) expect(decodeCommand(encodeCommand(raise(level)))).toEqual(raise(level));
   for (const level of [0, 128, 1.5, -1, Number.NaN]) {
-    expect(() => encodeCommand(raise(level))).toThrow(/a feature level is 1 to 127/);
+    expect(() => encodeCommand(raise(level))).toThrow(/a feature level must be an integer from 1 to 127/);
   }
 });
 

@@ -14,7 +14,7 @@ test.each<[Pragma, string]>([
 ])('a file is not opened if SQLite ignores %s', (pragma, found) => {
   const file = join(temporaryDirectory(), 'state.db');
   expect(() => openForWriting(file, STATE_FORMAT, { busyTimeoutMs: 0, pragmas: [pragma] })).toThrow(
-    `${file}: SQLite ignored "PRAGMA ${pragma}", and has ${found};`,
+    `${file}: SQLite ignored "PRAGMA ${pragma}", and reports ${found};`,
   );
 });
 

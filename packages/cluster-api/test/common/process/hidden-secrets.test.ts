@@ -25,7 +25,7 @@ function errorOf(...args: string[]): string {
 test.for(['invitation_file', 'join', 'data_dir'])('an invitation as --%s says where it belongs', (name) => {
   expect(errorOf(`--${name}`, SECRETS.invitation).split('\n').slice(0, 2)).toEqual([
     'metad: the configuration has an error:',
-    `  ${name} (--${name}): this is an invitation; save it in a file, and start with --invitation_file FILE`,
+    `  ${name} (--${name}): the value is an invitation; save it in a file, and start with --invitation_file FILE`,
   ]);
 });
 

@@ -46,7 +46,7 @@ test.for<[string, Files]>([
     await node({}, await authority('web', root, { usages: ['serverAuth'] })),
   ],
   ['needs the key usage digitalSignature', await node({ keyUsage: 'keyEncipherment' })],
-  ['may not sign certificates', await node({}, await leaf('client:ops', root))],
+  ['is not allowed to sign certificates', await node({}, await leaf('client:ops', root))],
   ['append the missing intermediate', { cert: good.pem }],
   ['tls_ca has the intermediate "CN=issuer", but not', { ca: issuer.pem }],
   ['"CN=root" is not in tls_ca', { ca: other.pem }],
@@ -132,8 +132,8 @@ test('only an expired tls_cert with a valid authority is to be renewed by a comm
 
 test.for([
   ['127.0.0.1:9611', []],
-  ['10.0.0.9:9611', [expect.stringMatching(/^advertise_manage .* does not name 10\.0\.0\.9,/)]],
-  ['metad.example:9611', [expect.stringContaining('does not name metad.example,')]],
+  ['10.0.0.9:9611', [expect.stringMatching(/^advertise_manage .* is not valid for 10\.0\.0\.9,/)]],
+  ['metad.example:9611', [expect.stringContaining('is not valid for metad.example,')]],
 ] as const)('--check looks for advertise_manage %s in the certificate', async ([address, warnings]) => {
   const outcome = await verifyStart(load({}, '--check', '--advertise_manage', address));
   expect(outcome).toMatchObject({ type: 'config', warnings });

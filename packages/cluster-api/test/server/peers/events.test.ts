@@ -60,7 +60,7 @@ describe('an unknown client that connects again and again', () => {
     for (let attempt = 0; attempt < 2000; attempt += 1) log.write(unknownClient(attempt));
     expect(lines).toHaveLength(10);
     vi.advanceTimersByTime(60_000);
-    expect(lines.splice(0).at(-1)).toBe('1990 more lines like these were left out');
+    expect(lines.splice(0).at(-1)).toBe('1990 similar log lines were suppressed by the rate limit');
     vi.advanceTimersByTime(600_000);
     expect(lines).toEqual([]);
     log.write(unknownClient(1999));

@@ -329,7 +329,9 @@ describe('the dialling node learns why it is refused, and what to do', () => {
     });
     one.knowRecords({ 2: { addr: `127.0.0.1:${(impostor.address() as AddressInfo).port}` } });
     await until(() =>
-      expect(one.eventsOf('linkRefused')[0]?.reason).toMatch(/does not prove the cluster token: start both/),
+      expect(one.eventsOf('linkRefused')[0]?.reason).toMatch(
+        /did not prove that it has the cluster token: start both/,
+      ),
     );
     expect(one.eventsOf('linkOpened')).toEqual([]);
     expect(heard.join()).not.toContain('secret-token');
@@ -376,7 +378,9 @@ describe('the dialling node learns why it is refused, and what to do', () => {
     await two.transport.stop();
     one.know(two);
     await until(() =>
-      expect(one.eventsOf('dialFailed')[0]?.reason).toMatch(/HTTP 503: this node takes no part/),
+      expect(one.eventsOf('dialFailed')[0]?.reason).toMatch(
+        /HTTP 503: this node is not accepting peer connections/,
+      ),
     );
   });
 });
@@ -391,7 +395,7 @@ describe('two processes on copies of one data directory', () => {
     copy.know(one);
     await until(() =>
       expect(copy.eventsOf('linkRefused')[0]?.reason).toMatch(
-        new RegExp(`node 2 runs twice: at ${member.addr}.*stop this process`),
+        new RegExp(`node 2 is running twice: at ${member.addr}.*stop this process`),
       ),
     );
     member.know(one);
@@ -406,7 +410,7 @@ describe('two processes on copies of one data directory', () => {
     await one.linked(2, 'accepted');
     const member = await TestPeer.start({ node: 2 });
     one.know(member);
-    await until(() => expect(copy.eventsOf('linkRefused')[0]?.reason).toMatch(/runs twice/));
+    await until(() => expect(copy.eventsOf('linkRefused')[0]?.reason).toMatch(/is running twice/));
     expect(one.openLinks(2, 'accepted')).toBe(0);
   });
 
@@ -440,7 +444,7 @@ describe('identify', () => {
     const two = await TestPeer.start({ node: 2 });
     expect(await one.transport.identify(two.addr, 30_000)).toEqual({
       type: 'failed',
-      reason: `${two.addr} refuses: HTTP 401: the cluster token is missing or wrong: start both nodes with the same cluster_token`,
+      reason: `${two.addr} refused this node: HTTP 401: the cluster token is missing or wrong: start both nodes with the same cluster_token`,
     });
   });
 
@@ -473,7 +477,7 @@ describe('identify', () => {
     const { port } = impostor.address() as AddressInfo;
     expect(await one.transport.identify(`127.0.0.1:${port}`, 30_000)).toMatchObject({
       type: 'failed',
-      reason: expect.stringContaining('does not prove the cluster token'),
+      reason: expect.stringContaining('did not prove that it has the cluster token'),
     });
   });
 
@@ -513,7 +517,7 @@ describe('the protocol of a link', () => {
   test('does not exist if the ranges differ: both ends name what they support', async () => {
     const { dialler, answerer } = await between({ oldest: 2, newest: 2 }, { oldest: 3, newest: 4 });
     const reason =
-      /supports metad-peer\/4, metad-peer\/3, and the other one metad-peer\/2: .*upgrade the older one/;
+      /supports metad-peer\/4, metad-peer\/3, but the peer offers metad-peer\/2: .*upgrade the older one/;
     for (const [peer, direction] of [
       [dialler, 'dialled'],
       [answerer, 'accepted'],

@@ -21,7 +21,9 @@ test('refusals are limited for each name, and administrative actions are not', (
   const count = (status: number) => lines.filter((line) => line.includes(`"status":${status}`)).length;
   expect([count(401), count(403), count(200)]).toEqual([10, 10, 50]);
   vi.advanceTimersByTime(60_000);
-  expect(lines.filter((line) => line.includes('40 more lines like these were left out'))).toHaveLength(2);
+  expect(
+    lines.filter((line) => line.includes('40 similar log lines were suppressed by the rate limit')),
+  ).toHaveLength(2);
   log(entry(401, null));
   expect(count(401)).toBe(11);
 });

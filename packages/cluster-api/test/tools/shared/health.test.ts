@@ -127,13 +127,13 @@ const MEMBER_CASES: readonly [
   [
     'is paused',
     (id) => ({ silent: { [id]: { cause: 'timeout' } } }),
-    { connections: 'no answer from node # => .*Resume or restart' },
+    { connections: 'no response from node # => .*Resume or restart' },
     true,
   ],
   [
     'is cut off both ways',
     (id) => gone(id, 'timeout'),
-    { connections: 'no answer from node # => .*network passes packets' },
+    { connections: 'no response from node # => .*network passes packets' },
     true,
   ],
   [
@@ -145,7 +145,7 @@ const MEMBER_CASES: readonly [
   [
     'has lost its disk',
     (id) => gone(id, 'otherDisk'),
-    { connections: 'node # runs on another .* => .*member replace # # n#:1' },
+    { connections: 'node # is not using the data directory .* => .*member replace # # n#:1' },
     true,
   ],
   [
@@ -157,7 +157,7 @@ const MEMBER_CASES: readonly [
   [
     'was restored on its own',
     (id) => gone(id, 'otherCluster'),
-    { connections: 'another cluster .* node # => decide which cluster stays' },
+    { connections: 'another cluster .* node # => decide which cluster to keep' },
     true,
   ],
   [
@@ -193,7 +193,10 @@ const MEMBER_CASES: readonly [
   [
     'says that it is damaged, and has no link',
     (id) => ({ silent: { [id]: { cause: 'failed', damage: 'repairing' } }, unlinked: [id] }),
-    { data: '^node # serves nothing', connections: 'no link with node #, although both ends run' },
+    {
+      data: '^node # serves nothing',
+      connections: 'no connection to node #, although both ends are running',
+    },
     true,
   ],
   [
@@ -205,7 +208,7 @@ const MEMBER_CASES: readonly [
   [
     'has no link, and credentials hide its status',
     (id) => gone(id, 'noToken'),
-    { connections: 'no link with node #.* => .*whether it is in quarantine' },
+    { connections: 'no connection to node #.* => .*whether it is in quarantine' },
     true,
   ],
   [
@@ -260,14 +263,14 @@ const MEMBER_CASES: readonly [
   [
     'is far behind',
     (id) => reporting(id, { last_applied: { index: 1 } }),
-    { lag: 'node # is far behind => wait' },
+    { lag: 'node # is far behind the leader => wait' },
     false,
   ],
   [
     'has no link with the leader',
     (id) => ({ ...reporting(id, { stale: true }), cut: [1, id] }),
     {
-      connections: 'no link with node #.* => repair the network',
+      connections: 'no connection to node #.* => repair the network',
       current: ' => repair the network between node # and the leader, node 1',
     },
     false,
@@ -308,12 +311,14 @@ test.for<[string, (id: number) => Situation]>([
   ['has a broken disk', (id) => reporting(id, HANGS)],
 ])('one command replaces a voter that %s', ([, situationOf]) => {
   const text = (id: number) => Object.values(said(situationOf(id))).join('\n');
-  expect(text(3)).toMatch(/run metadctl cluster replace 3 \[ADDRESS\]\. Without packages, .*member replace/);
+  expect(text(3)).toMatch(
+    /run metadctl cluster replace 3 \[ADDRESS\]\. If metad was not installed from a package, .*member replace/,
+  );
   expect(text(4), 'a learner').not.toContain('cluster replace');
 });
 
 const TWO_DEAD: Situation = { silent: { 2: { cause: 'down' }, 3: { cause: 'down' } }, unlinked: [2, 3] };
-const NO_QUORUM = /no quorum, with only 1 of 3 voters at work => start node 2, node 3/;
+const NO_QUORUM = /no quorum, with only 1 of 3 voters working => start node 2, node 3/;
 const OUTSIDE = (text: RegExp): Said => ({ leader: text, connections: text });
 
 test.for<[string, Situation, Said]>([
@@ -321,7 +326,7 @@ test.for<[string, Situation, Said]>([
   [
     'tls_manage_cert expires',
     reporting(2, { expiries: [{ kind: 'certificate', name: 'tls_manage_cert (default)', left_ms: 1000 }] }),
-    { 'warning expiry': / => make a new certificate/ },
+    { 'warning expiry': / => create a new certificate/ },
   ],
   ['all are well under writes', reporting(3, { last_applied: { index: 49_000 } }), {}],
   ['all are well on an earlier release', { all: EARLIER }, {}],
@@ -344,7 +349,7 @@ test.for<[string, Situation, Said]>([
       writes: NO_QUORUM,
       failures: NO_QUORUM,
       connections: /node 2, node 3/,
-      current: /node 1, node 4 are stale.* => .*quorum first/,
+      current: /node 1, node 4 are stale.* => first make sure .* a quorum/,
     },
   ],
   [
@@ -359,7 +364,7 @@ test.for<[string, Situation, Said]>([
   [
     'the disks of two voters are full',
     { reports: { 1: { disk_short: true }, 2: { disk_short: true } } },
-    { writes: /too few voters have room.*node 1, node 2/, disks: /node 1, node 2/ },
+    { writes: /too few voters have enough free space.*node 1, node 2/, disks: /node 1, node 2/ },
   ],
   [
     'the state is full',
@@ -371,9 +376,9 @@ test.for<[string, Situation, Said]>([
     'the leader is paused',
     { asked: 2, silent: { 1: { cause: 'timeout' } } },
     {
-      leader: /node 1 leads, but .* => .*Resume or restart/,
-      writes: /node 1 leads, but/,
-      connections: /no answer from node 1/,
+      leader: /node 1 is the leader, but .* => .*Resume or restart/,
+      writes: /node 1 is the leader, but/,
+      connections: /no response from node 1/,
       failures: / => repair node 1/,
     },
   ],
@@ -381,8 +386,8 @@ test.for<[string, Situation, Said]>([
     'the leader has just died',
     { asked: 2, ...gone(1, 'down') },
     {
-      leader: /finds none.* => wait/,
-      writes: /finds none/,
+      leader: /finds no leader.* => wait/,
+      writes: /finds no leader/,
       connections: / => start node 1/,
       failures: / => start node 1/,
     },
@@ -390,16 +395,16 @@ test.for<[string, Situation, Said]>([
   [
     'the leader confirms nothing',
     reporting(1, { stale: true }),
-    { writes: /node 1 leads, but confirms no writes/, current: /node 1 is stale/ },
+    { writes: /node 1 is the leader, but can't commit writes/, current: /node 1 is stale/ },
   ],
   [
     'the node that is asked is cut off',
     { asked: 3, all: LEADERLESS, unlinked: [3], silent: byId(() => ({ cause: 'timeout' }), [1, 2, 4]) },
     {
-      leader: /If they run, node 3 is cut off/,
+      leader: /If those nodes are running, node 3 is cut off/,
       writes: /node 3 is cut off/,
       failures: /node 3 is cut off/,
-      connections: /node 3 gets no answer/,
+      connections: /node 3 gets no response/,
       current: /node 3 is stale/,
     },
   ],
@@ -411,7 +416,7 @@ test.for<[string, Situation, Said]>([
   [
     'the node that is asked was removed',
     { asked: 4, ...reporting(4, { removed: true }) },
-    OUTSIDE(/node 4 was removed.* => name a member/),
+    OUTSIDE(/node 4 was removed.* => specify a current member/),
   ],
   [
     'the node that is asked is left from a restore',
@@ -426,7 +431,7 @@ test.for<[string, Situation, Said]>([
   [
     'a quarantined node is asked, and credentials hide the status of the others',
     { asked: 3, ...reporting(3, QUARANTINED), silent: byId(() => NO_TOKEN, [1, 2, 4]), unlinked: [3] },
-    { connections: /=> name another member/, quarantine: /node 3/ },
+    { connections: /=> specify another member/, quarantine: /node 3/ },
   ],
   [
     'no majority agrees',
@@ -459,7 +464,7 @@ test.for<[string, Situation, Said]>([
         comparisonAt(7, 'disputed', { 1: ['disputed', 'aa'], 2: ['absent', null], 3: ['disputed', 'bb'] }),
       ),
     },
-    { data: /^the data of node 3 differed .* => .*links with the voters/ },
+    { data: /^the data of node 3 differed .* => .*connected to the voters/ },
   ],
   [
     'an outvoted node is being repaired',
@@ -499,7 +504,11 @@ test.for<[string, Situation, Said]>([
     reporting(3, { unconfirmed_copy_of: 1, feature_level: 5 }),
     {},
   ],
-  ['two followers have no link', { cut: [2, 3] }, { 'warning links': /node 2: it has no link with node 3/ }],
+  [
+    'two followers have no link',
+    { cut: [2, 3] },
+    { 'warning links': /node 2: it has no connection to node 3/ },
+  ],
   [
     'a learner of an earlier release does not answer the leader',
     {
@@ -553,7 +562,7 @@ test.for<[string, Situation, Said]>([
   [
     'no cluster token, through a follower',
     { asked: 2, silent: byId(() => NO_TOKEN, [1, 3, 4]) },
-    { leader: /node 1 leads, but .*no cluster token => set cluster_token_file/ },
+    { leader: /node 1 is the leader, but .*no cluster token => set cluster_token_file/ },
   ],
 ])('%s', ([, situation, expected]) => expectSaid(situation, expected));
 

@@ -118,8 +118,12 @@ test.each<[string, Situation, isAwaited: boolean]>([
   ['stale', { report: { stale: true } }, true],
   ['far behind', { report: BEHIND }, true],
   ['far behind', { matched: 1, asked: 4 }, true],
-  ['on another release than the voters', { report: { release: '9.9.9' } }, false],
-  ['with files that would fail at the next start', { report: { config_invalid: true } }, false],
+  ['on a different release from the voters', { report: { release: '9.9.9' } }, false],
+  [
+    'with invalid configuration files that would prevent a restart',
+    { report: { config_invalid: true } },
+    false,
+  ],
   ['slow', { report: { slow: { cause: 'disk', delay_ms: 800, fastest_ms: 2 } } }, false],
   ['with a wrong clock', { report: { clock_skew_ms: -60_000 } }, false],
   ['with dropped log lines', { report: { dropped_log_lines: 3 } }, false],
@@ -141,7 +145,7 @@ test('another problem does not hide that the certificate of a learner expires', 
 test('a learner that only the asked follower misses is not absent', () => {
   const situation: Situation = { asked: 2, noAnswer: { cause: 'noLink' } };
   expect(findings(situation)).toEqual([]);
-  expect(table(situation)[5]).toMatch(/ no link with node 2; the leader has its status$/);
+  expect(table(situation)[5]).toMatch(/ not connected to node 2; query the leader for its status$/);
 });
 
 test.each([2, 4])('without the leader, node %i takes the word of a voter', (asked) => {
@@ -174,13 +178,13 @@ test('status has a row for each of 10 learners, and beyond that for at most 10 u
   const rows = (lines: string[]) => lines.filter((line) => /^\d{9} /.test(line)).length;
   expect(table({ count: 10 })).toHaveLength(15);
   expect(table({ count: 11 }).slice(5)).toEqual([
-    '11 invited learners: 11 well; --all shows the 11 without a row',
+    '11 invited learners: 11 healthy; --all shows the 11 omitted from this table',
   ]);
   expect(rows(table({ count: 100, affected: 3, isAbsent: true }))).toBe(3);
   const many: Situation = { count: 100, affected: 40, isAbsent: true };
   expect(rows(table(many))).toBe(10);
   expect(table(many).at(-1)).toBe(
-    '100 invited learners: 60 well, 40 absent; --all shows the 90 without a row',
+    '100 invited learners: 60 healthy, 40 absent; --all shows the 90 omitted from this table',
   );
   expect(table(many, true)).toHaveLength(105);
 });

@@ -317,7 +317,7 @@ test('a state that is closed while a worker applies an entry has all of the entr
   const before = dump(file);
   const deletion = bareEntry(2, writeOf([remove('/big')]));
   const applying = state.applyLarge(deletion);
-  expect(() => state.apply([deletion])).toThrow('a worker is applying an entry');
+  expect(() => state.apply([deletion])).toThrow('cannot apply entries while a worker thread is writing');
   state.close();
   await expect(applying).rejects.toMatchObject({ name: 'AbortError' });
   const again = StateMachine.open(file);

@@ -68,7 +68,7 @@ test('the new fields and values of a later release are passed on', async () => {
 
 test.each([null, 'text', { id: 2 }, { id: 2, membership_config: [] }])('%j is no status', async (Ok) => {
   expect(await listed(Ok)).toEqual({
-    silent: { 2: { cause: 'failed', detail: 'its address answers HTTP 200, and no status' } },
+    silent: { 2: { cause: 'failed', detail: 'its address returned HTTP 200 without a valid node status' } },
     other: undefined,
   });
 });

@@ -137,7 +137,9 @@ describe('adding a learner', () => {
     expect(await execute(addLearner(2, '127.0.0.1:22'))).toMatchObject({
       error: {
         type: 'conflict',
-        message: expect.stringMatching(/runs twice, at 127\.0\.0\.1:2 and at 127\.0\.0\.1:22.*stop one/),
+        message: expect.stringMatching(
+          /is running twice, at 127\.0\.0\.1:2 and at 127\.0\.0\.1:22.*stop one/,
+        ),
       },
     });
     answers.delete('127.0.0.1:2');

@@ -87,7 +87,9 @@ test('256 MiB of waiting entries lead to quarantine only once the quorum can do 
   expect(onHopeless).not.toHaveBeenCalled();
   peers.needThisVoter = false;
   for (let ask = 0; ask < 2; ask += 1) tick();
-  expect(onHopeless).toHaveBeenCalledExactlyOnceWith(expect.stringContaining('256 MiB of entries wait'));
+  expect(onHopeless).toHaveBeenCalledExactlyOnceWith(
+    expect.stringContaining('256 MiB of log entries are waiting'),
+  );
 });
 
 test('a voter tells its peers before it gives up, and stays if it then hears that another one is damaged', () => {

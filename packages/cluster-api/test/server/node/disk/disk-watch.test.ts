@@ -117,8 +117,8 @@ test('a full disk is logged once, and again when it has free space', () => {
     vi.advanceTimersByTime(250);
   }
   expect(lines).toEqual([
-    'the disk of this node is nearly full: make room on it',
-    'the disk of this node has enough room again',
+    'the disk of this node is nearly full: free up space on it, or the node will be unable to store writes',
+    'the disk of this node has enough free space again',
   ]);
 });
 

@@ -66,7 +66,7 @@ test('a start waits for free space, logs that once, and can be cancelled', async
     return 'open';
   };
   expect(await held.waitFor(open, { logger, signal: stopping.signal })).toBe('open');
-  expect(lines).toEqual(["this node can't start until its disk has room: no room"]);
+  expect(lines).toEqual(["this node can't start until its disk has free space: no room"]);
   const waiting = held.waitFor(writeOf(1), { logger, signal: stopping.signal });
   stopping.abort();
   await expect(waiting).rejects.toMatchObject({ name: 'AbortError' });

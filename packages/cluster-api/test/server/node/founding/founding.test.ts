@@ -113,7 +113,7 @@ describe('an empty node', () => {
     [
       'the lists differ',
       [seen(2, { founding: view({ members: new Map([...MEMBERS].slice(1)) }) }), seen(3)],
-      /another --initial_cluster: 2=/,
+      /a different --initial_cluster: 2=/,
     ],
     ['another node answers', [seen(2, { node: nodeId(7) }), seen(3)], /node 7 answers for node 2 at/],
     [

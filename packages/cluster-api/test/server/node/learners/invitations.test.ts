@@ -201,7 +201,9 @@ describe('the start of a learner', () => {
         id,
         start: { type: 'invited', invitation: null },
       });
-    expect(errorOf(load(dataDir, '--standby'))).toContain(`${dataDir} belongs to one`);
+    expect(errorOf(load(dataDir, '--standby'))).toContain(
+      `${dataDir} is the data directory of an invited learner`,
+    );
   });
 
   test.for([
@@ -211,7 +213,7 @@ describe('the start of a learner', () => {
     ['--initial_cluster', '1=a:1'],
   ])('refuses %s', (flags) => {
     expect(errorOf(load(newDirectory(), '--invitation_file', file, ...flags))).toContain(
-      `(${flags[0]}): an invited learner does not take this setting`,
+      `(${flags[0]}): this setting is not allowed, because invitation_file (--invitation_file) makes this node an invited learner`,
     );
   });
 
@@ -229,7 +231,7 @@ describe('the start of a learner', () => {
 
   test('takes the later voter list, and one of another cluster only if it has joined none', () => {
     const dataDir = mkdtempSync(join(root, 'node-'));
-    expect(() => firstVoterList(dataDir, null, null)).toThrow('knows no voters');
+    expect(() => firstVoterList(dataDir, null, null)).toThrow('has no saved list of voters');
     const saved = new SavedVoterList(dataDir, INVITATION.roster, () => undefined);
     for (const serial of [4, 3]) saved.follow(voterListOf(serial, TWO));
     saved.save();
@@ -238,6 +240,6 @@ describe('the start of a learner', () => {
     expect(firstVoterList(dataDir, given(voterListOf(5, THREE)), 'ours')).toEqual(voterListOf(5, THREE));
     const foreign = { ...voterListOf(1, ONE), cluster: 'theirs' };
     expect(firstVoterList(dataDir, given(foreign), null)).toEqual(foreign);
-    expect(() => firstVoterList(dataDir, given(foreign), 'ours')).toThrow('is for another cluster');
+    expect(() => firstVoterList(dataDir, given(foreign), 'ours')).toThrow('is for a different cluster');
   });
 });

@@ -145,11 +145,11 @@ describe('a peer', () => {
     ['a member that this node does not know yet', { ...unknownNode, membership: at(6) }, 'admitted'],
     ['a node that was removed', unknownNode, 'is not a member of this cluster, or was removed'],
     ['a node that does not know that it was removed', { ...unknownNode, membership: at(2) }, 'not a member'],
-    ['a member with another data directory', { ...peer, instance: 'wiped' }, 'another data directory'],
+    ['a member with another data directory', { ...peer, instance: 'wiped' }, 'a different data directory'],
     [
       'a member with an empty data directory',
       { ...peer, instance: 'wiped', membership: ZERO_LOG_ID },
-      'another data',
+      'a different data',
     ],
     [
       'a member with a new data directory and a later membership',

@@ -179,7 +179,7 @@ test('a snapshot without enough free space on the disk is refused with the reaso
     expect(framesTo(leader.id).filter(({ type }) => type === 'refused').length).toBeGreaterThan(2),
   );
   const [refusal] = framesTo(leader.id).filter((frame) => frame.type === 'refused');
-  expect(refusal?.reason).toMatch(/ 4096 bytes free besides its reserve: make room on it/);
+  expect(refusal?.reason).toMatch(/ 4096 bytes free besides its reserve: free up disk space/);
   expect(chunksTo(follower.id)).toEqual([]);
   expect(follower.node.isStopped).toBe(false);
   await put(leader, '/goes-on');

@@ -81,14 +81,14 @@ describe('a refusal says what to do', () => {
     [
       426,
       { upgrade: 'metad-peer/999' },
-      /supports metad-peer\/4, metad-peer\/3, metad-peer\/2, and the other one metad-peer\/999: .*upgrade the older/,
+      /supports metad-peer\/4, metad-peer\/3, metad-peer\/2, but the peer offers metad-peer\/999: .*upgrade the older/,
     ],
     [
       426,
       { upgrade: 'websocket' },
-      /supports metad-peer\/4, metad-peer\/3, metad-peer\/2, and the other one websocket:/,
+      /supports metad-peer\/4, metad-peer\/3, metad-peer\/2, but the peer offers websocket:/,
     ],
-    [426, { upgrade: undefined }, /and the other one nothing:/],
+    [426, { upgrade: undefined }, /but the peer offers nothing:/],
     [400, { 'x-metad-node': undefined }, /x-metad-node/],
     [400, { 'x-metad-node': '0' }, /x-metad-node/],
     [400, { 'x-metad-node': '1e3' }, /x-metad-node/],
@@ -275,7 +275,7 @@ describe('the choice of the peer protocol', () => {
 
   test('without a common version the error names both ranges', () => {
     const reason = expect.stringContaining(
-      'this node supports metad-peer/5, metad-peer/4, and the other one metad-peer/3, metad-peer/2: ',
+      'this node supports metad-peer/5, metad-peer/4, but the peer offers metad-peer/3, metad-peer/2: ',
     );
     expect(between([2, 3], [4, 5])).toMatchObject({ type: 'refused', status: 426, reason });
     expect(between([4, 5], [2, 3]).type).toBe('refused');

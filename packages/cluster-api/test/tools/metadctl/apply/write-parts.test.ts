@@ -57,7 +57,7 @@ test('a part that fails in its turn makes a new plan', async () => {
 
 test('a later part that got through is counted', async () => {
   expect(await cluster({ a: FAILED }).write('ab', 'x')).toHaveLength(2);
-  await expect(cluster({ a: new Error('cut') }).write('abc')).rejects.toThrow(/^cut; 1 write got through/);
+  await expect(cluster({ a: new Error('cut') }).write('abc')).rejects.toThrow(/^cut; 1 write succeeded/);
 });
 
 test('a log gets a line of progress every ten seconds', () => {

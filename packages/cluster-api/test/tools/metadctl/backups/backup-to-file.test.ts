@@ -82,7 +82,7 @@ test('a node that finds itself damaged is passed over', async () => {
   const options = { file, replaces: false, local: false, signal: interrupt.signal, output: 'json' } as const;
   await backUp(client.cluster, { ...options, print: say, warn: say });
   const [warning, report = ''] = said;
-  expect(warning).toMatch(/^no quorum has confirmed this backup.* from feature level 6 on/);
+  expect(warning).toMatch(/^no quorum has confirmed this backup.* need feature level 6/);
   expect(JSON.parse(report)).toMatchObject({ local: false, confirmed_by: [] });
 });
 

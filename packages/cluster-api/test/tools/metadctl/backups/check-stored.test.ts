@@ -39,7 +39,9 @@ test('no older, local, future or foreign backup stands in for a missing one', as
     fileOf('29990101'),
     fileOf('20200103', { cluster: 'other' }),
   ];
-  await expect(check(others, others)).rejects.toThrow(/would not find .*lacks it; look there/);
+  await expect(check(others, others)).rejects.toThrow(
+    /would not find .*is missing from the listing; look there/,
+  );
 });
 
 test('a backup that a later one has pruned is no failure', async () => {
@@ -50,16 +52,16 @@ test('a backup that a later one has pruned is no failure', async () => {
 test('so is one that a backup of the same second has pruned', async () => {
   const twin = (checksum: string) => ({ ...NEW, name: NEW.name.replace('v1-00000000', checksum) });
   expect(await check([twin('v1-ffffffff')])).toMatchObject({ type: 'superseded' });
-  await expect(check([twin('v0-ffffffff')])).rejects.toThrow('lacks it');
+  await expect(check([twin('v0-ffffffff')])).rejects.toThrow('is missing from the listing');
 });
 
 test('a cut backup does not count, but one with a larger size does', async () => {
-  await expect(check([{ ...NEW, bytes: 4 }])).rejects.toThrow('it has only 4 of 10 bytes there');
+  await expect(check([{ ...NEW, bytes: 4 }])).rejects.toThrow('the stored file has only 4 of 10 bytes');
   expect(await check([{ ...NEW, bytes: 42 }])).toMatchObject({ type: 'found' });
 });
 
 test('a listing that fails proves nothing', async () => {
   await expect(check(new CommandError('cannot list'))).rejects.toThrow(
-    /unrecorded, and prunes nothing: cannot list/,
+    /not recorded in the cluster, and no older backups were removed: cannot list/,
   );
 });

@@ -66,7 +66,7 @@ describe.for(['verify', 'restore'] as const)('%s', (command) => {
   test('warns once of one that has its marker', async () => {
     store(1, [1, 2]);
     writeFileSync(markerOf(store(2, [])), '');
-    expect(await warnings()).toEqual([expect.stringContaining('to use the last confirmed one')]);
+    expect(await warnings()).toEqual([expect.stringContaining('to use the last confirmed backup')]);
   });
 
   test.for([

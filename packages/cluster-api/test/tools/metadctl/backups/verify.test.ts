@@ -67,14 +67,16 @@ test('backups of equal nodes are equal', async () => {
 test('one backup says who has confirmed it', async () => {
   expect(await lines(backup('one', 1, '', [1, 2, 5]))).toContain('confirmed by nodes 1, 2 and 5.');
   expect(await lines(backup('two', 1, '', [4]))).toContain(
-    'from a single voter, node 4: it has any wrong value',
+    'from a single voter, node 4: if that node had an incorrect value',
   );
   expect(await lines(backup('three', 1))).toContain('Its data is unconfirmed');
 });
 
 test('a directory says that no value was compared', async () => {
   backup('one', 0);
-  expect(await lines(join(dir, 'one-data'))).toMatch(/Only SQLite's own checks .* don't find a wrong value/);
+  expect(await lines(join(dir, 'one-data'))).toMatch(
+    /Only SQLite's own checks .* cannot detect an incorrect value/,
+  );
 });
 
 /** The error's lines, without the directory of the files. */
@@ -128,7 +130,7 @@ test('a backup of a state file cannot be taken again, so the advice is to check 
   ]);
   expect(await failure(last, salvage('unsure', "INSERT INTO settings VALUES ('one', '')"))).toEqual([
     expect.stringMatching(
-      /; no difference points to damage, but check those that were only perhaps written$/,
+      /; no difference points to damage, but check the differences marked "perhaps written in between"$/,
     ),
     '  setting one: only in unsure.backup (perhaps written in between)',
     '  data /a/4: only in unsure.backup (written in between)',

@@ -106,7 +106,7 @@ test("a node's file is refused wherever it is cut off, but not for the habits of
   const [text, file] = [read('setup-1.yaml'), join(home, 'file')];
   for (let length = text.length - 2; length >= 0; length -= 7) {
     writeFileSync(file, text.slice(0, length));
-    expect(() => readWholeNodeFile(file)).toThrow(/is cut off|expected a setup-ID/);
+    expect(() => readWholeNodeFile(file)).toThrow(/is truncated|expected a setup-ID/);
   }
   writeFileSync(file, `\ufeff${text.replaceAll('\n', '\r\n')}`);
   expect(readWholeNodeFile(file)).toEqual(readNodeFile(at('setup-1.yaml')));
@@ -150,7 +150,7 @@ test.each([
 test.each([
   ['init 192.0.2.1 192.0.2.1', 'expected each machine once'],
   ['init 192.0.2.1:9611', 'without ports'],
-  ['init root@192.0.2.1', 'name the user with --ssh'],
+  ['init root@192.0.2.1', 'specify the user with --ssh'],
   [
     'init 192.0.2.1 --ssh root --package metad-gateway_1_amd64.deb metad_1_amd64.deb',
     '--package takes one file',
@@ -160,15 +160,15 @@ test.each([
   ['init 192.0.2.1 --ssh=-F', 'expected the name of a user'],
   ['init 192.0.2.1 --package x.deb', '--package needs --ssh'],
   [`init 192.0.2.1 --ssh root --package ${import.meta.filename}`, 'is not a Debian package'],
-  ['init --add 192.0.2.1', 'has no keys of a cluster'],
+  ['init --add 192.0.2.1', 'contains no cluster keys'],
 ])('%s is refused', async (line, reason) => {
   expect((await run(line)).output).toContain(reason);
   expect(existsSync(at(''))).toBe(false);
 });
 
 test.each([
-  ['settings: ""\nfiles: { cluster-token: SECRET, ../passwd: "" }', 'is not the file of a node'],
-  ['settings: ""\nfiles: {}', 'is not the file of a node'],
+  ['settings: ""\nfiles: { cluster-token: SECRET, ../passwd: "" }', 'is not a node setup file'],
+  ['settings: ""\nfiles: {}', 'is not a node setup file'],
   ['settings: ""\nfiles: SECRET: SECRET', 'has invalid YAML in line 2'],
 ])('the file %j is refused without a quote', (text, reason) => {
   const file = join(home, 'file');

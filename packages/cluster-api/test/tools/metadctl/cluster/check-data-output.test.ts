@@ -50,9 +50,9 @@ test.each<[Comparison['result'], string, number, RegExp]>([
   ['equal', 'aa-aa', 5, /^node 1, node 2, node 4, node 5 have the same data; not compared: node 3$/],
   ['equal', 'aaa-a', 5, /not compared: node 4$/],
   ['equal', 'aaaa-', 0, /not compared: node 5$/],
-  ['outvoted', 'aabaa', 1, /; other data on node 3\. .*check health/],
-  ['outvoted', 'aaa!a', 1, /other data on node 4/],
-  ['outvoted', 'aaaab', 0, /other data on node 5$/],
+  ['outvoted', 'aabaa', 1, /; different data on node 3\. .*check health/],
+  ['outvoted', 'aaa!a', 1, /different data on node 4/],
+  ['outvoted', 'aaaab', 0, /different data on node 5$/],
   ['disputed', 'abcaa', 1, /"Nodes have different data"/],
   ['disputed', '!!!!!', 1, /"A corrupt state"/],
   ['disputed', '!a!aa', 1, /run metadctl check data --trust 2,/],
@@ -82,9 +82,9 @@ test('a member in quarantine fails the check, unless it is an invited learner', 
 test.each<[Comparison['result'], string, object, string | null]>([
   ['disputed', 'abcaa', {}, null],
   ['disputed', 'ab!aa', {}, 'its state is corrupt'],
-  ['outvoted', 'aabaa', {}, 'a majority has outvoted it'],
-  ['disputed', 'ab-aa', {}, 'it has not reported'],
-  ['disputed', 'ab-aa', { damage: 'its rows differ' }, 'it waits for a repair: its rows differ'],
+  ['outvoted', 'aabaa', {}, 'a majority of the voters agrees on different data'],
+  ['disputed', 'ab-aa', {}, 'it has not reported a hash of its data'],
+  ['disputed', 'ab-aa', { damage: 'its rows differ' }, 'it is waiting for a repair: its rows differ'],
   ['disputed', 'ab-aa', { state: 'Shutdown' }, 'it is in quarantine'],
 ])('%s with the hashes %s and the status %j: why node 3 is not trusted', (result, hashes, report, why) => {
   expect(whyNotTrusted(checked(result, hashes, { 3: report }), 3)).toBe(why);
@@ -101,5 +101,5 @@ test('a repair between two comparisons is noticed, and an earlier one is not', (
 test('a row says that a node is corrupt, or that a learner has no hash of another one', () => {
   const table = tableOf({ ...checked('outvoted', 'aa!a-'), isFromVoter: false });
   expect(table).toMatch(/^3 +follower +outvoted +- +SQLite reports its state as corrupt$/m);
-  expect(table).toMatch(/^5 +learner +absent +- +only a voter gets its hash/m);
+  expect(table).toMatch(/^5 +learner +absent +- +learners report their hashes only to voters/m);
 });

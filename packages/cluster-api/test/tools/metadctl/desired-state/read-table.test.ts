@@ -93,8 +93,12 @@ test.each<[string, string, RegExp]>([
   ['hostname,ip\n,10.2.0.1\napp,10.2.0.5', 'app 10.2.0.5', /:2: left out this row, which has no name/],
   ['name,ip\nPatch panel,\napp,10.2.0.5', 'app 10.2.0.5', /:2: left out .*"Patch panel"/],
   ['name,ip\napp,DHCP', 'app', /:2: app has no address/],
-  ['name,address,ip\napp,10.2.0.5,10.9.0.5', 'app 10.2.0.5 ip=10.9.0.5', /:1: .*"ip" are only data/],
-  ['name,ip,os\napp,10.2.0.5,""""', 'app 10.2.0.5 os="', /:2: .*not as the value above/],
+  [
+    'name,address,ip\napp,10.2.0.5,10.9.0.5',
+    'app 10.2.0.5 ip=10.9.0.5',
+    /:1: .*"ip" are stored as plain data/,
+  ],
+  ['name,ip,os\napp,10.2.0.5,""""', 'app 10.2.0.5 os="', /:2: .*is stored literally/],
 ])('warns of %j', (text, host, warning) => {
   expect(read(text)).toMatchObject({ hosts: [host], warnings: [expect.stringMatching(warning)] });
 });
@@ -107,15 +111,27 @@ test('counts the rows that it does not list', () => {
 const WORKBOOK = Buffer.from('PK\x03\x04\x00\xffxl/workbook.xml', 'latin1');
 
 test.each<[string | Buffer, RegExp]>([
-  ['Hostname,Host,IP\napp,kvm-a,10.2.0.5', /:1: "Host", "Hostname" could each name .*--name-column/],
-  ['VM,Host Name,IP\napp,kvm-a,10.2.0.5', /:1: "VM", "Host Name" could each name/],
+  [
+    'Hostname,Host,IP\napp,kvm-a,10.2.0.5',
+    /:1: "Host", "Hostname" could each contain the host names; .*--name-column/,
+  ],
+  ['VM,Host Name,IP\napp,kvm-a,10.2.0.5', /:1: "VM", "Host Name" could each contain the host names;/],
   ['Name,Host,IP\n,kvm-a,10.2.0.5', /defines no .*:2: left out this row/],
   ['Name,IP,Primary IP\napp,10.2.0.5,10.9.0.5', /:1: "IP", "Primary IP" have different .*--address-column/],
   ['List\nRechner;Netz;Ort\napp;10.2.0.5;n', /:2: .*names of hosts among "Rechner", "Netz", "Ort"/],
-  ['Name,BMC IP,OS\napp,10.2.0.5,bsd', /:1: .*there are some in "BMC IP"; choose with --address-column/],
-  ['name,ip,os\na,10.2.0.5,"\nb,10.2.0.6,"\n', /:2: a quote makes the row in line 3 part of a cell/],
-  ['name,os,ip\na,",10.2.0.5\nb,",10.2.0.6\n', /:2: a quote makes the row in line 3/],
-  ['name,ip,size\na,10.2.0.5,"big\nb,,19"\n', /:2: a quote makes the row in line 3/],
+  ['Name,BMC IP,OS\napp,10.2.0.5,bsd', /:1: .*there are addresses in "BMC IP"; choose with --address-column/],
+  [
+    'name,ip,os\na,10.2.0.5,"\nb,10.2.0.6,"\n',
+    /:2: a quote opens a cell that continues into the row in line 3/,
+  ],
+  [
+    'name,os,ip\na,",10.2.0.5\nb,",10.2.0.6\n',
+    /:2: a quote opens a cell that continues into the row in line 3/,
+  ],
+  [
+    'name,ip,size\na,10.2.0.5,"big\nb,,19"\n',
+    /:2: a quote opens a cell that continues into the row in line 3/,
+  ],
   ['name,ip,"a\nb"\napp,10.2.0.0/24,', /:3: "10.2.0.0\/24" is invalid. This is a subnet/],
   ['name,ip\napp,10.2.0.5/33', /:2: .*prefix length up to 32/],
   ['name,ip\napp,10.2.0.5/255.0.255.0', /:2: .*Expected a netmask/],
@@ -130,7 +146,7 @@ test.each<[string | Buffer, RegExp]>([
 test('options choose the columns and the network', () => {
   const text = 'Parent,Netz A,Netz B,NIC,Owner\napp,10.2.0.5,,eth0,ops\napp,,10.3.0.5@blue,eth1,ops';
   const flags = { name_column: 'parent', address_column: ['Netz A', 'netz_b'], network: 'red' };
-  expect(() => read(text, flags)).toThrow(/:3: app has another nic .*--data-column/);
+  expect(() => read(text, flags)).toThrow(/:3: app has a different nic .*--data-column/);
   expect(read(text, { ...flags, data_column: ['Owner'] }).hosts).toEqual([
     'app 10.2.0.5@red 10.3.0.5@blue owner=ops',
   ]);
@@ -181,7 +197,10 @@ test('a conflict of stored data leaves out all rows of the name', () => {
 });
 
 test.each<[string, RegExp]>([
-  ['name,ip\napp,10.2.0.5\napp,10.3.0.5', /:3: 2 rows from line 2 on become the one host app; if they are/],
+  [
+    'name,ip\napp,10.2.0.5\napp,10.3.0.5',
+    /:3: 2 rows starting at line 2 are merged into the host app; if they are/,
+  ],
   ['name,ip,site,site\napp,10.2.0.5,n,North\napp,10.3.0.5,n,North', /one host app; if/],
   ['name,ip,kunde\napp,10.2.0.5,rot\napp,10.3.0.5,blau', /although they differ in "kunde";/],
   ['name,ip,id,tenant\napp,10.2.0.5,1,red\napp,10.3.0.5,2,', /differ in "tenant", "id";/],
@@ -295,7 +314,7 @@ test.for([
 ])('the column %s gets a warning, unless it is empty or the data columns are chosen', (heading) => {
   const table = `Name,IP,Zone,${heading}\napp,10.2.0.5,a,`;
   expect(read(`${table}0000`).warnings).toEqual([
-    `t.csv:1: "${heading}" may hold secrets, and each guest can read its data; choose the columns to store with --data-column HEADING, or --data-column none`,
+    `t.csv:1: "${heading}" may hold secrets, which would be stored as host data that the guest can read; choose the columns to store with --data-column HEADING, or --data-column none`,
   ]);
   expect(read(table).warnings).toEqual([]);
   expect(read(`${table}x`, { data_column: ['Zone'] })).toMatchObject({

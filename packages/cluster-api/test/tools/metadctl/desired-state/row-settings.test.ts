@@ -106,19 +106,19 @@ test('a table without addresses gives boot files, but no addresses may be overlo
     warnings: [],
   });
   expect(read('Name,Zone\na,b', { address_column: ['none'] }).data).toEqual(['/nodes/a/zone']);
-  expect(() => read('Name,Mgmt,Boot\na,10.0.0.5,boot', flags)).toThrow('there are some in "Mgmt"');
+  expect(() => read('Name,Mgmt,Boot\na,10.0.0.5,boot', flags)).toThrow('there are addresses in "Mgmt"');
   expect(() => read(`Name,MAC,Boot\na,${MAC},boot`, flags)).toThrow('or --mac-column "MAC"');
 });
 
 test('guests that would share a host name get a warning', () => {
   expect(read(`${HEADER}a,10.0.0.5,,,,named\nb,10.0.0.6,,,,named`).warnings).toEqual([
-    expect.stringContaining('gives the guests a and b one host name'),
+    expect.stringContaining('gives the guests a and b the same hostname'),
   ]);
 });
 
 test('tenants that differ only in their spelling get a warning', () => {
   expect(read(`${HEADER}a,10.0.0.5,,ann,,\nb,10.0.0.6,,Ann.,,\nc,10.0.0.7,,bob,,`).warnings).toEqual([
-    expect.stringContaining('t.csv:3: "Ann." and "ann" are two tenants'),
+    expect.stringContaining('t.csv:3: "Ann." and "ann" are treated as two tenants'),
   ]);
 });
 
@@ -133,19 +133,19 @@ test.for<[string, string, InputFlags?]>([
   ['a,,5.254E+11,,,', 'Expected a MAC address'],
   [`a,${MAC},,,,`, 'choose its column with --mac-column'],
   ['a,10.0.0.5,,,VM Network,', '"vm network" is invalid. With --fix-names, this network becomes vm-network'],
-  ['a,10.0.0.5,,,сеть,', 'A network has', { ...FLAGS, fix_names: true }],
+  ['a,10.0.0.5,,,сеть,', 'A network name has', { ...FLAGS, fix_names: true }],
   [
     'a,10.0.0.5,,,dv 1,\nb,10.0.0.6,,,dv|1,',
-    'the network dv-1, like "dv 1" in',
+    'the same network name, dv-1, as "dv 1" in',
     { ...FLAGS, fix_names: true },
   ],
   ['a,10.0.0.5,,,,id\nb,10.0.0.6,,,,id/meta-data', 'gives b the instance-id of a'],
-  [`a,10.0.0.5,,${'t'.repeat(256)},,`, 'A tenant has up to 255'],
+  [`a,10.0.0.5,,${'t'.repeat(256)},,`, 'A tenant name has up to 255'],
   ['a,10.0.0.5,,〃,,', 'instead of a ditto mark'],
   ['a,10.0.0.5,,,,missing.yaml', 'There is no file or folder'],
   ['a,10.0.0.5,,,,#cloud-config', 'not its content'],
-  ['a,10.0.0.5,,,,../tables-secret', 'in that of the table'],
-  ['a,10.0.0.5,,,,link', 'in that of the table'],
+  ['a,10.0.0.5,,,,../tables-secret', 'inside the folder that contains the table'],
+  ['a,10.0.0.5,,,,link', 'inside the folder that contains the table'],
   [`a,,${MAC},,,\nb,,${MAC.replaceAll(':', '-')},,,`, `the address ${MAC} is also in line 2`],
   ['a,10.0.0.5,,,,boot\na,10.0.0.6,,,,boot/web.yaml', 'two machines'],
   ['a,10.0.0.5,,,red,\nb,10.0.0.5,,,blue,', 'add --network-column "Network"', {}],

@@ -256,7 +256,9 @@ describe('the files', () => {
   test('are replaced only with --force', async () => {
     await cert('ca', '--dir', dir);
     const before = readFileSync(join(dir, 'ca.key'), 'utf8');
-    await expect(cert('ca', '--dir', dir)).rejects.toThrow(/ca\.crt exists: make a new authority in another/);
+    await expect(cert('ca', '--dir', dir)).rejects.toThrow(
+      /ca\.crt exists: create a new authority in another/,
+    );
     rmSync(join(dir, 'ca.crt'));
     await expect(cert('ca', '--dir', dir)).rejects.toThrow(/ca\.key exists/);
     expect(readFileSync(join(dir, 'ca.key'), 'utf8')).toBe(before);

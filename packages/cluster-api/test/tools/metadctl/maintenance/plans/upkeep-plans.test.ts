@@ -19,7 +19,7 @@ function surveyWith(...changes: readonly Partial<NodeFacts>[]): Survey {
 }
 
 test.for([
-  { dead: 3, risks: [expect.stringMatching(/^Node 2 works, and will be removed.*node 3/)] },
+  { dead: 3, risks: [expect.stringMatching(/^Node 2 is healthy, but will be removed.*node 3/)] },
   { dead: 2, risks: [] },
   { dead: null, risks: [] },
 ])('replacing node 2 asks only if another voter is dead: $dead', ({ dead, risks }) => {
