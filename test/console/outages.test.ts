@@ -141,7 +141,7 @@ describe('the console in an outage', NEEDS_CHROMIUM, () => {
       body: JSON.stringify({ ...HEALTHY, vms: [guideVm('52:54:00:00:00:13@lan', { smbios })] }),
     });
     await direct.go('#/hosts/b-web-2');
-    await direct.sees('This VM's reboots depend on the cluster');
+    await direct.sees("This VM's reboots depend on the cluster");
     await direct.sees('To protect the VM, remove its ds=nocloud');
     await direct.sees('<i>PC');
   });
