@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { declarationsOf } from '../../packages/metad-api/src/routing/endpoints.ts';
-import { namesIn } from '../../packages/metad-api/src/routing/schemas.ts';
+import { declarationsOf } from '../../packages/metad-api/src/core/routing/endpoints.ts';
+import { namesIn } from '../../packages/metad-api/src/core/routing/schemas.ts';
 import { TestNode } from '../../packages/metad-api/test/support/test-node.ts';
 import { read } from '../manual/markdown.ts';
 

@@ -54,7 +54,7 @@ test.for([
   {
     kind: "header of the gateway's protocol",
     page: 'gateway-protocol',
-    names: namesIn(`${API}/http/gateway-protocol.ts`, /_HEADER = '(.+)'/g),
+    names: namesIn(`${API}/features/gateways/gateway-protocol.ts`, /_HEADER = '(.+)'/g),
     sample: 'x-metad-gateway-nic',
   },
 ])('each $kind is in docs/$page', ({ page, names, sample }) => {

@@ -1,5 +1,5 @@
 import { beforeAll, expect, test } from 'vitest';
-import { DEFAULT_METAD_SETTINGS } from '../../packages/metad-api/src/settings.ts';
+import { DEFAULT_METAD_SETTINGS } from '../../packages/metad-api/src/core/settings.ts';
 import { loadCases } from '../conformance/case-format.ts';
 import { useCluster } from '../harness/cluster.ts';
 import { type Reply, send } from '../harness/http.ts';

@@ -1,6 +1,6 @@
 import { maxHeaderSize } from 'node:http';
 import { SETTING_TABLE } from '../../packages/cluster-api/src/server/config/settings.ts';
-import { FEW_VALUES, shapeLimits } from '../../packages/metad-api/src/routing/json-shape.ts';
+import { FEW_VALUES, shapeLimits } from '../../packages/metad-api/src/core/routing/json-shape.ts';
 import { constant } from './constants.ts';
 import { type Row, table } from './markdown.ts';
 
@@ -32,15 +32,14 @@ function setting(name: string): string {
 const REGISTRY = 'kv-store/commands/registry';
 const HISTORY = 'kv-store/apply/history/history-table';
 const RETRIES = 'kv-store/apply/tables/request-table';
-const YAML = 'metad-api/boot/files/yaml-file';
-const REPORT = 'metad-api/hosts/report-body';
-const POSTS = 'metad-api/metadata/guest-reports';
-const IDENTITY = 'metad-api/identity/host-identity';
-const TOKENS = 'metad-api/metadata/identity-tokens';
-const ENROLLER = 'metad-api/metadata/enroller';
-const GATEWAYS = 'metad-api/delivery/gateways';
-const READER = 'metad-api/view/leaf-reader';
-const ROUTES = 'metad-api/manage/routes';
+const YAML = 'metad-api/features/boot-files/files/yaml-file';
+const REPORT = 'metad-api/features/reports/report-body';
+const POSTS = 'metad-api/features/reports/guest-reports';
+const IDENTITY = 'metad-api/features/identity/host-identity';
+const TOKENS = 'metad-api/features/identity/requests/identity-tokens';
+const ENROLLER = 'metad-api/features/enrollment/requests/enroller';
+const GATEWAYS = 'metad-api/features/gateways/status';
+const READER = 'metad-api/core/view/leaf-reader';
 const CONNECTIONS = 'cluster-api/server/config/connection-limits';
 const SHAPE = shapeLimits({});
 
@@ -50,10 +49,10 @@ const DATA: readonly Row[] = [
   ['a value or a boot file', setting('max_value_size'), '413'],
   ['length of a path', setting('max_path_size'), '414 or 400'],
   ['depth of a path', setting('max_path_depth'), '400'],
-  ['layers of a mapping target', count('metad-api/manage/commands/mapping-tree', 'MAX_LAYERS'), '400'],
+  ['layers of a mapping target', count('metad-api/core/manage/commands/mapping-tree', 'MAX_LAYERS'), '400'],
   [
     'keys and rules of a range',
-    `${count(`${ROUTES}/range-routes`, 'MAX_ITEMS')}, with ${count(`${ROUTES}/range-routes`, 'MAX_CHARACTERS')} characters`,
+    `${count('metad-api/features/ranges/range-routes', 'MAX_ITEMS')}, with ${count('metad-api/features/ranges/range-routes', 'MAX_CHARACTERS')} characters`,
     '400',
   ],
 ];
@@ -63,7 +62,7 @@ const HOSTS: readonly Row[] = [
   ['profiles of a host', count(REGISTRY.replace('registry', 'profile'), 'MAX_HOST_PROFILES'), '400'],
   [
     'a boot file that is merged, unpacked',
-    `${size('metad-api/boot/user-data/join', 'MAX_JOINED_BYTES')}, ${count('metad-api/boot/user-data/faults', 'MAX_PARTS')} parts`,
+    `${size('metad-api/features/boot-files/user-data/join', 'MAX_JOINED_BYTES')}, ${count('metad-api/features/boot-files/user-data/faults', 'MAX_PARTS')} parts`,
     '400',
   ],
   [
@@ -73,12 +72,12 @@ const HOSTS: readonly Row[] = [
   ],
   [
     'the boot file `meta-data`',
-    `${size(YAML, 'MAX_BYTES')}, ${count(YAML, 'MAX_DEPTH')} levels, ${count('metad-api/boot/files/meta-data', 'MAX_YAML_TOKENS')} YAML tokens`,
+    `${size(YAML, 'MAX_BYTES')}, ${count(YAML, 'MAX_DEPTH')} levels, ${count('metad-api/features/boot-files/files/meta-data', 'MAX_YAML_TOKENS')} YAML tokens`,
     '400',
   ],
   [
     'a `network-config` that is translated for OpenStack',
-    `${size(YAML, 'MAX_BYTES')}, ${count('metad-api/boot/network/translation', 'MAX_YAML_TOKENS')} YAML tokens, ${count('metad-api/boot/network/section', 'MAX_ITEMS')} list items`,
+    `${size(YAML, 'MAX_BYTES')}, ${count('metad-api/features/boot-files/network/translation', 'MAX_YAML_TOKENS')} YAML tokens, ${count('metad-api/features/boot-files/network/section', 'MAX_ITEMS')} list items`,
     'a warning',
   ],
   [
@@ -120,7 +119,7 @@ const HOSTS: readonly Row[] = [
     `${count(ENROLLER, 'ENROLLMENT_RATE.burst')}, then one in ${time(ENROLLER, 'ENROLLMENT_RATE.intervalMs')}`,
     '503',
   ],
-  ['networks with settings', count('metad-api/hosts/networks', 'MAX_NETWORKS'), '400'],
+  ['networks with settings', count('metad-api/features/networks/networks', 'MAX_NETWORKS'), '400'],
   ['proxies of a network', count('metad-api/client/network-settings', 'MAX_PROXIES'), '400'],
   ['listeners per node', count('cluster-api/common/values/values', 'MAX_NETWORK_LISTENERS'), 'no start'],
 ];
@@ -139,10 +138,18 @@ const REQUESTS: readonly Row[] = [
   ],
   ['a JSON body for `/v1/data` or `/v1/mapping`', `${digits(SHAPE.maxItems)} values`, '413'],
   ['a JSON body that holds no data', `${digits(FEW_VALUES)} values`, '413'],
-  ['nesting of JSON', count('metad-api/routing/json-shape', 'MAX_DEPTH'), '400'],
-  ['operations, or conditions, in a batch', count(`${ROUTES}/batch-route`, 'MAX_ITEMS'), '400'],
+  ['nesting of JSON', count('metad-api/core/routing/json-shape', 'MAX_DEPTH'), '400'],
+  [
+    'operations, or conditions, in a batch',
+    count('metad-api/features/batches/batch-route', 'MAX_ITEMS'),
+    '400',
+  ],
   ['`Idempotency-Key`', size('kv-store/commands/command', 'MAX_KEY_BYTES'), '400'],
-  ['a search text', `${count(`${ROUTES}/search-routes`, 'MAX_TEXT_CHARACTERS')} characters`, '400'],
+  [
+    'a search text',
+    `${count('metad-api/features/search/search-routes', 'MAX_TEXT_CHARACTERS')} characters`,
+    '400',
+  ],
   [
     'a response of the metadata port',
     `${count(READER, 'METADATA_LIMITS.maxLeaves')} values, ${size(READER, 'METADATA_LIMITS.maxBytes')}`,
@@ -150,18 +157,22 @@ const REQUESTS: readonly Row[] = [
   ],
   [
     'a response of the manage port',
-    size('metad-api/manage/read/tree-reads', 'MAX_TREE_BYTES'),
+    size('metad-api/core/manage/read/tree-reads', 'MAX_TREE_BYTES'),
     '413: use pages',
   ],
-  ['entries in a page', count(`${ROUTES}/search-routes`, 'MAX_PAGE_ITEMS'), 'capped'],
+  ['entries in a page', count('metad-api/features/search/search-routes', 'MAX_PAGE_ITEMS'), 'capped'],
   [
     'values of one version in `/v1/changes`',
-    size('metad-api/manage/history/change-page', 'MAX_VERSION_CHARACTERS'),
+    size('metad-api/features/history/change-page', 'MAX_VERSION_CHARACTERS'),
     '410: list anew',
   ],
   ['changes in a preview', count('kv-store/state/previewer', 'MAX_CHANGES'), 'truncated'],
   ['`timeout` of a long poll', setting('max_wait_timeout'), 'capped'],
-  ['`jitter` of a long poll', time('metad-api/http/query-options', 'MAX_JITTER_SECONDS * 1000'), 'capped'],
+  [
+    '`jitter` of a long poll',
+    time('metad-api/core/http/query-options', 'MAX_JITTER_SECONDS * 1000'),
+    'capped',
+  ],
 ];
 
 const LOAD: readonly Row[] = [
@@ -173,14 +184,18 @@ const LOAD: readonly Row[] = [
     '429 or 503',
   ],
   ['connections to each other port', count(CONNECTIONS, 'MAX_ADMIN_CONNECTIONS'), '429 or 503'],
-  ['long polls of `/v1/changes`', count('metad-api/manage/history/history-waits', 'MAX_WAITS'), '429 or 503'],
+  [
+    'long polls of `/v1/changes`',
+    count('metad-api/features/history/history-waits', 'MAX_WAITS'),
+    '429 or 503',
+  ],
   ['writes in flight', setting('max_inflight_proposals'), '503'],
   ['size of writes, or of bodies, in flight', setting('max_uncommitted_size'), '429 or 503'],
-  ['unsent large responses', size('metad-api/http/transfers', 'MAX_SENT_BYTES'), '429 or 503'],
+  ['unsent large responses', size('metad-api/core/http/transfers', 'MAX_SENT_BYTES'), '429 or 503'],
   ['previews in flight', count('cluster-api/server/node/calls/previews', 'MAX_OPEN'), '503'],
   [
     'queries for readers and rollouts',
-    `${count('metad-api/delivery/scan/scans', 'MAX_AT_ONCE')} at once, each for ${time('metad-api/delivery/scan/scans', 'MAX_DURATION_MS')}`,
+    `${count('metad-api/features/delivery/scan/scans', 'MAX_AT_ONCE')} at once, each for ${time('metad-api/features/delivery/scan/scans', 'MAX_DURATION_MS')}`,
     '503',
   ],
   [
@@ -214,7 +229,7 @@ const RETENTION: readonly Row[] = [
   ],
   [
     'registered addresses whose requests a node records',
-    count('metad-api/delivery/request-log/quota', 'REQUEST_LIMITS.maxClients.registered'),
+    count('metad-api/features/delivery/request-log/quota', 'REQUEST_LIMITS.maxClients.registered'),
     'not recorded',
   ],
   ['places of backups', count('kv-store/commands/admin', 'MAX_BACKUP_PLACES'), 'not watched'],
@@ -226,35 +241,47 @@ const RETENTION: readonly Row[] = [
 ];
 
 const ACCESS: readonly Row[] = [
-  ['credentials', count(`${ROUTES}/credential-routes`, 'MAX_CREDENTIALS'), '409'],
-  ['paths in a scope', count(`${ROUTES}/credential-routes`, 'MAX_PATHS'), '400'],
-  ['lifetime of a session token', time('metad-api/sessions/sessions', 'MAX_TTL_SECONDS * 1000'), '400'],
-  ['clients with their own session mode', count(`${ROUTES}/session-routes`, 'MAX_CLIENTS'), '413'],
-  ['keys of gateways', count('metad-api/credentials/gateway-keys', 'MAX_GATEWAY_KEYS'), '409'],
-  ["networks in a gateway's file", count(`${ROUTES}/gateway-routes`, 'MAX_NETWORKS'), '400'],
+  ['credentials', count('metad-api/features/credentials/credential-routes', 'MAX_CREDENTIALS'), '409'],
+  ['paths in a scope', count('metad-api/features/credentials/credential-routes', 'MAX_PATHS'), '400'],
+  [
+    'lifetime of a session token',
+    time('metad-api/features/sessions/sessions', 'MAX_TTL_SECONDS * 1000'),
+    '400',
+  ],
+  [
+    'clients with their own session mode',
+    count('metad-api/features/sessions/routes/session-routes', 'MAX_CLIENTS'),
+    '413',
+  ],
+  ['keys of gateways', count('metad-api/features/gateways/gateway-keys', 'MAX_GATEWAY_KEYS'), '409'],
+  [
+    "networks in a gateway's file",
+    count('metad-api/features/gateways/routes/gateway-routes', 'MAX_NETWORKS'),
+    '400',
+  ],
   ['assigned bridges and VLANs', count('metad-api/client/gateway-assignments', 'MAX_SEGMENTS'), '409'],
   [
     'patterns of managed bridges',
-    count('metad-api/manage/gateways/assignment-schemas', 'MAX_PATTERNS'),
+    count('metad-api/features/gateways/assignments/assignment-schemas', 'MAX_PATTERNS'),
     '400',
   ],
   [
     'assigned nodes of a gateway',
-    count('metad-api/manage/gateways/assignment-schemas', 'MAX_PREFERRED'),
+    count('metad-api/features/gateways/assignments/assignment-schemas', 'MAX_PREFERRED'),
     '400',
   ],
   [
     'revoked keys of gateways',
-    count('metad-api/credentials/gateway-keys', 'MAX_REVOKED_KEYS'),
+    count('metad-api/features/gateways/gateway-keys', 'MAX_REVOKED_KEYS'),
     'the oldest is forgotten',
   ],
-  ['addresses of a gateway', count(`${GATEWAYS}/heard-gateways`, 'MAX_SENDERS'), 'served, but not shown'],
+  ['addresses of a gateway', count(`${GATEWAYS}/gateway-contacts`, 'MAX_SENDERS'), 'served, but not shown'],
   [
     "NICs in a gateway's report",
     count(`${GATEWAYS}/gateway-report`, 'MAX_NICS_PER_REPORT'),
     'served, but not shown',
   ],
-  ['reports of all gateways', size(`${GATEWAYS}/heard-gateways`, 'MAX_TOTAL_SIZE'), 'NICs are not shown'],
+  ['reports of all gateways', size(`${GATEWAYS}/gateway-contacts`, 'MAX_TOTAL_SIZE'), 'NICs are not shown'],
   ['invitations', count('cluster-api/server/api/routes/invitation-tasks', 'MAX_INVITATIONS'), '409'],
   [
     'invited learners',

@@ -144,7 +144,7 @@ export const SOURCE_RULES: readonly Rule[] = [
     breaches: (files) =>
       sourcesThat(files, ({ path, text }) => !path.endsWith('/deprecated.ts') && hasUntiedSchemas(text)),
     refuses: eachAt(
-      'packages/metad-api/src/manage/routes/disk-routes.ts',
+      'packages/metad-api/src/features/disks/disk-routes.ts',
       "createRoute({ responses: { 200: response('The disk', documentContent(z.object({ bytes }))) } });",
       'createRoute({ request: { body: jsonBody(DISK) } });',
     ),

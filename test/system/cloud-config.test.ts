@@ -3,11 +3,11 @@ import { beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { parse } from 'yaml';
 import { ContextFile } from '../../packages/cluster-api/src/tools/metadctl/framework/context-file.ts';
 import { formatYaml } from '../../packages/cluster-api/src/tools/shared/files/format-yaml.ts';
-import { jsonOf } from '../../packages/metad-api/src/boot/files/value.ts';
-import { readYaml } from '../../packages/metad-api/src/boot/files/yaml-file.ts';
-import { findCloudInitFault } from '../../packages/metad-api/src/boot/user-data/cloud-init.ts';
-import { documentOf } from '../../packages/metad-api/src/render/document.ts';
-import { writeYaml } from '../../packages/metad-api/src/render/yaml-writer.ts';
+import { documentOf } from '../../packages/metad-api/src/core/render/document.ts';
+import { writeYaml } from '../../packages/metad-api/src/core/render/yaml-writer.ts';
+import { jsonOf } from '../../packages/metad-api/src/features/boot-files/files/value.ts';
+import { readYaml } from '../../packages/metad-api/src/features/boot-files/files/yaml-file.ts';
+import { findCloudInitFault } from '../../packages/metad-api/src/features/boot-files/user-data/cloud-init.ts';
 import { CLOUD_CONFIGS } from '../../packages/metad-api/test/support/cloud-configs.ts';
 import { ROOT, sh } from './shell.ts';
 

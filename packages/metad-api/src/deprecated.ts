@@ -2,35 +2,35 @@ import { isUtf8 } from 'node:buffer';
 import type { IncomingMessage, RequestListener, ServerResponse } from 'node:http';
 import { version } from '@metad/kv-store';
 import { z } from 'zod';
-import type { Scope } from './credentials/credential.ts';
-import type { Need } from './credentials/permission.ts';
-import type { StreamedAnswer } from './http/answer.ts';
+import type { Scope } from './core/credentials/credential.ts';
+import type { Need } from './core/credentials/permission.ts';
+import type { StreamedAnswer } from './core/http/answer.ts';
 import {
   type ApiRequest,
   accountOfPeer,
   type BudgetAccountOf,
   type ResponseWriter,
-} from './http/api-request.ts';
-import { Budget, budgetAccountAt } from './http/budget.ts';
-import { REQUEST_ID_HEADER, VERSION_HEADER } from './http/headers.ts';
-import { continueOnRead, nodeBody as currentNodeBody, sendContinue } from './http/node-request.ts';
-import { type Checked, ok, refuse, STATUS_OF } from './http/problem.ts';
-import { type StatusChecked, type StatusProblem, withStatus } from './http/problem-status.ts';
-import * as body from './http/read-body.ts';
-import type { ManageApp } from './manage/manage-app.ts';
-import { UP } from './manage/routes/node-routes.ts';
-import type { BudgetAccounts } from './metadata/budget-accounts.ts';
-import { createPortApp } from './middleware/port-app.ts';
-import type { Content, PortApp, PortOptions, RequestVariables, Result } from './routing/context.ts';
-import { declarationsOf } from './routing/endpoints.ts';
-import { createGuard } from './routing/guard.ts';
-import { spellingOf } from './routing/header-case.ts';
-import { checkDocument, invalidParameter } from './routing/invalid.ts';
-import { parseJson } from './routing/json-body.ts';
-import { nodeListener, urlOf } from './routing/node-listener.ts';
-import { respond } from './routing/respond.ts';
-import { jsonBody, namesIn, needs, queryOf, response } from './routing/schemas.ts';
-import { webBody as currentWebBody } from './routing/web-request-adapter.ts';
+} from './core/http/api-request.ts';
+import { Budget, budgetAccountAt } from './core/http/budget.ts';
+import { REQUEST_ID_HEADER, VERSION_HEADER } from './core/http/headers.ts';
+import { continueOnRead, nodeBody as currentNodeBody, sendContinue } from './core/http/node-request.ts';
+import { type Checked, ok, refuse, STATUS_OF } from './core/http/problem.ts';
+import { type StatusChecked, type StatusProblem, withStatus } from './core/http/problem-status.ts';
+import * as body from './core/http/read-body.ts';
+import type { ManageApp } from './core/manage/manage-app.ts';
+import { UP } from './core/manage/routes/node-routes.ts';
+import type { BudgetAccounts } from './core/metadata/budget-accounts.ts';
+import { createPortApp } from './core/middleware/port-app.ts';
+import type { Content, PortApp, PortOptions, RequestVariables, Result } from './core/routing/context.ts';
+import { declarationsOf } from './core/routing/endpoints.ts';
+import { createGuard } from './core/routing/guard.ts';
+import { spellingOf } from './core/routing/header-case.ts';
+import { checkDocument, invalidParameter } from './core/routing/invalid.ts';
+import { parseJson } from './core/routing/json-body.ts';
+import { nodeListener, urlOf } from './core/routing/node-listener.ts';
+import { respond } from './core/routing/respond.ts';
+import { jsonBody, namesIn, needs, queryOf, response } from './core/routing/schemas.ts';
+import { webBody as currentWebBody } from './core/routing/web-request-adapter.ts';
 
 // Adapters that keep the deprecated exports of earlier releases working, on top of the current code. `index.ts` exports
 // them, and `createMetadApps` adds the deprecated fields of `MetadApps`. New code must not use them.

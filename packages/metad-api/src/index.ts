@@ -1,4 +1,4 @@
-export { authorOf } from './credentials/author.ts';
+export { authorOf } from './core/credentials/author.ts';
 export {
   ADMIN,
   allows,
@@ -6,10 +6,56 @@ export {
   CREDENTIALS,
   type Identity,
   SCOPES,
-} from './credentials/credential.ts';
-export { findLack } from './credentials/permission.ts';
-export { storedCredentials } from './credentials/stored-credentials.ts';
-export type { AccessEntry, MalformedRequest } from './delivery/request-log/recorder.ts';
+} from './core/credentials/credential.ts';
+export { findLack } from './core/credentials/permission.ts';
+export { storedCredentials } from './core/credentials/stored-credentials.ts';
+export { type Answer, answerOf } from './core/http/answer.ts';
+export type { ApiRequest } from './core/http/api-request.ts';
+export {
+  Budget,
+  type BudgetAccount as Claimant,
+  type BudgetUse,
+  budgetAccountAt as claimantAt,
+  type Share,
+} from './core/http/budget.ts';
+export { canonicalAddress, isAddressRange } from './core/http/ip-address.ts';
+export { continueOnRead, dropRest } from './core/http/node-request.ts';
+export { type AuditEntry, isHeldRoute, Observer, type RequestReport } from './core/http/observer.ts';
+export {
+  badRequest,
+  type Checked,
+  headersOf,
+  ok,
+  type Problem,
+  type Reason,
+  refuse,
+  STATUS_OF,
+  tooLarge,
+  unavailable,
+  unknownOutcome,
+} from './core/http/problem.ts';
+export { describePathExcess, findPathExcess, type PathLimits } from './core/http/target.ts';
+export { Transfers, type TransfersInUse } from './core/http/transfers.ts';
+export type { MetricsPage } from './core/manage/routes/node-routes.ts';
+export type { BudgetAccounts as Claimants } from './core/metadata/budget-accounts.ts';
+export { createPortApp } from './core/middleware/port-app.ts';
+export { findServingProblem } from './core/read/freshness.ts';
+export type {
+  BarrierOutcome,
+  PreviewOutcome,
+  ProposeOutcome,
+  Replica,
+  ReplicaStatus,
+} from './core/replica.ts';
+export type { Content, PortApp, PortOptions, ProblemForm, Result } from './core/routing/context.ts';
+export { createGuard, type GuardOptions } from './core/routing/guard.ts';
+export { checkDocument } from './core/routing/invalid.ts';
+export { parseJsonBody } from './core/routing/json-body.ts';
+export { nodeListener } from './core/routing/node-listener.ts';
+export { respond } from './core/routing/respond.ts';
+export { CONSISTENCY, needs } from './core/routing/schemas.ts';
+export { DEFAULT_METAD_SETTINGS, type MetadSettings } from './core/settings.ts';
+export type { Clock } from './core/wait/deadlines.ts';
 export {
   type BodySource,
   BodyText,
@@ -29,46 +75,6 @@ export {
   route,
   webBody,
 } from './deprecated.ts';
-export { type Answer, answerOf } from './http/answer.ts';
-export type { ApiRequest } from './http/api-request.ts';
-export {
-  Budget,
-  type BudgetAccount as Claimant,
-  type BudgetUse,
-  budgetAccountAt as claimantAt,
-  type Share,
-} from './http/budget.ts';
-export { canonicalAddress, isAddressRange } from './http/ip-address.ts';
-export { continueOnRead, dropRest } from './http/node-request.ts';
-export { type AuditEntry, isHeldRoute, Observer, type RequestReport } from './http/observer.ts';
-export {
-  badRequest,
-  type Checked,
-  headersOf,
-  ok,
-  type Problem,
-  type Reason,
-  refuse,
-  STATUS_OF,
-  tooLarge,
-  unavailable,
-  unknownOutcome,
-} from './http/problem.ts';
-export { describePathExcess, findPathExcess, type PathLimits } from './http/target.ts';
-export { Transfers, type TransfersInUse } from './http/transfers.ts';
-export type { MetricsPage } from './manage/routes/node-routes.ts';
+export type { AccessEntry, MalformedRequest } from './features/delivery/request-log/recorder.ts';
+export type { ReadsWithoutToken } from './features/sessions/sessions.ts';
 export { type BudgetsInUse, createMetadApps, type MetadApps, type MetadDependencies } from './metad-apps.ts';
-export type { BudgetAccounts as Claimants } from './metadata/budget-accounts.ts';
-export { createPortApp } from './middleware/port-app.ts';
-export { findServingProblem } from './read/freshness.ts';
-export type { BarrierOutcome, PreviewOutcome, ProposeOutcome, Replica, ReplicaStatus } from './replica.ts';
-export type { Content, PortApp, PortOptions, ProblemForm, Result } from './routing/context.ts';
-export { createGuard, type GuardOptions } from './routing/guard.ts';
-export { checkDocument } from './routing/invalid.ts';
-export { parseJsonBody } from './routing/json-body.ts';
-export { nodeListener } from './routing/node-listener.ts';
-export { respond } from './routing/respond.ts';
-export { CONSISTENCY, needs } from './routing/schemas.ts';
-export type { ReadsWithoutToken } from './sessions/sessions.ts';
-export { DEFAULT_METAD_SETTINGS, type MetadSettings } from './settings.ts';
-export type { Clock } from './wait/deadlines.ts';

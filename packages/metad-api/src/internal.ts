@@ -5,26 +5,16 @@
  * @module
  */
 
-export { readMetaData } from './boot/files/meta-data.ts';
-export { translateNetwork } from './boot/network/translation.ts';
-export { bootWarningsByFile } from './boot/warnings.ts';
 export { isPlaceName, MAX_PLACE_NAME_LENGTH } from './client/backup-places.ts';
 export { STATE_FILTERS } from './client/delivery-states.ts';
 export { REBOOT_STATES } from './client/delivery-vms.ts';
 export { BRIDGE_NAME, BRIDGE_PATTERN, MAX_VLAN } from './client/gateway-assignments.ts';
-export { settingOfCertificate } from './credentials/credential.ts';
-export { fingerprintOf, gatewayKeysIn, restoredGatewayKeys } from './credentials/gateway-keys.ts';
-export { credentialsIn } from './credentials/stored-credentials.ts';
-export { admitWrite } from './credentials/write-admission.ts';
-export { isBootFile } from './delivery/request-log/reasons.ts';
-export { readDuration, readQuantity, readSeconds } from './duration.ts';
-export { guestNameOf } from './hosts/enrollment.ts';
-export { MEMBER_SCHEMAS } from './hosts/member-schemas.ts';
-export { readRange } from './hosts/range.ts';
-export { isStoredReport } from './hosts/report-body.ts';
-export { readReporter } from './hosts/reporter.ts';
-export { accountOfPeer } from './http/api-request.ts';
-export { type BudgetAccount, budgetAccountAt } from './http/budget.ts';
+export { settingOfCertificate } from './core/credentials/credential.ts';
+export { credentialsIn } from './core/credentials/stored-credentials.ts';
+export { admitWrite } from './core/credentials/write-admission.ts';
+export { readDuration, readQuantity, readSeconds } from './core/duration.ts';
+export { accountOfPeer } from './core/http/api-request.ts';
+export { type BudgetAccount, budgetAccountAt } from './core/http/budget.ts';
 export {
   addressOf,
   canonicalClient,
@@ -32,8 +22,37 @@ export {
   clientInAnySpelling,
   EXPECTED_NETWORK,
   NETWORK_NAME,
-} from './http/client-name.ts';
-export { readExpiry } from './http/expiry.ts';
+} from './core/http/client-name.ts';
+export { readExpiry } from './core/http/expiry.ts';
+export { isAddressRange } from './core/http/ip-address.ts';
+export { NodeExchange, resetConnection } from './core/http/node-http.ts';
+export { headerOf } from './core/http/node-request.ts';
+export { MALFORMED_ROUTE, UNREGISTERED_ROUTE } from './core/http/observer.ts';
+export { isAmong, PrefixSet } from './core/http/prefix-set.ts';
+export { INTERNAL_ERROR } from './core/http/problem.ts';
+export { readRange } from './core/http/range.ts';
+export { readBody } from './core/http/read-body.ts';
+export { warningHeaders } from './core/http/warning-list.ts';
+export { HEALTH, UP } from './core/manage/routes/node-routes.ts';
+export { WRITE_HEADERS } from './core/manage/write/write.ts';
+export type { BudgetAccounts } from './core/metadata/budget-accounts.ts';
+export { spacedBarriers } from './core/read/spaced-barriers.ts';
+export { clusterTimeOf, type PeerQueryOutcome } from './core/replica.ts';
+export { addRoute } from './core/routing/add-route.ts';
+export type { RequestVariables } from './core/routing/context.ts';
+export { withdrawalBetween } from './core/routing/guard.ts';
+export { parseJson } from './core/routing/json-body.ts';
+export { FEW_VALUES } from './core/routing/json-shape.ts';
+export { jsonBody, queryOf, response, type SchemaOf, type ShapeOf } from './core/routing/schemas.ts';
+// Also in `index.ts`. But when metadctl runs from the sources, importing that entry would load the whole package.
+export { DEFAULT_METAD_SETTINGS } from './core/settings.ts';
+export { finish } from './core/steps.ts';
+export { readMetaData } from './features/boot-files/files/meta-data.ts';
+export { translateNetwork } from './features/boot-files/network/translation.ts';
+export { bootWarningsByFile } from './features/boot-files/warnings.ts';
+export { isBootFile } from './features/delivery/request-log/reasons.ts';
+export { guestNameOf } from './features/enrollment/enrollment.ts';
+export { fingerprintOf, gatewayKeysIn, restoredGatewayKeys } from './features/gateways/gateway-keys.ts';
 export {
   EXPECTED_GATEWAY,
   GATEWAY_NAME,
@@ -42,36 +61,22 @@ export {
   MULTIPLEXED_PROTOCOL,
   QUERY_HEADER,
   UUID,
-} from './http/gateway-protocol.ts';
-export { isAddressRange } from './http/ip-address.ts';
-export { NodeExchange, resetConnection } from './http/node-http.ts';
-export { headerOf } from './http/node-request.ts';
-export { MALFORMED_ROUTE, UNREGISTERED_ROUTE } from './http/observer.ts';
-export { isAmong, PrefixSet } from './http/prefix-set.ts';
-export { INTERNAL_ERROR } from './http/problem.ts';
-export { readBody } from './http/read-body.ts';
-export type { GatewayStream } from './http/stream-exchange.ts';
-export { warningHeaders } from './http/warning-list.ts';
-export { HOST_IDENTITY } from './identity/host-identity.ts';
-export { CONFIGURATION_PATH, KEY_SET_PATH, keyLeadTimeMs, keysInSigningOrder } from './identity/issuer.ts';
-export { spacedBarriers } from './identity/spaced-barriers.ts';
+} from './features/gateways/gateway-protocol.ts';
+export type { GatewayStream } from './features/gateways/requests/stream-exchange.ts';
+export { MEMBER_SCHEMAS } from './features/hosts/member-schemas.ts';
+export { HOST_IDENTITY } from './features/identity/host-identity.ts';
+export {
+  CONFIGURATION_PATH,
+  KEY_SET_PATH,
+  keyLeadTimeMs,
+  keysInSigningOrder,
+} from './features/identity/issuer.ts';
 export {
   readTokenClaims,
   type SigningRequest,
   type TokenClaims,
   type TokenSigner,
-} from './identity/token-claims.ts';
-export { HEALTH, UP } from './manage/routes/node-routes.ts';
-export { WRITE_HEADERS } from './manage/write/write.ts';
-export type { BudgetAccounts } from './metadata/budget-accounts.ts';
-export { clusterTimeOf, type PeerQueryOutcome } from './replica.ts';
-export { addRoute } from './routing/add-route.ts';
-export type { RequestVariables } from './routing/context.ts';
-export { withdrawalBetween } from './routing/guard.ts';
-export { parseJson } from './routing/json-body.ts';
-export { FEW_VALUES } from './routing/json-shape.ts';
-export { jsonBody, queryOf, response, type SchemaOf, type ShapeOf } from './routing/schemas.ts';
-export { restoredSessionSettings } from './sessions/policy.ts';
-// Also in `index.ts`. But when metadctl runs from the sources, importing that entry would load the whole package.
-export { DEFAULT_METAD_SETTINGS } from './settings.ts';
-export { finish } from './steps.ts';
+} from './features/identity/token-claims.ts';
+export { isStoredReport } from './features/reports/report-body.ts';
+export { readReporter } from './features/reports/reporter.ts';
+export { restoredSessionSettings } from './features/sessions/policy.ts';

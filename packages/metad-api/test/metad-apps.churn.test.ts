@@ -1,14 +1,14 @@
 import { version } from '@metad/kv-store';
 import { KEPT_LIMITS } from '@metad/kv-store/internal';
 import { expect, test, vi } from 'vitest';
-import { ClientRecord, PathEntry } from '../src/delivery/request-log/client-record.ts';
-import { FormerRecords } from '../src/delivery/request-log/former-records.ts';
-import { RecordCache } from '../src/hosts/record-cache.ts';
-import { EndedHosts } from '../src/manage/isolation/ended-hosts.ts';
-import { DEFAULT_METAD_SETTINGS } from '../src/settings.ts';
-import { EntitlementHistory } from '../src/view/entitlement-history.ts';
-import { Entitlements } from '../src/view/entitlements.ts';
-import { ChangeFeed } from '../src/wait/change-feed.ts';
+import { DEFAULT_METAD_SETTINGS } from '../src/core/settings.ts';
+import { EntitlementHistory } from '../src/core/view/entitlement-history.ts';
+import { Entitlements } from '../src/core/view/entitlements.ts';
+import { RecordCache } from '../src/core/view/record-cache.ts';
+import { ChangeFeed } from '../src/core/wait/change-feed.ts';
+import { ClientRecord, PathEntry } from '../src/features/delivery/request-log/client-record.ts';
+import { FormerRecords } from '../src/features/delivery/request-log/former-records.ts';
+import { EndedHosts } from '../src/features/isolation/ended-hosts.ts';
 import { TestNode } from './support/test-node.ts';
 
 // What the caches and indexes keep of removed hosts. The response cache has its tests in read/answer-cache.test.ts.

@@ -3,7 +3,7 @@ import {
   CryptoQueue,
   MAX_WAITING,
 } from '../../../packages/cluster-api/src/server/node/signing/crypto-queue.ts';
-import { spacedBarriers } from '../../../packages/metad-api/src/identity/spaced-barriers.ts';
+import { spacedBarriers } from '../../../packages/metad-api/src/core/read/spaced-barriers.ts';
 import {
   ADDRESS,
   PROXY,

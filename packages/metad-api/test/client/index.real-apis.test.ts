@@ -7,8 +7,8 @@ import {
   type MetadClientOptions,
   MetadManageClient,
 } from '../../src/client/index.ts';
-import type { MetadSettings } from '../../src/settings.ts';
-import { SYSTEM_CLOCK } from '../../src/wait/deadlines.ts';
+import type { MetadSettings } from '../../src/core/settings.ts';
+import { SYSTEM_CLOCK } from '../../src/core/wait/deadlines.ts';
 import { listening } from '../support/listening.ts';
 import { TestNode } from '../support/test-node.ts';
 

@@ -29,7 +29,7 @@ import type {
   ProposeOutcome,
   Replica,
   ReplicaStatus,
-} from '../../src/replica.ts';
+} from '../../src/core/replica.ts';
 
 const LEVEL_TOO_LOW = {
   type: 'refused',

@@ -1,7 +1,7 @@
 import { createServer, type RequestListener, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { onTestFinished } from 'vitest';
-import { continueOnRead } from '../../src/http/node-request.ts';
+import { continueOnRead } from '../../src/core/http/node-request.ts';
 
 /** Starts a server on a free port. It stops, with its connections, when the test ends. */
 export async function listening(listener: RequestListener): Promise<{ server: Server; port: number }> {

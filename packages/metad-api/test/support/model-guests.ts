@@ -1,7 +1,7 @@
 import { isAtOrBelow } from '@metad/kv-store';
+import { DEFAULT_METAD_SETTINGS } from '../../src/core/settings.ts';
+import { findRange } from '../../src/core/view/ranges.ts';
 import { createMetadApps, type MetadApps } from '../../src/metad-apps.ts';
-import { DEFAULT_METAD_SETTINGS } from '../../src/settings.ts';
-import { findRange } from '../../src/view/ranges.ts';
 import { type ObservedNode, sentBy } from './observed-nodes.ts';
 import { askMetadata, settle, versionOf } from './test-node.ts';
 

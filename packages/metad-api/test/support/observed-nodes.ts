@@ -2,9 +2,9 @@ import { MAX_FEATURE_LEVEL } from '@metad/kv-store';
 import { isMacClient } from '@metad/kv-store/internal';
 import { onTestFinished } from 'vitest';
 import type { AppliedState, GuestRequests, Reader, Rollout } from '../../src/client/delivery.ts';
+import type { Replica } from '../../src/core/replica.ts';
+import { DEFAULT_METAD_SETTINGS, type MetadSettings } from '../../src/core/settings.ts';
 import { createMetadApps, type MetadApps, type MetadDependencies } from '../../src/metad-apps.ts';
-import type { Replica } from '../../src/replica.ts';
-import { DEFAULT_METAD_SETTINGS, type MetadSettings } from '../../src/settings.ts';
 import { askMetadata, JSON_TYPE, type NodeParts, type Sent, settle, TestNode } from './test-node.ts';
 
 /** The first node of a cluster whose members share one state. Each has its own request log. */

@@ -1,8 +1,13 @@
 import type { ContentCommand } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
-import { storedGatewayKey } from '../../src/credentials/gateway-keys.ts';
-import { addressOf } from '../../src/http/client-name.ts';
-import { NIC_HEADER, QUERY_HEADER, REPORT_HEADER, UUID_HEADER } from '../../src/http/gateway-protocol.ts';
+import { addressOf } from '../../src/core/http/client-name.ts';
+import { storedGatewayKey } from '../../src/features/gateways/gateway-keys.ts';
+import {
+  NIC_HEADER,
+  QUERY_HEADER,
+  REPORT_HEADER,
+  UUID_HEADER,
+} from '../../src/features/gateways/gateway-protocol.ts';
 import type { MetadApps } from '../../src/metad-apps.ts';
 import { listening } from './listening.ts';
 

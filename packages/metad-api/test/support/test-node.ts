@@ -1,14 +1,14 @@
 import { isMacClient } from '@metad/kv-store/internal';
 import { onTestFinished } from 'vitest';
 import { waitFor } from '../../../../test/wait-for.ts';
-import { type Answer, wireFormOf } from '../../src/http/answer.ts';
-import type { ApiRequest, BudgetAccountOf } from '../../src/http/api-request.ts';
-import { REQUEST_ID_HEADER } from '../../src/http/headers.ts';
+import { type Answer, wireFormOf } from '../../src/core/http/answer.ts';
+import type { ApiRequest, BudgetAccountOf } from '../../src/core/http/api-request.ts';
+import { REQUEST_ID_HEADER } from '../../src/core/http/headers.ts';
+import { urlOf } from '../../src/core/routing/node-listener.ts';
+import { apiRequestOf } from '../../src/core/routing/web-request-adapter.ts';
+import { DEFAULT_METAD_SETTINGS, type MetadSettings } from '../../src/core/settings.ts';
+import type { Clock } from '../../src/core/wait/deadlines.ts';
 import { createMetadApps, type MetadApps, type MetadDependencies } from '../../src/metad-apps.ts';
-import { urlOf } from '../../src/routing/node-listener.ts';
-import { apiRequestOf } from '../../src/routing/web-request-adapter.ts';
-import { DEFAULT_METAD_SETTINGS, type MetadSettings } from '../../src/settings.ts';
-import type { Clock } from '../../src/wait/deadlines.ts';
 import { InProcessReplica } from './in-process-replica.ts';
 import { GATEWAY_KEY, nicHeaders } from './test-gateway.ts';
 

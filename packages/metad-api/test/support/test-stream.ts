@@ -1,6 +1,6 @@
 import { onTestFinished } from 'vitest';
 import { waitFor } from '../../../../test/wait-for.ts';
-import type { EventSink } from '../../src/http/api-request.ts';
+import type { EventSink } from '../../src/core/http/api-request.ts';
 import { NOT_FOUND, requestOf, type Sent, settle, type TestNode } from './test-node.ts';
 
 export interface StreamEvent {

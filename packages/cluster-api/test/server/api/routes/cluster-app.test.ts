@@ -17,7 +17,7 @@ import {
   type Credential,
   settingOfToken,
   storedCredential,
-} from '../../../../../metad-api/src/credentials/credential.ts';
+} from '../../../../../metad-api/src/core/credentials/credential.ts';
 import type { BackupOutcome } from '../../../../src/server/api/routes/backups.ts';
 import { createClusterApp } from '../../../../src/server/api/routes/cluster-app.ts';
 import type { NodeStatus } from '../../../../src/server/api/routes/status-schema.ts';

@@ -1,0 +1,150 @@
+import type { IncomingMessage, ServerResponse } from 'node:http';
+import type { Socket } from 'node:net';
+import type { Writable } from 'node:stream';
+import { gatewayKeyOf } from '../../features/gateways/gateway-protocol.ts';
+import { type Answer, type Body, CONNECTION_RESET, wireFormOf } from './answer.ts';
+import type { ApiRequest, BodySource, BudgetAccountOf, EventSink, ResponseWriter } from './api-request.ts';
+import type { BudgetAccount } from './budget.ts';
+import { REQUEST_ID_HEADER } from './headers.ts';
+import { dropRest, headerOf, nodeBody, onSocketClose } from './node-request.ts';
+import { FREE_BYTES } from './transfers.ts';
+
+/** A client that reads nothing of a large answer for this time is disconnected, as the answer takes memory. */
+export const MAX_PAUSE_MS = 60_000;
+
+/**
+ * Adapts a request of `node:http` and its response to `ApiRequest` and `ResponseWriter`. The metadata port uses this
+ * class and not Hono, because the Web's Request and Response would cost more than most reads.
+ */
+export class NodeExchange implements ApiRequest, ResponseWriter {
+  readonly method: string;
+  readonly target: string;
+  readonly network: string | undefined;
+  readonly gatewayKey: string | undefined;
+  readonly #incoming: IncomingMessage;
+  readonly #outgoing: ServerResponse;
+  readonly #accountOf: BudgetAccountOf;
+
+  constructor(
+    incoming: IncomingMessage,
+    outgoing: ServerResponse,
+    accountOf: BudgetAccountOf,
+    network?: string,
+  ) {
+    this.method = incoming.method ?? 'GET';
+    this.target = incoming.url ?? '/';
+    this.network = network;
+    this.gatewayKey = gatewayKeyOf(incoming.socket);
+    this.#incoming = incoming;
+    this.#outgoing = outgoing;
+    this.#accountOf = accountOf;
+  }
+
+  get claimant(): BudgetAccount {
+    return this.#accountOf(this);
+  }
+
+  get peerAddress(): string | undefined {
+    return this.#incoming.socket.remoteAddress;
+  }
+
+  get socket(): Socket {
+    return this.#incoming.socket;
+  }
+
+  /**
+   * Discards the request body, for requests that take none. An unread body would stay in memory as long as the request.
+   */
+  dropBody(): void {
+    if (!this.#incoming.readableEnded) dropRest(this.#incoming);
+  }
+
+  get body(): BodySource {
+    return nodeBody(this.#incoming);
+  }
+
+  header(name: string): string | undefined {
+    return headerOf(this.#incoming, name);
+  }
+
+  onGone(listener: () => void): () => void {
+    return onSocketClose(this.#incoming.socket, listener);
+  }
+
+  onDone(listener: () => void): void {
+    if (this.#outgoing.closed) queueMicrotask(listener);
+    else this.#outgoing.once('close', listener);
+  }
+
+  answer(answer: Answer, requestId: string): void {
+    if (answer === CONNECTION_RESET) {
+      resetConnection(this.#incoming.socket);
+      return;
+    }
+    const { method } = this;
+    const { fields, body } = wireFormOf(answer);
+    // Node.js writes a flat list faster than an object.
+    this.#outgoing.writeHead(answer.status, [...fields, REQUEST_ID_HEADER, requestId]);
+    if (answer.length > FREE_BYTES) this.#outgoing.setTimeout(MAX_PAUSE_MS);
+    if (method === 'HEAD') this.#outgoing.end();
+    else sendBody(this.#outgoing, body, answer.length);
+    if (method !== 'GET' && method !== 'HEAD' && !this.#incoming.complete) dropRest(this.#incoming);
+  }
+
+  open(opening: readonly string[], requestId: string): EventSink {
+    this.#outgoing.writeHead(200, [...opening, REQUEST_ID_HEADER, requestId]);
+    return new NodeSink(this.#outgoing);
+  }
+}
+
+/** Closes a connection without an answer. Node.js can't reset a TLS connection, and throws if it is asked to. */
+export function resetConnection(socket: Socket): void {
+  if ('encrypted' in socket) socket.destroy();
+  else socket.resetAndDestroy();
+}
+
+/** Sends a body of `length` bytes, and ends the response. */
+export function sendBody(outgoing: Writable, body: Body | Buffer, length: number): void {
+  // ASCII needs no encoding.
+  if (typeof body === 'string') outgoing.end(body, body.length === length ? 'latin1' : 'utf8');
+  else if (Buffer.isBuffer(body)) outgoing.end(body);
+  else sendPieces(outgoing, body);
+}
+
+/** Sends the pieces as fast as the client reads, at most one per turn of the event loop, and ends the response. */
+export function sendPieces(outgoing: Writable, pieces: readonly Buffer[]): void {
+  let next = 0;
+  const send = (): void => {
+    const piece = pieces[next];
+    next += 1;
+    if (piece === undefined) outgoing.end();
+    else if (outgoing.write(piece)) setImmediate(send);
+    // A fast socket emits `drain` in the same turn, so other requests need this pause too.
+    else outgoing.once('drain', () => setImmediate(send));
+  };
+  send();
+}
+
+export class NodeSink implements EventSink {
+  readonly #outgoing: Writable;
+
+  constructor(outgoing: Writable) {
+    this.#outgoing = outgoing;
+  }
+
+  write(chunk: string | Buffer): boolean {
+    return this.#outgoing.write(chunk);
+  }
+
+  onceWritable(listener: () => void): void {
+    this.#outgoing.once('drain', listener);
+  }
+
+  end(): void {
+    this.#outgoing.end();
+  }
+
+  destroy(): void {
+    this.#outgoing.destroy();
+  }
+}

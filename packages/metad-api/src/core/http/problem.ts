@@ -1,0 +1,188 @@
+import type { ProblemDetails, Remedy } from '../../client/problem-details.ts';
+
+/**
+ * All reasons to refuse a request, on all ports, and their HTTP statuses. Malformed requests are the exception: they
+ * reach no app, and cluster-api's `server/api/ports/refusals.ts` has their statuses.
+ */
+export const STATUS_OF = {
+  badRequest: 400,
+  emptyMembership: 400,
+
+  unauthorized: 401,
+  forbidden: 403,
+  notFound: 404,
+  learnerNotFound: 404,
+  methodNotAllowed: 405,
+  conflict: 409,
+  inProgress: 409,
+  noLongerKept: 410,
+  preconditionFailed: 412,
+  tooLarge: 413,
+  pathTooLong: 414,
+  keyReused: 422,
+  tooManyRequests: 429,
+  /** Never sent: the client has disconnected. It is for metrics only. */
+  clientGone: 499,
+  internal: 500,
+  noLeader: 503,
+  /** This node lacks part of the state. It would answer 404 for data that exists. */
+  notServing: 503,
+  overloaded: 503,
+  stopping: 503,
+  unavailable: 503,
+  unreachable: 503,
+  unknownOutcome: 504,
+  /** A disk has too little free space. */
+  noRoom: 507,
+  stateFull: 507,
+} as const;
+
+export type Reason = keyof typeof STATUS_OF;
+
+/** The reason why a request is refused. It is returned, never thrown. */
+export interface Problem {
+  readonly reason: Reason;
+  /** Says what is wrong and what to do. */
+  readonly message: string;
+  /** A short text that the request log stores instead of `message`, if the message quotes the request. */
+  readonly summary?: string;
+  readonly headers?: Readonly<Record<string, string>>;
+  /**
+   * Machine-readable details. The manage port sends them if they have a `cause`. The cluster port defines its own
+   * fields.
+   */
+  readonly details?: Partial<ProblemDetails> & Readonly<Record<string, Detail>>;
+}
+
+/** The message and the details of a problem or a warning. */
+export type MessageWithDetails = Pick<Problem, 'message' | 'details'>;
+
+type Detail = null | number | string | { readonly [name: string]: Detail };
+
+/** For paths that are missing, forbidden or not mapped. A client must not be able to tell which. */
+export const NOT_FOUND: Problem = { reason: 'notFound', message: 'Not found' };
+
+export const CLIENT_GONE: Problem = { reason: 'clientGone', message: 'The connection was closed' };
+
+/** For a bug or a fault. The details go to the log, not to the client. */
+export const INTERNAL_ERROR: Problem = { reason: 'internal', message: 'Internal error' };
+
+const RETRY_AFTER_SECONDS = 1;
+/** `Retry-After` for a full disk. It is longer, because an operator must first free space. */
+const RETRY_AFTER_DISK_FULL_SECONDS = 30;
+
+/** A message may quote the request, which can have megabytes. */
+const MAX_MESSAGE_CHARACTERS = 4096;
+
+export function badRequest(text: string): Problem {
+  const isLong = text.length > MAX_MESSAGE_CHARACTERS;
+  const message = isLong ? `${text.slice(0, MAX_MESSAGE_CHARACTERS).toWellFormed()}...` : text;
+  return { reason: 'badRequest', message };
+}
+
+/** Adds details to a problem or a warning. The message is unchanged, and is also the default of `details.cause`. */
+export function detailed<T extends MessageWithDetails>(
+  original: T,
+  more: Partial<ProblemDetails>,
+): T & MessageWithDetails {
+  return { ...original, details: { cause: original.message, ...original.details, ...more } };
+}
+
+/**
+ * Appends advice to the message. `remedy` lets other interfaces, such as `metadctl`, give the advice in their own
+ * terms.
+ */
+export function advised<T extends MessageWithDetails>(
+  original: T,
+  advice: string,
+  remedy: Remedy,
+): T & MessageWithDetails {
+  return { ...detailed(original, { advice, remedy }), message: `${original.message}; ${advice}` };
+}
+
+/** Starts the message with the position of an item of a batch: `do[3]: `. */
+export function atItem(list: 'if' | 'do', index: number, problem: Problem): Problem {
+  return {
+    ...detailed(problem, { position: { list, index } }),
+    message: `${list}[${index}]: ${problem.message}`,
+  };
+}
+
+/** The problem for an invalid query parameter or header on the metadata port. */
+export function badOption(name: string, cause: string): Problem {
+  return { ...badRequest(`${name}: ${cause}`), summary: `invalid ${name}` };
+}
+
+export function notReached(version: number): Problem {
+  const summary = 'this node has not reached the requested version yet';
+  return { ...unavailable(`this node has not reached version ${version} yet`), summary };
+}
+
+export function badParameter(parameter: string, cause: string): Problem {
+  return { ...detailed(badRequest(cause), { parameter }), ...badRequest(`${parameter}: ${cause}`) };
+}
+
+export function invalidJson(reason: string): Problem {
+  return badRequest(`invalid json: ${reason}`);
+}
+
+export function tooLarge(message: string): Problem {
+  return { reason: 'tooLarge', message };
+}
+
+/** The request was definitely not done. The client may try again soon, here or at another node. */
+export function unavailable(message: string): Problem {
+  return { reason: 'unavailable', message };
+}
+
+/**
+ * For a request whose address passed to another host while it was open. It is not a 404: on a node that was behind, the
+ * sender may be the new owner, and would conclude that its own data are missing.
+ */
+export const REASSIGNED: Problem = unavailable('this address got a new owner during the request; try again');
+
+/** This client uses too much. Other clients are still served. */
+export function tooManyRequests(message: string): Problem {
+  return { reason: 'tooManyRequests', message };
+}
+
+/** The write may have been applied, or may still be. */
+export function unknownOutcome(message: string): Problem {
+  return {
+    reason: 'unknownOutcome',
+    message: `the outcome is unknown: ${message}; the write may still take effect`,
+  };
+}
+
+export function methodNotAllowed(allowed: string): Problem {
+  return { reason: 'methodNotAllowed', message: 'Method not allowed', headers: { Allow: allowed } };
+}
+
+/** The headers of the answer to a refused request. */
+export function headersOf({ reason, headers = {} }: Problem): Readonly<Record<string, string>> {
+  const seconds = retryAfterSeconds(reason);
+  return seconds === null ? headers : { ...headers, 'Retry-After': String(seconds) };
+}
+
+/** Null when repeating the request does not help. */
+function retryAfterSeconds(reason: Reason): number | null {
+  const status = STATUS_OF[reason];
+  if (reason === 'noRoom') return RETRY_AFTER_DISK_FULL_SECONDS;
+  return status === 503 || status === 429 ? RETRY_AFTER_SECONDS : null;
+}
+
+/** The result of a function that may refuse a request. */
+export type Checked<T> = { readonly type: 'ok'; readonly value: T } | Refused;
+
+export interface Refused {
+  readonly type: 'problem';
+  readonly problem: Problem;
+}
+
+export function ok<T>(value: T): Checked<T> {
+  return { type: 'ok', value };
+}
+
+export function refuse(problem: Problem): Refused {
+  return { type: 'problem', problem };
+}

@@ -1,0 +1,207 @@
+import type { StateView, Version } from '@metad/kv-store';
+import { z } from 'zod';
+import type { ProblemBody } from '../../../client/problem-details.ts';
+import type { Callers } from '../../../features/callers/callers.ts';
+import type { DeliveryTracker } from '../../../features/delivery/peer-queries/delivery-tracker.ts';
+import type { Scans } from '../../../features/delivery/scan/scans.ts';
+import type { GuestCounter } from '../../../features/delivery/states/guest-counter.ts';
+import type { Gateways } from '../../../features/gateways/gateways.ts';
+import type { HeardGateways } from '../../../features/gateways/status/gateway-contacts.ts';
+import type { GatewayWatch } from '../../../features/gateways/status/gateway-watch.ts';
+import type { Inventories } from '../../../features/gateways/status/inventories.ts';
+import type { IsolationWarnings } from '../../../features/isolation/isolation-warnings.ts';
+import type { Networks } from '../../../features/networks/networks.ts';
+import type { Sessions } from '../../../features/sessions/sessions.ts';
+import { type Answer, answerOf } from '../../http/answer.ts';
+import { canonicalAddress } from '../../http/ip-address.ts';
+import { CONTENT_TYPE, type Form } from '../../http/negotiate.ts';
+import type { Checked, Problem } from '../../http/problem.ts';
+import type { Answers } from '../../read/cached-reader.ts';
+import type { Freshness } from '../../read/freshness.ts';
+import type { TreeAnswers, TreeQuestion } from '../../read/read-scheduler.ts';
+import type { SharedBarriers } from '../../read/shared-barriers.ts';
+import type { Document } from '../../render/document.ts';
+import { formKeyOf, problemAnswer, renderDocument } from '../../render/render.ts';
+import type { Replica } from '../../replica.ts';
+import type { WideShapeOf } from '../../routing/client-types.ts';
+import type { Content, PortContext, ProblemForm, RequestVariables } from '../../routing/context.ts';
+import { respond } from '../../routing/respond.ts';
+import { CONSISTENCY, queryOf, wholeNumber } from '../../routing/schemas.ts';
+import type { MetadSettings } from '../../settings.ts';
+import type { Steps } from '../../steps.ts';
+import type { Entitlements } from '../../view/entitlements.ts';
+import type { CatchUp } from '../../wait/catch-up.ts';
+import type { ChangeFeed } from '../../wait/change-feed.ts';
+import type { Clock } from '../../wait/deadlines.ts';
+import { DETAILS } from './details-schema.ts';
+import { findLevelProblem } from './feature-level.ts';
+
+// What most routes of the manage API use: the parts of the node, common query parameters, and ways to answer with a
+// document.
+
+/** The parts of a node that the routes of the manage port use. */
+export interface ManageParts {
+  readonly replica: Replica;
+  readonly feed: ChangeFeed;
+  readonly freshness: Freshness;
+  readonly barriers: SharedBarriers;
+  readonly catchUp: CatchUp;
+  /** The compiled mapping and rules of each client of the metadata port. */
+  readonly entitlements: Entitlements;
+  /** Answers reads like the metadata API does. */
+  readonly answers: Answers;
+  /** Answers all other reads of the state. */
+  readonly trees: TreeAnswers;
+  readonly networks: Networks;
+  /** Finds out which client sends a request to the metadata port. */
+  readonly callers: Callers;
+  readonly sessions: Sessions;
+  readonly isolationWarnings: IsolationWarnings;
+  /** Answers questions about the requests of guests, from the request logs of the nodes. */
+  readonly deliveryTracker: DeliveryTracker;
+  readonly guestCounter: GuestCounter;
+  readonly gateways: Gateways;
+  readonly heardGateways: HeardGateways;
+  readonly inventories: Inventories;
+  readonly gatewayWatch: GatewayWatch;
+  readonly scans: Scans;
+  readonly settings: MetadSettings;
+  readonly clock: Clock;
+}
+
+/** The parameters of every route. */
+export const FORMAT_QUERY = {
+  pretty: z.string().optional().describe('Format JSON with line breaks; "false" turns it off'),
+};
+
+export const WRITE_QUERY = queryOf(z.object(FORMAT_QUERY));
+
+export const VERSION = wholeNumber(
+  { min: 0, max: Number.MAX_SAFE_INTEGER },
+  'expected a version, such as the X-Metad-Version of an earlier answer',
+);
+
+/** The parameters of every read. `Freshness` evaluates them, as for the metadata port. */
+export const READ_QUERY = {
+  ...FORMAT_QUERY,
+  consistency: CONSISTENCY.optional(),
+  min_version: VERSION.optional(),
+  max_lag: z
+    .string()
+    .regex(/^(?:\d+(?:\.\d+)?)?$/, 'expected a number of seconds')
+    .optional(),
+};
+
+export const LIMIT = wholeNumber({ min: 1, max: 999_999_999 }, 'expected a number of entries, at least 1');
+const PAGE = { standard: 100, max: 1000 };
+
+/** Returns the number of entries of a page, for the value of a `LIMIT` parameter. */
+export function pageSize(limit: number = PAGE.standard): number {
+  return Math.min(limit, PAGE.max);
+}
+
+/**
+ * Makes the cursor of a page from its last name or path. It holds no state of the node, so it stays valid on every node
+ * and after every change.
+ */
+export function cursorOf(name: string): string {
+  return Buffer.from(name).toString('base64url');
+}
+
+/** The reverse of `cursorOf`. */
+export function nameIn(cursor: string): string {
+  return Buffer.from(cursor, 'base64url').toString();
+}
+
+/** An IP address in any spelling. */
+export const ADDRESS = z
+  .string('expected an IP address')
+  .refine((text) => canonicalAddress(text.trim()) !== null, 'expected an IP address')
+  .describe('An IPv4 or IPv6 address');
+
+/** Declares a response that is sent as JSON, as YAML, or as text with one line per leaf. */
+export function contentOf(document: z.ZodType): Content {
+  return { ...documentContent(document), [CONTENT_TYPE.text]: z.string() };
+}
+
+/** Declares a response that is sent as JSON or YAML. Clients that want text get JSON. */
+export function documentContent(document: z.ZodType): Content {
+  return { [CONTENT_TYPE.json]: document, [CONTENT_TYPE.yaml]: document };
+}
+
+const PROBLEM = contentOf(
+  z
+    .object({
+      code: z.int(),
+      message: z.string(),
+      type: z.literal('ERROR'),
+      details: DETAILS.optional(),
+    } satisfies WideShapeOf<ProblemBody>)
+    .meta({ id: 'Problem' }),
+);
+
+/**
+ * The error format of the original API. Errors of `/v1` carry the current version. `TreeAnswers` renders the problems that
+ * a read of the state finds, with the version of that read.
+ */
+export function manageErrorFormat(present: { readonly version: Version }): ProblemForm {
+  return {
+    render: (problem, { basePath, form }) =>
+      problemAnswer(problem, form, basePath.startsWith('/v1/') ? present.version : null),
+    contentAt: () => PROBLEM,
+  };
+}
+
+export function documentAnswer(
+  document: Document,
+  form: Form,
+  options: { readonly version: Version; readonly headers?: Readonly<Record<string, string>> },
+): Answer {
+  const shown = documentForm(form);
+  return answerOf({ form: shown, body: renderDocument(document, shown), ...options });
+}
+
+/** Returns the format in which to send a document that has no text format. */
+export function documentForm(form: Form): Form {
+  return form.format === 'text' ? { ...form, format: 'json' } : form;
+}
+
+/**
+ * Answers with a document that `read` makes from the state. It is read in steps and rendered in one. Concurrent
+ * requests with equal keys share the answer, so the key must contain everything besides the state that `read` depends
+ * on.
+ */
+export async function answerDocument(
+  c: PortContext,
+  trees: TreeAnswers,
+  key: string,
+  read: (view: StateView) => Steps<Checked<Document>>,
+  headersAt?: (version: Version) => Readonly<Record<string, string>>,
+): Promise<Response> {
+  const { http, form } = c.var;
+  const ask = (view: StateView, version: Version): TreeQuestion => ({
+    key: `${formKeyOf(form)} ${key}`,
+    form,
+    version,
+    *read() {
+      const document = yield* read(view);
+      if (document.type === 'problem') return document;
+      return {
+        type: 'made',
+        answer: documentAnswer(document.value, form, {
+          version,
+          ...(headersAt && { headers: headersAt(version) }),
+        }),
+      };
+    },
+  });
+  return respond(c, await trees.answer(ask, form, http));
+}
+
+/** Returns a problem unless this node may answer a read of hosts, ranges or networks. */
+export async function ensureReadable(
+  { http, search }: RequestVariables,
+  { freshness, feed }: ManageParts,
+): Promise<Problem | null> {
+  return (await freshness.ensure(http, search, 'linearizable')) ?? feed.read(findLevelProblem);
+}

@@ -1,0 +1,159 @@
+import { isDeepStrictEqual } from 'node:util';
+import { type ContentCommand, ROOT, type StateView } from '@metad/kv-store';
+import {
+  bootPathOf,
+  fileOwnerOf,
+  type HostRecord,
+  networkNameOf,
+  type PutHost,
+  profileNameOf,
+  profilePathOf,
+  type RecordKind,
+  type RegistryCommand,
+} from '@metad/kv-store/internal';
+import { unreachable } from '@metad/raft-core';
+import { HOST_MEMBERS } from '../../../client/host-members.ts';
+import type { Need } from '../../credentials/permission.ts';
+
+// The scopes that writes of hosts, ranges and the other records need. Each part of a host needs the scope that the same
+// change needs outside of /v1/hosts. A host that may ask for identity tokens needs `admin` as well, which the state
+// machine checks.
+
+const RULES: Need = { scopes: ['rules'], path: ROOT };
+const ADMIN: Need = { scopes: ['admin'], path: ROOT };
+
+const bootNeed = (host: string): Need => ({ scopes: ['write'], path: bootPathOf(host) });
+const addressNeed = (address: string): Need => ({
+  scopes: ['rules', 'addresses'],
+  path: `/${networkNameOf(address)}`,
+});
+
+/** Returns the permissions that a command needs. The sender must have all of them. */
+export function needsOfCommand(view: StateView, command: RegistryCommand): Need[] {
+  switch (command.type) {
+    case 'putHost':
+      return needsOfHost(view, command);
+    case 'bindAddress':
+      return [command.takesOver || command.addsNetwork ? RULES : addressNeed(command.address)];
+    case 'releaseAddress':
+      return [addressNeed(command.address)];
+    // The boot files of a profile run as root on all its hosts, even on those with an identity.
+    case 'putProfile': {
+      const merges = view.registry().merges(profilePathOf(command.name));
+      if (command.files !== undefined || (command.merge ?? merges) !== merges) return [ADMIN];
+      const changesNothing =
+        command.tenant === undefined && view.registry().profile(command.name) !== undefined;
+      return [changesNothing ? { scopes: ['rules', 'write'], path: profilePathOf(command.name) } : RULES];
+    }
+    case 'deleteProfile':
+      return [view.registry().files(profilePathOf(command.name)).length === 0 ? RULES : ADMIN];
+    case 'deleteHost':
+    case 'setNextGrant':
+    case 'deleteReport':
+    case 'setRange':
+      return [RULES];
+    case 'addReport':
+    case 'enrollHost':
+    case 'reattachHost':
+    case 'setNetwork':
+    case 'initSettings':
+      return [ADMIN];
+    default:
+      return unreachable(command);
+  }
+}
+
+function needsOfHost(view: StateView, command: PutHost): Need[] {
+  const { name, creates, addresses, macs, networks, mapping, rules, files, texts = [] } = command;
+  const host = view.registry().host(name);
+  const given: Record<string, unknown> = { ...command, ...Object.fromEntries(texts) };
+  if (host && given.instanceId && given.instanceId === view.registry().instanceIdOf(host))
+    given.instanceId = undefined;
+  if (given.merge === (host?.merge ?? false)) given.merge = undefined;
+  const ofMembers = needsOfMembers(name, (member) => given[member] !== undefined);
+  const changesAccess =
+    creates ||
+    ofMembers.includes(RULES) ||
+    [addresses, macs, networks, mapping, rules, command.profiles].some((part) => part !== undefined);
+  return [
+    changesAccess ? RULES : { scopes: ['rules', 'write'], path: bootPathOf(name) },
+    ...(files === undefined ? [] : [bootNeed(name)]),
+    ...ofMembers,
+  ];
+}
+
+function needsOfMembers(host: string, isWritten: (member: string) => boolean): Need[] {
+  const needs = { rules: RULES, write: bootNeed(host), admin: ADMIN };
+  return HOST_MEMBERS.flatMap(([member, { scopes }]) =>
+    isWritten(member) ? scopes.map((one) => needs[one]) : [],
+  );
+}
+
+/**
+ * Leaves out each session mode (whether a host needs session tokens) that its host has already. Setting a mode needs
+ * `admin`, so without this, other senders could not write back a host that they have read.
+ */
+export function withoutPresentModes(
+  view: StateView,
+  operations: readonly ContentCommand[],
+): ContentCommand[] {
+  const removed = new Set(operations.flatMap((one) => (one.type === 'deleteHost' ? one.name : [])));
+  return operations.map((one) => {
+    if (one.type !== 'putHost' || one.session === undefined || removed.has(one.name)) return one;
+    if (one.session !== (view.registry().session(one.name) ?? null)) return one;
+    // If the host is removed meanwhile, this write must not create a new one that lacks the mode.
+    return { ...one, session: undefined, creates: one.creates && one.session === null };
+  });
+}
+
+/**
+ * Returns the permissions that an undo needs to restore the text `before` of a record. The sender must have all of
+ * them.
+ */
+export function needsOfUndo(
+  view: StateView,
+  {
+    kind,
+    name,
+    before,
+  }: { readonly kind: RecordKind; readonly name: string; readonly before: string | null },
+): Need[] {
+  if (kind === 'file')
+    return [profileNameOf(fileOwnerOf(name)) === null ? bootNeed(fileOwnerOf(name)) : ADMIN];
+  // Undoing the creation of a profile also removes the files that it got later.
+  if (kind === 'profile') {
+    if (before === null) return needsOfCommand(view, { type: 'deleteProfile', name });
+    return [JSON.parse(before).merge === view.registry().profile(name)?.merge ? RULES : ADMIN];
+  }
+  if (kind !== 'host') return [kind === 'range' ? RULES : ADMIN];
+  const [present, restored]: [HostRecord | undefined, HostRecord | null] = [
+    view.registry().host(name),
+    JSON.parse(before ?? 'null'),
+  ];
+  return [
+    ...(present && restored ? needsToRestore(name, present, restored) : [RULES]),
+    ...needsOfMembers(
+      name,
+      (member) =>
+        restored !== null &&
+        (member === 'merge'
+          ? present?.merge !== restored.merge
+          : present?.texts?.[member] !== restored.texts?.[member]),
+    ),
+  ];
+}
+
+function needsToRestore(name: string, present: HostRecord, restored: HostRecord): Need[] {
+  if (present.id === restored.id && !isDeepStrictEqual(present.enrolled, restored.enrolled)) return [ADMIN];
+  const keepsAccess = (
+    ['id', 'addresses', 'networks', 'parked', 'next', 'tenant', 'profiles'] as const
+  ).every((part) => JSON.stringify(present[part]) === JSON.stringify(restored[part]));
+  // With `followsSeed`, the instance id comes from the branch that the host maps as `cloud-init`, if that has one.
+  // Restoring a fixed instance id needs the same scopes as setting it. Switching `followsSeed` may change the id that
+  // the guest boots with, so it needs the scope for the boot files.
+  if (present.instanceId !== restored.instanceId && !restored.followsSeed) return [RULES, bootNeed(name)];
+  // Giving a host profiles also switches `followsSeed` off. That needs only the scope `rules`, and so does its undo.
+  if (present.followsSeed !== restored.followsSeed && present.profiles === undefined)
+    return [...(keepsAccess ? [] : [RULES]), bootNeed(name)];
+  return [keepsAccess ? { scopes: ['rules', 'write'], path: bootPathOf(name) } : RULES];
+}

@@ -1,0 +1,185 @@
+import {
+  type ContentCommand,
+  type HistoryChange,
+  isUndo,
+  type Operations,
+  type Precondition,
+  ROOT,
+  type StateView,
+  type Version,
+} from '@metad/kv-store';
+import { isAdminCommand, isRecordKind, isRegistryCommand } from '@metad/kv-store/internal';
+import { unreachable } from '@metad/raft-core';
+import { allows, type Identity } from '../../credentials/credential.ts';
+import { findLack, type Need } from '../../credentials/permission.ts';
+import { advised, atItem, type Problem } from '../../http/problem.ts';
+import { needsOfCommand, needsOfUndo } from './host-permissions.ts';
+
+// Checks the scopes of a credential for reads and writes whose paths the route's declaration can't name. A "lack" is
+// the problem that names a missing scope.
+
+/**
+ * A grant (a client's mapping with its rules) can open any part of the data to the client. So reading or changing
+ * grants needs a scope for all paths.
+ */
+const READ_GRANTS: Need = { scopes: ['read', 'rules'], path: ROOT };
+const CHANGE_GRANTS: Need = { scopes: ['rules'], path: ROOT };
+const ADMIN: Need = { scopes: ['admin'], path: ROOT };
+const WRITE_EVERYTHING: Need = { scopes: ['write'], path: ROOT };
+
+/** Returns a problem if the identity may not read this path of a tree. */
+export function findReadLack(
+  identity: Identity,
+  tree: 'data' | 'mapping' | 'rule',
+  path: string,
+): Problem | null {
+  return findLack(identity, tree === 'data' ? { scopes: ['read'], path } : READ_GRANTS);
+}
+
+interface SentWrite {
+  readonly operations: Operations;
+  readonly preconditions?: readonly Precondition[];
+  /** `listedAs` and `items` give an error its position in a batch. See `WritePlan`. */
+  readonly listedAs?: 'if';
+  readonly items?: readonly number[];
+}
+
+/**
+ * Returns a problem if the identity may not send a write. Every operation of every write is checked here, right before
+ * it is proposed. So an operation of a batch needs the same scopes as its single request.
+ */
+export function findWriteLack(
+  view: StateView,
+  identity: Identity,
+  { operations, preconditions = [], listedAs, items }: SentWrite,
+): Problem | null {
+  if (isUndo(operations)) return findUndoLack(view, identity, operations[0].version);
+  if (identity.scopes.admin !== undefined) return null;
+  const at = (list: 'if' | 'do', index: number, lack: Problem): Problem =>
+    listedAs === undefined ? lack : atItem(list, index, lack);
+  for (const [i, condition] of preconditions.entries()) {
+    const lack = findLack(identity, needOfCondition(condition));
+    if (lack !== null) return at('if', i, lack);
+  }
+  for (const [i, operation] of operations.entries()) {
+    const lack = findOperationLack(view, identity, operation);
+    if (lack !== null) return at('do', items?.[i] ?? i, lack);
+  }
+  return null;
+}
+
+/**
+ * The response shows whether a condition holds. So a condition needs a scope too, or a client could use it to guess a
+ * value that it may not read.
+ */
+function needOfCondition({ type, tree, path }: Precondition): Need {
+  if (tree !== 'data') return READ_GRANTS;
+  return { scopes: type === 'equals' ? ['read'] : ['read', 'write'], path };
+}
+
+function findFirstLack(identity: Identity, needs: readonly Need[]): Problem | null {
+  return needs.map((need) => findLack(identity, need)).find((lack) => lack !== null) ?? null;
+}
+
+function findOperationLack(view: StateView, identity: Identity, operation: ContentCommand): Problem | null {
+  if (isRegistryCommand(operation)) return findFirstLack(identity, needsOfCommand(view, operation));
+  if (isAdminCommand(operation)) return findLack(identity, ADMIN);
+  switch (operation.type) {
+    case 'setRules':
+    case 'deleteRules':
+      return findLack(identity, CHANGE_GRANTS);
+    case 'setSettings':
+      return findLack(identity, ADMIN);
+    case 'merge':
+    case 'replace':
+    case 'delete':
+    case 'deleteValue':
+      if (operation.tree === 'mapping') return findLack(identity, CHANGE_GRANTS);
+      for (const path of pathsOf(operation)) {
+        const lack = findLack(identity, { scopes: ['write'], path });
+        if (lack !== null) return lack;
+      }
+      return null;
+    default:
+      return unreachable(operation);
+  }
+}
+
+/** The paths at and below which an operation may change something. */
+function pathsOf(
+  operation: Extract<ContentCommand, { type: 'merge' | 'replace' | 'delete' | 'deleteValue' }>,
+): readonly string[] {
+  switch (operation.type) {
+    case 'merge':
+      return operation.leaves.map(([path]) => path);
+    case 'delete':
+      return operation.paths;
+    case 'replace':
+    case 'deleteValue':
+      return [operation.path];
+    default:
+      return unreachable(operation);
+  }
+}
+
+/** The message does not name the path, because the client may not be allowed to know of it. */
+const CHANGED_MORE: Problem = {
+  reason: 'forbidden',
+  message: 'this version changed more than the credential may write',
+};
+const NOT_YET: Problem = advised(
+  { reason: 'noLongerKept', message: 'this version does not exist' },
+  'GET /v1/history shows which versions can be undone',
+  'readHistory',
+);
+
+const CHANGED_SETTINGS: Problem = {
+  reason: 'conflict',
+  message:
+    "this version changed credentials, gateways, session settings or the issuer and its keys, which can't be undone, or it was an erase; make a new credential, or change the settings again",
+};
+
+/**
+ * Returns a problem if the identity may not undo a version. An undo changes the same paths and records as the version
+ * did, so it needs the scopes for those changes. They are found in one of three ways:
+ *
+ * - The history lists the changes. An empty list means that the version can't be undone; see `CHANGED_SETTINGS`.
+ * - They were too many to list (`changes` is null). The old values that are kept for undo (`view.kept()`) tell where
+ *   they were.
+ * - The version has no entry. It may have changed everything, so the undo needs `write` and `rules` for all paths.
+ */
+function findUndoLack(view: StateView, identity: Identity, version: Version): Problem | null {
+  const page = { before: version, limit: 1 };
+  const entry = [...view.history(page), ...view.undoableBeforeHistory(page)].find(
+    (one) => one.version === version,
+  );
+  if (entry?.changes?.length === 0) return CHANGED_SETTINGS;
+  if (identity.scopes.admin !== undefined) return null;
+  // This version does not exist yet, but an admin could make it before the undo is applied.
+  if (version > view.version())
+    return findLack(identity, WRITE_EVERYTHING) ?? findLack(identity, CHANGE_GRANTS) ?? NOT_YET;
+  for (const { kind, path: name, before } of entry?.changes ?? view.kept().records(version)) {
+    if (isRecordKind(kind) && findFirstLack(identity, needsOfUndo(view, { kind, name, before })) !== null)
+      return CHANGED_MORE;
+  }
+  const lack = findLack(identity, WRITE_EVERYTHING) ?? findLack(identity, CHANGE_GRANTS);
+  if (lack === null || entry === undefined) return lack;
+  // The version can't be undone any more, so the undo has no effect. But it may be a retry, which must get its first
+  // result.
+  if (entry.changes === null && !entry.isUndoable) return null;
+  const mayChangeGrants = allows(identity, 'rules');
+  const changedOnlyWithin = (kind: HistoryChange['kind'], paths: readonly string[] = []) =>
+    view.kept().isWithin(version, kind, paths);
+  const isAllowed =
+    entry.changes?.every(({ kind, path }) =>
+      kind === 'data' ? allows(identity, 'write', path) : mayChangeGrants || isRecordKind(kind),
+    ) ??
+    (changedOnlyWithin('data', identity.scopes.write) &&
+      (mayChangeGrants || (changedOnlyWithin('mapping') && changedOnlyWithin('rules'))));
+  return isAllowed ? null : CHANGED_MORE;
+}
+
+/** Whether a write changes more than data, and belongs into the audit log. */
+export function isAdministrative(operations: Operations): boolean {
+  return operations.some((operation) => !('tree' in operation) || operation.tree !== 'data');
+}

@@ -1,0 +1,48 @@
+import type { AccessRule, Leaf } from '@metad/kv-store';
+import { z } from 'zod';
+import type { Grant } from '../../../client/managed-records.ts';
+import { type Checked, invalidJson, ok, refuse } from '../../http/problem.ts';
+import type { WideShapeOf } from '../../routing/client-types.ts';
+import { isJsonObject, type JsonValue } from '../../routing/json-body.ts';
+import type { Steps } from '../../steps.ts';
+import { SELF } from '../../view/mapping.ts';
+import { MAPPING, mappingLeaves } from './mapping-tree.ts';
+import { RULE, readRules } from './rule-commands.ts';
+import type { LeafLimits } from './tree-commands.ts';
+import type { WriteSize } from './write-size.ts';
+
+/** Describes a grant, the mapping and the rules of a host or a range, in the OpenAPI document. */
+export const GRANT = {
+  mapping: MAPPING,
+  rules: z.array(RULE).nullable().describe('null: the targets of the mapping are readable'),
+} satisfies WideShapeOf<Grant>;
+
+/** `GRANT` as a component of the OpenAPI document, which other schemas refer to by name. */
+export const NAMED_GRANT = z.object(GRANT).meta({ id: 'Grant' });
+
+/** Describes the field `next` of a host: for each network, the grant that limits the host's next address there. */
+export const NEXT_GRANTS = z
+  .record(z.string(), NAMED_GRANT)
+  .describe('By network: what a released address saw, if that differs. The next address there gets no more');
+
+/** Reads a document like that of `/v1/mapping/ADDRESS`. The paths are relative to `/self`. */
+export function* readGrantMapping(
+  document: JsonValue,
+  limits: LeafLimits,
+  size: WriteSize,
+): Steps<Checked<Leaf[]>> {
+  if (!isJsonObject(document))
+    return refuse(invalidJson('"mapping": expected an object such as {"node": "/nodes/web-1"}'));
+  const leaves = yield* mappingLeaves({ path: SELF, document, network: null }, limits, size);
+  if (leaves.type === 'problem') return leaves;
+  return ok(leaves.value.map(([path, value]): Leaf => [path.slice(SELF.length), value]));
+}
+
+/** Reads one list of rules, like those of `/v1/rule`. */
+export function* readGrantRules(
+  document: JsonValue,
+  limits: LeafLimits,
+  size: WriteSize,
+): Steps<Checked<AccessRule[]>> {
+  return yield* readRules(null, document, limits, size.steps);
+}

@@ -1,0 +1,172 @@
+import { canonicalPath, joinPath, type Leaf, ROOT, segmentsOf } from '@metad/kv-store';
+import { DEFAULT_NETWORK, networkPath } from '@metad/kv-store/internal';
+import { z } from 'zod';
+import type { Mapping } from '../../../client/managed-records.ts';
+import { badRequest, type Checked, ok, type Problem, refuse } from '../../http/problem.ts';
+import { describePathExcess, findPathExcess } from '../../http/target.ts';
+import type { WideSchemaOf } from '../../routing/client-types.ts';
+import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from '../../routing/json-body.ts';
+import type { Steps } from '../../steps.ts';
+import { clientIn, type NamedNetwork, notAClient } from './named-network.ts';
+import type { LeafLimits, TreeKind } from './tree-commands.ts';
+import type { WriteSize } from './write-size.ts';
+
+/**
+ * A mapping key can lead to a list of paths, its layers, whose data are merged. Their number is limited, because a read
+ * of the key reads each of them.
+ */
+const MAX_LAYERS = 16;
+
+/** A mapping key is one name. */
+const KEY = z.string().regex(/^(?!\.{1,2}$)[^/]+$/);
+/**
+ * The value of a mapping key. The schema is neither recursive nor a union of types, because client generators make
+ * unusable code of such schemas.
+ */
+const KEY_VALUE = z
+  .unknown()
+  .describe(
+    `A path of the data, a list of 1 to ${MAX_LAYERS} paths (later ones win), or an object with more keys`,
+  );
+/** The mapping of one client. */
+export const MAPPING = z.record(KEY, KEY_VALUE) satisfies WideSchemaOf<Mapping>;
+
+/** The documents that can be written to the root of the mappings, and below it. */
+export const MAPPING_SCHEMAS = { root: z.record(z.string(), MAPPING), below: KEY_VALUE };
+
+/** The tree of the mappings. Each client address has a tree of keys, whose values are paths of the data. */
+export function mappingTree(limits: LeafLimits, network: NamedNetwork = null): TreeKind {
+  const top = networkPath(network ?? DEFAULT_NETWORK);
+  const locate = (path: string): string | null => {
+    if (path === ROOT) return top;
+    const [address = '', ...keys] = segmentsOf(path);
+    const client = clientIn(network, address);
+    return client === null ? null : `/${[client, ...keys].join('/')}`;
+  };
+  return {
+    tree: 'mapping',
+    locate,
+    *leavesOf(path, document, size) {
+      const stored = locate(path);
+      if (stored === null) return refuse(notAClient(network, segmentsOf(path)[0] ?? ''));
+      const leaves = yield* mappingLeaves(
+        { path: path === ROOT ? ROOT : stored, document, network },
+        limits,
+        size,
+      );
+      return leaves.type === 'ok' ? ok({ path: stored, leaves: leaves.value }) : leaves;
+    },
+    childName: (path, name) => (path === ROOT ? clientIn(network, name.trim()) : name.trim() || null),
+  };
+}
+
+/** Converts a document that is written to the root, to a client or to one of its keys. */
+export function* mappingLeaves(
+  {
+    path,
+    document,
+    network,
+  }: { readonly path: string; readonly document: JsonValue; readonly network: NamedNetwork },
+  limits: LeafLimits,
+  size: WriteSize,
+): Steps<Checked<Leaf[]>> {
+  const reader = new MappingReader(limits, size, network);
+  yield* reader.read(path, document);
+  return reader.problem === null ? ok([...reader.leaves]) : refuse(reader.problem);
+}
+
+/** Converts a document into leaves, up to the first problem. */
+class MappingReader {
+  readonly leaves = new Map<string, string>();
+  problem: Problem | null = null;
+  readonly #limits: LeafLimits;
+  readonly #size: WriteSize;
+  readonly #network: NamedNetwork;
+
+  constructor(limits: LeafLimits, size: WriteSize, network: NamedNetwork) {
+    this.#network = network;
+    this.#size = size;
+    this.#limits = limits;
+  }
+
+  /** Adds the leaves of a document at `path`, in which the client's address must be canonical. */
+  *read(path: string, document: JsonValue): Steps<void> {
+    if (
+      this.#size.steps.shouldYieldAfter(1, path.length + (typeof document === 'string' ? document.length : 0))
+    )
+      yield;
+    const depth = segmentsOf(path).length;
+    if (depth <= 1 && !isJsonObject(document)) {
+      this.problem ??= badRequest(
+        depth === 0
+          ? 'mappings: expected an object with a mapping for each IP address'
+          : `the mapping of ${path.slice(1)} must be an object`,
+      );
+    } else if (isJsonObject(document)) {
+      yield* this.#readFields(path, document);
+    } else {
+      yield* this.#readTarget(path, document);
+    }
+  }
+
+  *#readFields(path: string, object: JsonObject): Steps<void> {
+    const excess = findPathExcess(path, this.#limits);
+    if (excess !== null) this.problem ??= badRequest(describePathExcess(excess, this.#limits));
+    const seenClients = new Set<string>();
+    for (const rawKey of Object.keys(object)) {
+      if (this.problem !== null) return;
+      const key =
+        path === ROOT ? this.#readClient(rawKey, seenClients) : this.#readKey(rawKey.toWellFormed());
+      if (key !== null) yield* this.read(joinPath(path, `/${key}`), object[rawKey] ?? null);
+    }
+  }
+
+  /** Refuses two spellings of one address, as it would be unclear which mapping counts. */
+  #readClient(spelling: string, seenClients: Set<string>): string | null {
+    const address = clientIn(this.#network, spelling);
+    if (address === null) this.problem = notAClient(this.#network, spelling);
+    else if (seenClients.has(address)) this.problem = badRequest(`the IP address ${address} occurs twice`);
+    else seenClients.add(address);
+    return address;
+  }
+
+  #readKey(key: string): string | null {
+    if (key !== '' && key !== '.' && key !== '..' && !key.includes('/')) return key;
+    this.problem = badRequest(`the mapping key ${JSON.stringify(key)} must be a single name, not a path`);
+    return null;
+  }
+
+  *#readTarget(path: string, target: JsonValue): Steps<void> {
+    const value = isJsonArray(target)
+      ? yield* this.#readLayers(path, target)
+      : this.#readPath(path, 'the target', target);
+    this.problem = value.type === 'ok' ? this.#size.addLeaf(this.leaves, path, value.value) : value.problem;
+  }
+
+  /** Checks a list of layers, and returns it in its stored form: as JSON. */
+  *#readLayers(path: string, list: readonly JsonValue[]): Steps<Checked<string>> {
+    if (list.length === 0 || list.length > MAX_LAYERS)
+      return refuse(
+        badRequest(`the target of ${path} has ${list.length} layers; expected 1 to ${MAX_LAYERS}`),
+      );
+    const layers: string[] = [];
+    for (const [i, item] of list.entries()) {
+      const layer = this.#readPath(path, `layer ${i + 1}`, item);
+      if (layer.type === 'problem') return layer;
+      layers.push(layer.value);
+      if (this.#size.steps.shouldYieldAfter(1, layer.value.length)) yield;
+    }
+    return ok(JSON.stringify(layers));
+  }
+
+  #readPath(path: string, part: string, target: JsonValue): Checked<string> {
+    if (typeof target !== 'string' || !target.startsWith('/'))
+      return refuse(badRequest(`${part} of ${path} must be a path that starts with "/"`));
+    const wellFormed = target.toWellFormed();
+    const excess =
+      Buffer.byteLength(wellFormed) > this.#limits.maxPathBytes
+        ? 'tooLong'
+        : (findPathExcess(path, this.#limits) ?? findPathExcess(canonicalPath(wellFormed), this.#limits));
+    return excess === null ? ok(wellFormed) : refuse(badRequest(describePathExcess(excess, this.#limits)));
+  }
+}

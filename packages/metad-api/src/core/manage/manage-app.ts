@@ -1,0 +1,144 @@
+import type { RequestListener } from 'node:http';
+import { z } from 'zod';
+import { batchRoute } from '../../features/batches/batch-route.ts';
+import { credentialRoutes } from '../../features/credentials/credential-routes.ts';
+import { activityRoutes } from '../../features/delivery/routes/activity-routes.ts';
+import { guestRoute } from '../../features/delivery/routes/guest-route.ts';
+import { readerRoutes } from '../../features/delivery/routes/reader-routes.ts';
+import { requestRoute } from '../../features/delivery/routes/request-route.ts';
+import { rolloutRoute } from '../../features/delivery/routes/rollout-route.ts';
+import { stateRoutes } from '../../features/delivery/routes/state-routes.ts';
+import { enrollmentRoute } from '../../features/enrollment/routes/enrollment-route.ts';
+import { orphanRoute } from '../../features/enrollment/routes/orphan-route.ts';
+import { clientRoutes } from '../../features/explain/client-routes.ts';
+import { gatewayRoutes } from '../../features/gateways/routes/gateway-routes.ts';
+import { gatewayStatusRoutes } from '../../features/gateways/routes/gateway-status-routes.ts';
+import type { HistoryWaits } from '../../features/history/history-waits.ts';
+import { changesRoute } from '../../features/history/routes/changes-route.ts';
+import { eraseRoutes } from '../../features/history/routes/erase-route.ts';
+import { historyRoutes } from '../../features/history/routes/history-routes.ts';
+import { hostRoutes } from '../../features/hosts/routes/host-routes.ts';
+import { identityRoutes } from '../../features/identity/routes/identity-routes.ts';
+import { networkRoutes } from '../../features/networks/routes/network-routes.ts';
+import { profileRoutes } from '../../features/profiles/profile-routes.ts';
+import { rangeRoutes } from '../../features/ranges/range-routes.ts';
+import { reportRoutes } from '../../features/reports/report-routes.ts';
+import { searchRoutes } from '../../features/search/search-routes.ts';
+import { sessionRoutes } from '../../features/sessions/routes/session-routes.ts';
+import { storedCredentials } from '../credentials/stored-credentials.ts';
+import type { Observer } from '../http/observer.ts';
+import type { Transfers } from '../http/transfers.ts';
+import { createPortApp } from '../middleware/port-app.ts';
+import { findServingProblem } from '../read/freshness.ts';
+import { clusterTimeOf } from '../replica.ts';
+import type { PortApp } from '../routing/context.ts';
+import { createGuard, type Guard, type GuardOptions } from '../routing/guard.ts';
+import { nodeListener } from '../routing/node-listener.ts';
+import { type ManageParts, manageErrorFormat } from './base/common.ts';
+import { dataTree } from './commands/data-tree.ts';
+import { MAPPING_SCHEMAS, mappingTree } from './commands/mapping-tree.ts';
+import { type MetricsPage, nodeRoutes } from './routes/node-routes.ts';
+import { ruleRoutes } from './routes/rule-routes.ts';
+import { treeRoutes } from './routes/tree-routes.ts';
+
+/** The schemas of the data tree. Its root takes only objects and arrays. Every path below also takes single values. */
+const DATA_SCHEMAS = {
+  root: z.union([z.record(z.string(), z.unknown()), z.array(z.unknown())]),
+  below: z.unknown(),
+};
+
+export interface ManageApp {
+  /** Takes more routes until its first request. As always in Hono, middleware applies to the routes that follow it. */
+  readonly app: PortApp;
+  /** Serves the app on a `node:http` server. */
+  readonly listener: RequestListener;
+  /**
+   * Replaces the port's own bearer tokens, each of which allows everything. An empty list switches authentication off,
+   * unless the cluster has stored credentials.
+   */
+  setTokens(tokens: readonly string[]): void;
+}
+
+/**
+ * Builds the manage API, through which operators read and write: a Hono app with all routes of `routes/`. It opens no
+ * port. `middleware/port-app.ts` says what runs before each route.
+ */
+export function createManageApp(options: {
+  readonly parts: ManageParts;
+  readonly historyWaits: HistoryWaits;
+  readonly transfers: Transfers;
+  readonly observer: Observer;
+  readonly metrics: MetricsPage | undefined;
+  readonly certificateOf: GuardOptions['certificateOf'];
+  readonly guard?: Guard | undefined;
+}): ManageApp {
+  const { parts, transfers, observer, metrics, certificateOf } = options;
+  const { replica, feed, settings } = parts;
+  // The data and the mappings are two trees with the same routes. These objects hold what differs between them.
+  const treeKinds = { data: dataTree(settings), mapping: mappingTree(settings) };
+  const allowedHostHeaders = new Set(settings.allowedHosts);
+  let tokens = settings.manageTokens;
+  const credentials = storedCredentials({
+    state: replica.state,
+    version: () => replica.version(),
+    now: () => clusterTimeOf(replica),
+  });
+  feed.listen((changes) => {
+    if (changes.some(({ type }) => type === 'reset')) credentials.forget();
+  });
+  const app = createPortApp({
+    name: 'manage',
+    observer,
+    limits: settings,
+    transfers,
+    // Errors carry the current version, which the change feed knows.
+    problems: manageErrorFormat(feed),
+    guard:
+      options.guard ??
+      createGuard({
+        port: 'manage',
+        tokens: () => tokens,
+        ...credentials,
+        findOutage: () => (replica.status().damage ? findServingProblem(replica.status()) : null),
+        certificateOf,
+        // Checks the name in the `Host` header, against DNS rebinding. It must be configured, or be a member's DNS name.
+        isOwnName: (name) =>
+          allowedHostHeaders.has(name) || (replica.status().memberHosts?.includes(name) ?? false),
+      }),
+  });
+  treeRoutes(app, treeKinds.data, DATA_SCHEMAS, parts);
+  treeRoutes(app, treeKinds.mapping, MAPPING_SCHEMAS, parts);
+  searchRoutes(app, parts);
+  ruleRoutes(app, parts);
+  profileRoutes(app, parts);
+  rangeRoutes(app, parts);
+  hostRoutes(app, parts);
+  orphanRoute(app, parts);
+  enrollmentRoute(app, parts);
+  activityRoutes(app, parts);
+  stateRoutes(app, parts);
+  reportRoutes(app, parts);
+  batchRoute(app, treeKinds, parts);
+  clientRoutes(app, parts);
+  readerRoutes(app, parts);
+  requestRoute(app, parts);
+  guestRoute(app, parts);
+  rolloutRoute(app, parts);
+  historyRoutes(app, treeKinds, parts);
+  changesRoute(app, treeKinds, { ...parts, historyWaits: options.historyWaits });
+  eraseRoutes(app, parts);
+  networkRoutes(app, parts);
+  gatewayRoutes(app, parts);
+  gatewayStatusRoutes(app, parts);
+  sessionRoutes(app, parts);
+  identityRoutes(app, parts);
+  credentialRoutes(app, parts, () => tokens.length > 0);
+  nodeRoutes(app, parts, metrics);
+  return {
+    app,
+    listener: nodeListener(app),
+    setTokens(next) {
+      tokens = next;
+    },
+  };
+}

@@ -1,0 +1,48 @@
+import type { Version } from '@metad/kv-store';
+import { hasLayers, targetsOf } from '@metad/kv-store/internal';
+import { answerOf } from '../../http/answer.ts';
+import { tagHeaders } from '../../http/headers.ts';
+import type { Form } from '../../http/negotiate.ts';
+import type { TreeReadOutcome } from '../../read/read-scheduler.ts';
+import { type DocumentWriter, writeDocument, writePart } from '../../render/document.ts';
+import { JsonWriter } from '../../render/json-writer.ts';
+import { writeTree } from '../../render/tree-writer.ts';
+import { YamlWriter } from '../../render/yaml-writer.ts';
+import type { Steps } from '../../steps.ts';
+
+/**
+ * Renders a read of mappings in which a target is a list of layers (paths whose data are merged). Such a target is
+ * stored as JSON text, and becomes a real list in JSON and YAML. Returns all other reads unchanged, and those in the
+ * text format too.
+ */
+export function* showLayers(reading: TreeReadOutcome, form: Form, version: Version): Steps<TreeReadOutcome> {
+  if (form.format === 'text' || (reading.type !== 'leaf' && reading.type !== 'tree')) return reading;
+  const isLeaf = reading.type === 'leaf';
+  const isLayered = isLeaf ? hasLayers(reading.value) : reading.leaves.some(([, value]) => hasLayers(value));
+  if (!isLayered) return reading;
+  const writer = listWriter(form.format === 'yaml' ? new YamlWriter() : new JsonWriter(form));
+  const body: Buffer[] = [];
+  for (const piece of isLeaf ? [writeDocument(reading.value, writer)] : writeTree(reading, writer)) {
+    if (piece !== '') body.push(Buffer.from(piece));
+    yield;
+  }
+  return {
+    type: 'made',
+    answer: answerOf({ form, body, version, headers: tagHeaders(version, form.format) }),
+  };
+}
+
+/** Wraps a writer, so that it writes each target with layers as a list. */
+function listWriter(inner: DocumentWriter): DocumentWriter {
+  return {
+    beginObject: () => inner.beginObject(),
+    name: (name) => inner.name(name),
+    endObject: () => inner.endObject(),
+    beginArray: () => inner.beginArray(),
+    item: () => inner.item(),
+    endArray: () => inner.endArray(),
+    scalar: (value) =>
+      writePart(typeof value === 'string' && hasLayers(value) ? targetsOf(value) : value, inner),
+    take: () => inner.take(),
+  };
+}

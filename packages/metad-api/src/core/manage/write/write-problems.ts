@@ -1,0 +1,118 @@
+import { isUndo, type Obstacle, type Operations, type Precondition, type Version } from '@metad/kv-store';
+import { dataPathOfCondition } from '@metad/kv-store/internal';
+import { assert, unreachable } from '@metad/raft-core';
+import { advised, atItem, type Problem, unknownOutcome } from '../../http/problem.ts';
+import type { ProposeOutcome } from '../../replica.ts';
+import { describeConflict } from './conflicts.ts';
+
+/** The fields of a `WritePlan` that the messages need. */
+interface FailedWrite {
+  readonly operations: Operations;
+  readonly preconditions?: readonly Precondition[];
+  readonly listedAs?: 'if';
+}
+
+/**
+ * Returns the problem for a write that was not applied, or whose outcome is unknown. Names of hosts and clients appear
+ * only if the sender `mayReadRules`.
+ */
+export function problemOf(
+  outcome: Exclude<ProposeOutcome, { type: 'applied' }>,
+  plan: FailedWrite,
+  mayReadRules: boolean,
+): Problem {
+  switch (outcome.type) {
+    case 'preconditionFailed':
+      return describeFailed(plan, outcome);
+    case 'keyReused':
+      return {
+        reason: 'keyReused',
+        message: 'this Idempotency-Key was used for a different request; use a new key',
+      };
+    case 'hostConflict':
+      return describeConflict(outcome.conflict, {
+        isUndoing: isUndo(plan.operations),
+        mayRead: mayReadRules,
+      });
+    case 'undoRefused':
+      return describeObstacle(outcome.obstacle, mayReadRules);
+    case 'refused':
+      return { reason: outcome.reason, message: outcome.message };
+    case 'unknown':
+      return unknownOutcome(outcome.message);
+    default:
+      return unreachable(outcome);
+  }
+}
+
+function describeObstacle(obstacle: Obstacle, mayReadRules: boolean): Problem {
+  switch (obstacle.type) {
+    case 'notKept':
+      return advised(
+        { reason: 'noLongerKept', message: 'the content that this version replaced is no longer kept' },
+        'GET /v1/history shows which versions can be undone',
+        'readHistory',
+      );
+    case 'overwrites':
+      return advised(
+        {
+          reason: 'preconditionFailed',
+          message: `${nameOfChanged(obstacle)} has changed after this version`,
+        },
+        'add "overwrite": true to undo it anyway',
+        'overwrite',
+      );
+    case 'exposes': {
+      const message = `${mayReadRules ? obstacle.host : 'a client'} got rules, a mapping, a network or a tenant after this version, which could show it the restored content`;
+      return advised(
+        { reason: 'preconditionFailed', message },
+        'check them, then add "expose": true',
+        'expose',
+      );
+    }
+    default:
+      return unreachable(obstacle);
+  }
+}
+
+function nameOfChanged({ kind, name }: Omit<Extract<Obstacle, { type: 'overwrites' }>, 'type'>): string {
+  if (kind === 'data') return name;
+  if (kind === 'session') return `the session mode of ${name}`;
+  return kind === 'rules' ? `the rule list of ${name}` : `the ${kind} ${name}`;
+}
+
+function describeFailed(
+  { preconditions = [], listedAs }: FailedWrite,
+  { precondition: index, version }: Extract<ProposeOutcome, { type: 'preconditionFailed' }>,
+): Problem {
+  const condition = preconditions[index];
+  assert(condition !== undefined, 'the failed precondition is one of the plan');
+  const problem: Problem = { reason: 'preconditionFailed', message: describeFailure(condition, version) };
+  return listedAs === undefined ? problem : atItem(listedAs, index, problem);
+}
+
+/** Describes a condition that did not hold at the version `now`. */
+function describeFailure(condition: Precondition, now: Version): string {
+  const { tree, path } = condition;
+  if (tree === 'setting') return `the setting ${path.slice(1)} has changed`;
+  if (tree === 'hostData' || tree === 'profileData')
+    return `${dataPathOfCondition(condition)} has changed after the version in If-Match, or its last change is unknown`;
+  const name = nameOfChanged({
+    kind: tree,
+    name: tree === 'data' || tree === 'mapping' ? path : path.slice(1),
+  });
+  switch (condition.type) {
+    case 'unchangedSince':
+      if (condition.version > now)
+        return `version ${condition.version} does not exist yet; the current version is ${now}`;
+      return `${name} does not exist, has changed after version ${condition.version}, or its last change is unknown`;
+    case 'absent':
+      return `${name} exists`;
+    case 'present':
+      return `${name} does not exist`;
+    case 'equals':
+      return `${name} has another value, is a branch, or does not exist`;
+    default:
+      return unreachable(condition);
+  }
+}

@@ -1,0 +1,75 @@
+import type { StateView } from '@metad/kv-store';
+import { networkNameOf } from '@metad/kv-store/internal';
+import type { Callers } from '../../features/callers/callers.ts';
+import type { BudgetAccountOf } from '../http/api-request.ts';
+import type { BudgetAccount } from '../http/budget.ts';
+import { addressOf, inNetwork } from '../http/client-name.ts';
+import { subnetOf } from '../http/ip-address.ts';
+import { type Entitlement, type Entitlements, entitlementAt } from '../view/entitlements.ts';
+import { RecordCache } from '../view/record-cache.ts';
+import type { ChangeFeed } from '../wait/change-feed.ts';
+
+/** Finds the budget account that a request or a connection of the metadata port is charged to. */
+export interface BudgetAccounts {
+  /** The account of the client that sent a request. Behind a trusted proxy, the client is charged and not the proxy. */
+  readonly ofRequest: BudgetAccountOf;
+  /** The account of the peer of a connection: a client or a proxy. `network` is set for the listener of one network. */
+  readonly ofConnection: (peerAddress: string, network?: string) => BudgetAccount;
+}
+
+const UNIDENTIFIED: BudgetAccount = { name: '', rank: 'stranger' };
+
+/**
+ * A client that may see something by its own rules, mapping or boot files has an account for its address. All other
+ * clients, including those with the rules of an address range, count by their IPv4 address or their IPv6 /64, in which
+ * one guest could use any address. A client that may see nothing has the rank `stranger`.
+ */
+export function createBudgetAccounts(parts: {
+  readonly feed: ChangeFeed;
+  readonly entitlements: Entitlements;
+  readonly callers: Callers;
+  readonly maxRecords: number;
+}): BudgetAccounts {
+  const { feed, entitlements, callers } = parts;
+
+  const atOf = (view: StateView) => ({
+    view,
+    version: view.version(),
+    changesKnownTo: feed.publishedVersion,
+  });
+  const entitlementIn = (view: StateView, client: string): Entitlement =>
+    entitlementAt(entitlements, client, atOf(view));
+  // Most guests open a connection for each read, and there may be more guests than cached entitlements (compiled rules and
+  // mappings). So the result has a larger cache of its own.
+  const hasOwnAccess = new RecordCache({
+    feed,
+    maxEntries: parts.maxRecords,
+    changedBy: ['owner', 'mapping', 'rules'],
+    load(view, client) {
+      const ofSelf = entitlements.forSelf(view, client, atOf(view));
+      // The entitlement from `forSelf` may lack the boot files.
+      const entitlement = seesAnything(ofSelf) ? ofSelf : entitlementIn(view, client);
+      return seesAnything(entitlement) && entitlement.range === undefined;
+    },
+  });
+
+  const accountOf = (client: string | null): BudgetAccount => {
+    if (client === null) return UNIDENTIFIED;
+    if (hasOwnAccess.get(client)) return { name: client, rank: 'client' };
+    const at = { version: feed.version, changesKnownTo: feed.publishedVersion };
+    const entitlement = entitlements.known(client, at) ?? feed.read((view) => entitlementIn(view, client));
+    const rank = seesAnything(entitlement) ? 'client' : 'stranger';
+    return { name: inNetwork(subnetOf(addressOf(client)), networkNameOf(client)), rank };
+  };
+  return {
+    ofRequest: (request) => accountOf(callers.identify(request).client),
+    ofConnection: (peerAddress, network) =>
+      network === undefined && callers.isProxy(peerAddress)
+        ? { name: peerAddress, rank: 'proxy' }
+        : accountOf(callers.peer(peerAddress, network)),
+  };
+}
+
+function seesAnything({ access, boot }: Entitlement): boolean {
+  return access?.allowsAnything || boot !== undefined;
+}

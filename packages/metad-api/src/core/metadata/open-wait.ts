@@ -1,0 +1,22 @@
+import type { Version } from '@metad/kv-store';
+import type { OpenRequest } from '../../features/delivery/request-log/client-record.ts';
+import type { Waiter } from '../wait/waiter.ts';
+
+/** Tells the request log how far the client of an open long poll is up to date. */
+export class OpenWait implements OpenRequest {
+  readonly sentVersion: number;
+  readonly #waiter: Waiter;
+
+  /**
+   * `since` is the version that the client has named as seen. Without one, the client may have missed any change before
+   * this request, so `sentVersion` is 0 (unknown).
+   */
+  constructor(waiter: Waiter, since: Version | null) {
+    this.#waiter = waiter;
+    this.sentVersion = since ?? 0;
+  }
+
+  get isCurrent(): boolean {
+    return this.sentVersion > 0 && this.#waiter.state === 'waiting';
+  }
+}

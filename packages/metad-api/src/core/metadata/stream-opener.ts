@@ -1,0 +1,115 @@
+import type { Version } from '@metad/kv-store';
+import type { Answer } from '../http/answer.ts';
+import type { Budget } from '../http/budget.ts';
+import { CACHE_HEADERS, VERSION_HEADER } from '../http/headers.ts';
+import { type Checked, ok, refuse, unavailable } from '../http/problem.ts';
+import { readJitterMs, readLastEventId, readMaxLagMs } from '../http/query-options.ts';
+import type { Transfers } from '../http/transfers.ts';
+import type { Question } from '../read/answer-keys.ts';
+import type { Freshness } from '../read/freshness.ts';
+import type { MetadSettings } from '../settings.ts';
+import type { ChangeFeed } from '../wait/change-feed.ts';
+import type { WaitQuery } from '../wait/waiter.ts';
+import { EventStream, type EventStreams } from './event-stream.ts';
+import type { GuestConsistency } from './guest-consistency.ts';
+import type { Reply } from './pending-response.ts';
+import type { RecheckedAnswers } from './rechecked-answers.ts';
+
+const EVENT_STREAM = 'text/event-stream';
+
+/** `X-Accel-Buffering` stops nginx from buffering events. */
+const FIELDS = Object.entries({
+  'Content-Type': EVENT_STREAM,
+  ...CACHE_HEADERS,
+  'X-Accel-Buffering': 'no',
+}).flat();
+
+/** The format of the state within an event. */
+const EVENT_FORM = { format: 'json', pretty: false } as const;
+
+interface OpenerParts {
+  readonly feed: ChangeFeed;
+  readonly answers: RecheckedAnswers;
+  readonly freshness: Freshness;
+  readonly consistency: GuestConsistency;
+  readonly waits: Budget;
+  readonly transfers: Transfers;
+  readonly streams: EventStreams;
+  readonly settings: MetadSettings;
+}
+
+/** Checks requests for event streams, and starts the streams. */
+export class StreamOpener {
+  readonly #parts: OpenerParts;
+
+  constructor(parts: OpenerParts) {
+    this.#parts = parts;
+  }
+
+  /** Starts a stream and returns null. A HEAD request gets an answer without events. */
+  async open(
+    { client, path, namedBy, guestAddress }: WaitQuery & Pick<Question, 'guestAddress'>,
+    reply: Reply,
+  ): Promise<Checked<Answer | null>> {
+    const { feed, answers, freshness, consistency, waits, streams, transfers, settings } = this.#parts;
+    const { request, query } = reply;
+    const jitterMs = readJitterMs(query, settings);
+    if (jitterMs.type === 'problem') return jitterMs;
+    const maxLagMs = readMaxLagMs(query);
+    if (maxLagMs.type === 'problem') return maxLagMs;
+    let problem = await consistency.ensure(reply);
+    if (consistency.isUnknown(reply, client)) problem ??= await consistency.passBarrier(reply);
+    if (problem !== null) return refuse(problem);
+    if (streams.waiters.isStopped) return refuse(unavailable('this node is stopping'));
+    const lastId = readLastEventId(query, request.header('last-event-id'));
+    // The cluster has no such version, so the client has seen none of its states.
+    const since = lastId !== null && lastId > feed.version ? null : lastId;
+    reply.checkPermit();
+    if (reply.hasBegun) return ok(null);
+    const fields = [...FIELDS, VERSION_HEADER, String(feed.version)];
+    if (request.method === 'HEAD') return ok(headersOnly(fields, feed.version));
+    const share = waits.take(request.claimant);
+    if (share.type === 'problem') return share;
+    const { claimant } = share.value;
+    const stream = new EventStream(
+      {
+        client,
+        path,
+        namedBy,
+        since,
+        jitterMs: jitterMs.value,
+        fields,
+        read: () => {
+          reply.noteProgress();
+          return answers.answer({ client, path, form: EVENT_FORM, guestAddress, isEvent: true }, request);
+        },
+        admit: (answer) => {
+          let release = (): void => undefined;
+          const onDone = (listener: () => void): void => {
+            release = listener;
+          };
+          return transfers.admit(answer, { claimant, onDone }) === null ? release : null;
+        },
+        checkPermit: () => reply.checkPermit(),
+        findProblem: freshness.streamCheck(client, maxLagMs.value),
+        onGone: (listener) => request.onGone(listener),
+        onClosed: () => waits.giveBack(share.value),
+      },
+      streams,
+    );
+    reply.stream(stream);
+    return ok(null);
+  }
+}
+
+function headersOnly(fields: readonly string[], version: Version): Answer {
+  return {
+    status: 200,
+    contentType: EVENT_STREAM,
+    body: '',
+    length: 0,
+    version,
+    headers: {},
+    wire: { fields, body: Buffer.alloc(0) },
+  };
+}

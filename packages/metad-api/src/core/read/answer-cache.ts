@@ -1,0 +1,318 @@
+import { randomInt } from 'node:crypto';
+import type { Version } from '@metad/kv-store';
+import { RecentSeeds } from '../../features/boot-files/boot-files.ts';
+import type { Answer, Body } from '../http/answer.ts';
+import { STATUS_OF } from '../http/problem.ts';
+import { type Cached, SecondChanceCache, takeIsIdle } from '../second-chance-cache.ts';
+import type { Entitlement } from '../view/entitlements.ts';
+import { sharedSourceAt } from '../view/scope.ts';
+import type { ChangeFeed } from '../wait/change-feed.ts';
+import { isEmbedded, type RequestedResource } from './answer-keys.ts';
+import type { Bookmark } from './cache-notes.ts';
+import { type ChangeStamps, hashOf, type Slots, slotOf, slotsOfPaths } from './change-stamps.ts';
+
+/** Rendered content: a whole answer without its version, or the text of one top-level field of a document. */
+export type Content = Pick<Answer, 'status' | 'contentType' | 'body' | 'length'>;
+
+/** An entry of the cache. It is valid from version `readAt` until a change stamps one of its slots in `ChangeStamps`. */
+interface Entry extends Cached {
+  readonly readAt: Version;
+  readonly slots: Slots;
+}
+
+/**
+ * Rendered text that clients share: a whole answer, or one name in the top level of `/self`. Its key describes its
+ * targets and the rules below them, so all clients that see the same data share one fragment.
+ *
+ * It is renewed in place. After a change, the first reader renews it for all cached answers that contain it.
+ */
+export class Fragment implements Entry, Content {
+  isUsed = false;
+  weight = 0;
+  readAt: Version;
+  readonly slots: Slots;
+  /** From `answerKey` or `topLevelFieldsOf`. Empty once the fragment is evicted. */
+  key: string;
+  status = EVICTED;
+  contentType = '';
+  body: Body = '';
+  length = 0;
+  /** Whether the fragment was renewed, or found valid in a cached answer, since `AnswerCache.sweep` last checked it. */
+  isNeeded = true;
+
+  constructor(key: string, readAt: Version, slots: Slots) {
+    this.key = key;
+    this.readAt = readAt;
+    this.slots = slots;
+  }
+}
+
+/** The status of a fragment that has no content. */
+const EVICTED = 0;
+
+/**
+ * One client's answer to one question, as a list of shared fragments. Its own slots stand for the client's entitlement (its
+ * rules and mapping), and the slots of the fragments for the data.
+ */
+export class CachedAnswer implements Entry, Bookmark {
+  isUsed = false;
+  weight = 0;
+  entry: Bookmark['entry'] = null;
+  readonly readAt: Version;
+  readonly slots: Slots;
+  /** One fragment for a whole answer, or one fragment for each top-level field of a document. */
+  readonly fragments: Fragment | readonly Fragment[];
+  readonly #formCode: number;
+  /** One string, such as `10.0.0.5@red/self`. */
+  readonly #clientAndPath: string;
+
+  constructor(
+    client: string,
+    resource: RequestedResource,
+    entry: Pick<CachedAnswer, 'readAt' | 'slots' | 'fragments'>,
+  ) {
+    this.readAt = entry.readAt;
+    this.slots = entry.slots;
+    this.fragments = entry.fragments;
+    this.#formCode = formCodeOf(resource);
+    // `join` makes a copy. Both strings may be slices, which would keep a long header in memory.
+    this.#clientAndPath = [client, resource.path].join('');
+  }
+
+  /**
+   * Whether this is the answer to that question. `#clientAndPath` is unambiguous: a path starts with a slash, and a
+   * client has none.
+   */
+  isFor(client: string, resource: RequestedResource): boolean {
+    const text = this.#clientAndPath;
+    return (
+      this.#formCode === formCodeOf(resource) &&
+      text.length === client.length + resource.path.length &&
+      text.startsWith(client) &&
+      text.endsWith(resource.path)
+    );
+  }
+}
+
+const FORMATS = { text: 0, json: 1, yaml: 2 } as const;
+
+/** Packs the format and both flags into one number. */
+function formCodeOf(resource: RequestedResource): number {
+  const { form } = resource;
+  return FORMATS[form.format] + (form.pretty ? 4 : 0) + (isEmbedded(resource) ? 8 : 0);
+}
+
+/**
+ * The seed of the hashes is random, so that no client can choose paths that evict the cached answers of another client.
+ */
+const HASH_SEED = randomInt(2 ** 30);
+
+/**
+ * The key of a cached answer in the cache. It is a hash, because V8 interns each new string that is used as the key of
+ * a Map. That takes up to 2 µs, a tenth of a read. Answers with equal hashes only evict each other: `isFor` tells them
+ * apart.
+ */
+export function cachedAnswerKey(client: string, resource: RequestedResource): number {
+  return hashOf(resource.path, hashOf(client, HASH_SEED + formCodeOf(resource))) >>> 1;
+}
+
+/** The hash of a fragment's key. It is negative, so it never equals the key of a cached answer. */
+export function fragmentHash(key: string): number {
+  return ~(hashOf(key, HASH_SEED) >>> 1);
+}
+
+/** The memory of an entry besides its key and its body, measured on Node.js 26. */
+const OVERHEAD_BYTES = 200;
+
+/**
+ * The cache of rendered answers of the metadata API. It has two kinds of entries: a `Fragment` is rendered text that
+ * many clients share, and a `CachedAnswer` lists the fragments of one client's answer. A hit needs neither SQLite nor
+ * the client's entitlement.
+ *
+ * A write never searches the cache. It only updates `ChangeStamps`, and each use of an entry checks the stamps. So
+ * entries outlive the writes that don't concern them. `answer-cache.test.ts` compares cached with uncached responses
+ * under random writes.
+ *
+ * The first read fills the cache, although a booting guest never repeats it. Waiting for a second read saves no
+ * measurable time.
+ */
+export class AnswerCache {
+  readonly maxBytes: number;
+  readonly seeds = new RecentSeeds();
+  readonly #feed: Pick<ChangeFeed, 'publishedVersion'>;
+  readonly #stamps: ChangeStamps;
+  readonly #entries: SecondChanceCache<string | number, Fragment | CachedAnswer>;
+
+  constructor(feed: Pick<ChangeFeed, 'publishedVersion'>, stamps: ChangeStamps, maxBytes: number) {
+    this.maxBytes = maxBytes;
+    this.#feed = feed;
+    this.#stamps = stamps;
+    this.#entries = new SecondChanceCache(maxBytes, (entry) => {
+      if (!(entry instanceof Fragment)) return;
+      // Cached answers may still refer to the evicted fragment.
+      entry.key = '';
+      fill(entry, NO_CONTENT);
+    });
+  }
+
+  get bytes(): number {
+    return this.#entries.weight;
+  }
+
+  /** Returns the fragments of a cached answer, if all are valid at `version`. This is in the path of every read. */
+  fragmentsOf(
+    client: string,
+    resource: RequestedResource,
+    version: Version,
+  ): CachedAnswer['fragments'] | undefined {
+    const cached = this.#entries.get(cachedAnswerKey(client, resource));
+    const found =
+      cached instanceof CachedAnswer &&
+      cached.isFor(client, resource) &&
+      this.#markAndCheckAnswer(cached, version)
+        ? cached
+        : null;
+    this.#noteInReply(resource, found, version);
+    return found?.fragments;
+  }
+
+  #noteInReply({ reply }: RequestedResource, cached: CachedAnswer | null, version: Version): void {
+    if (reply === undefined) return;
+    reply.bookmark = cached;
+    reply.sameSince = cached && this.#lastChange(cached, version);
+  }
+
+  /**
+   * Returns the version from which the answer has been unchanged. `readAt` can't tell this: any read of a state that is
+   * ahead of the change feed renews the shared fragments, even if their content is the same.
+   */
+  #lastChange({ slots, fragments }: CachedAnswer, version: Version): number {
+    if (version > this.#feed.publishedVersion) return version;
+    const stamps = this.#stamps;
+    let last = stamps.lastChange(slots);
+    if (fragments instanceof Fragment) return Math.max(last, stamps.lastChange(fragments.slots));
+    for (const fragment of fragments) last = Math.max(last, stamps.lastChange(fragment.slots));
+    return last;
+  }
+
+  #markAndCheckAnswer(cached: CachedAnswer, version: Version): boolean {
+    if (!this.#markAndCheck(cached, version)) return false;
+    const { fragments } = cached;
+    if (fragments instanceof Fragment) return this.#markAndCheckFragment(fragments, version);
+    for (const fragment of fragments) if (!this.#markAndCheckFragment(fragment, version)) return false;
+    return true;
+  }
+
+  /** Returns the fragment if it is valid at `version`. Its content can change in the next turn of the event loop. */
+  fragment(key: string, version: Version): Fragment | undefined {
+    const fragment = this.#entries.get(this.#storageKeyOf(key));
+    return fragment instanceof Fragment && this.#markAndCheckFragment(fragment, version)
+      ? fragment
+      : undefined;
+  }
+
+  /** Stores or renews a fragment. `content` was read at `version`, and depends only on data at or below `interests`. */
+  setFragment(key: string, content: Content, version: Version, interests: readonly string[]): Fragment {
+    const storageKey = this.#storageKeyOf(key);
+    const known = this.#entries.get(storageKey);
+    const fragment = known instanceof Fragment ? known : new Fragment(key, version, slotsOfPaths(interests));
+    // A long read may end after a newer one.
+    if (fragment.readAt > version) return fragment;
+    fragment.readAt = version;
+    fragment.isNeeded = true;
+    fill(fragment, content);
+    const { body, length } = content;
+    // V8 takes two bytes for each character of a text that is not Latin-1.
+    const bodyBytes = typeof body === 'string' && body.length !== length ? 2 * body.length : length;
+    this.#entries.set(
+      storageKey,
+      fragment,
+      OVERHEAD_BYTES + key.length + bodyBytes + bytesOf(fragment.slots),
+    );
+    return fragment;
+  }
+
+  /** Stores the list of fragments that make a client's answer. The client had `entitlement` at `version`. */
+  setAnswer(
+    resource: RequestedResource,
+    fragments: CachedAnswer['fragments'],
+    { client, entitlement, version }: { client: string; entitlement: Entitlement; version: Version },
+  ): void {
+    const clientSlot = slotOf('client', client);
+    const source = sharedSourceAt(client, entitlement, resource.path);
+    const slots = source === null ? clientSlot : [clientSlot, slotOf('network', source)];
+    const bytes =
+      OVERHEAD_BYTES + client.length + 2 * resource.path.length + bytesOf(fragments) + bytesOf(slots);
+    const cached = new CachedAnswer(client, resource, { readAt: version, slots, fragments });
+    this.#entries.set(cachedAnswerKey(client, resource), cached, bytes);
+    this.#noteInReply(resource, cached, version);
+  }
+
+  /**
+   * Checks the next `count` entries, and releases those of removed clients and removed data. Otherwise they would stay
+   * until the cache is full. Valid responses with data stay even if nobody reads them, because long polls need them later.
+   */
+  sweep(count: number): void {
+    this.#entries.sweep(count, (entry) => {
+      if (entry instanceof CachedAnswer) return !this.#markFragmentsIfLive(entry);
+      const { isNeeded } = entry;
+      entry.isNeeded = false;
+      return !isNeeded;
+    });
+  }
+
+  /** Returns whether the answer is worth keeping. If it is, marks its valid fragments as needed. */
+  #markFragmentsIfLive(cached: CachedAnswer): boolean {
+    if (this.#isOutdated(cached)) return false;
+    const fragments = cached.fragments instanceof Fragment ? [cached.fragments] : cached.fragments;
+    // The last response to a removed host is a 404, which would stay valid forever.
+    if (fragments[0]?.status === STATUS_OF.notFound && takeIsIdle(cached)) return false;
+    if (fragments.some(({ status }) => status === EVICTED)) return false;
+    // An outdated fragment stays for one more round of the sweep, in which any reader can renew it for all clients.
+    for (const fragment of fragments) fragment.isNeeded ||= !this.#isOutdated(fragment);
+    return true;
+  }
+
+  #isOutdated({ slots, readAt }: Entry): boolean {
+    return this.#stamps.lastChange(slots) > readAt;
+  }
+
+  /**
+   * Returns the key under which a fragment is stored: the hash of `key`, or `key` itself if another fragment has that
+   * hash. The other fragment must not be evicted: the cached answers of all clients may contain it.
+   */
+  #storageKeyOf(key: string): string | number {
+    const hash = fragmentHash(key);
+    const holder = this.#entries.get(hash);
+    return holder instanceof Fragment && holder.key !== key ? key : hash;
+  }
+
+  #markAndCheckFragment(fragment: Fragment, version: Version): boolean {
+    return fragment.status !== EVICTED && this.#markAndCheck(fragment, version);
+  }
+
+  /**
+   * Marks the entry as used, and returns whether it is valid at `version`. Only published changes prove that. While the
+   * state is ahead of the change feed, older entries are misses, so a withdrawn rule takes effect at once.
+   */
+  #markAndCheck(entry: Entry, version: Version): boolean {
+    entry.isUsed = true;
+    const { readAt } = entry;
+    if (version <= readAt) return version === readAt;
+    return version <= this.#feed.publishedVersion && this.#stamps.lastChange(entry.slots) <= readAt;
+  }
+}
+
+const NO_CONTENT: Content = { status: EVICTED, contentType: '', body: '', length: 0 };
+
+function fill(fragment: Fragment, { status, contentType, body, length }: Content): void {
+  fragment.status = status;
+  fragment.contentType = contentType;
+  fragment.body = body;
+  fragment.length = length;
+}
+
+/** Estimates the memory of an array. A single slot or fragment is stored without one. */
+function bytesOf(list: unknown): number {
+  return Array.isArray(list) ? 48 + 8 * list.length : 0;
+}

@@ -1,0 +1,366 @@
+import { isUtf8 } from 'node:buffer';
+import { isIPv4 } from 'node:net';
+import { isAtOrBelow, type StateView, type Version } from '@metad/kv-store';
+import { fileDocument, readBootFile } from '../../features/boot-files/boot-files.ts';
+import { mayShowIpv4 } from '../../features/boot-files/views/ec2.ts';
+import { type Answer, answerOf, shareable } from '../http/answer.ts';
+import type { Requester } from '../http/api-request.ts';
+import { CACHE_HEADERS, NO_STORE, tagHeaders } from '../http/headers.ts';
+import { CONTENT_TYPE, type Form } from '../http/negotiate.ts';
+import { NOT_FOUND, type Problem, refuse, tooLarge } from '../http/problem.ts';
+import { problemAnswer, renderDocument, renderFields } from '../render/render.ts';
+import type { MetadSettings } from '../settings.ts';
+import type { Steps } from '../steps.ts';
+import { bootAt } from '../view/cloud-init.ts';
+import { type Entitlement, type Entitlements, entitlementAt } from '../view/entitlements.ts';
+import { guestAccessOf } from '../view/guest-access.ts';
+import { LeafReader, METADATA_LIMITS, type ReadLimits } from '../view/leaf-reader.ts';
+import { SELF } from '../view/mapping.ts';
+import { readGroup, readMetadata } from '../view/metadata-read.ts';
+import { scopeOf } from '../view/scope.ts';
+import type { ChangeFeed } from '../wait/change-feed.ts';
+import { AnswerAssembler } from './answer-assembler.ts';
+import { AnswerCache, type CachedAnswer, type Content, Fragment } from './answer-cache.ts';
+import {
+  answerKey,
+  isEmbedded,
+  MAX_TOP_LEVEL_FIELDS,
+  type Question,
+  type TopLevelField,
+  topLevelFieldsOf,
+} from './answer-keys.ts';
+import { ChangeStamps } from './change-stamps.ts';
+import type { TreeAnswers, TreeQuestion, TreeReadOutcome } from './read-scheduler.ts';
+
+export type { Question };
+
+const MISSING: Problem = { ...NOT_FOUND, headers: CACHE_HEADERS };
+const TOO_LARGE: Problem = {
+  ...tooLarge(
+    `the answer exceeds ${METADATA_LIMITS.maxLeaves} values or ${METADATA_LIMITS.maxBytes / 1024 / 1024} MiB; read the paths below this one`,
+  ),
+  headers: CACHE_HEADERS,
+};
+
+/**
+ * The limits of one `TopLevelField` of an answer. These fields are read and cached separately, so each gets an equal
+ * share of the limits. Any combination of them is then within the limits of one answer.
+ */
+const FIELD_LIMITS: ReadLimits = {
+  maxLeaves: Math.floor(METADATA_LIMITS.maxLeaves / MAX_TOP_LEVEL_FIELDS),
+  maxBytes: METADATA_LIMITS.maxBytes / MAX_TOP_LEVEL_FIELDS,
+};
+
+/**
+ * The number of calls that `prepare` skips after it has met a large answer. Such an attempt wastes milliseconds, and
+ * the next client probably has the same question.
+ */
+const SKIPPED_AFTER_LARGE = 100;
+
+/** The number of cache entries that one `sweep` checks. It bounds the pause for requests. */
+const ENTRIES_PER_SWEEP = 5000;
+
+export interface CacheUse {
+  readonly bytes: number;
+  readonly limitBytes: number;
+  /** The number of reads that needed neither the state nor an entitlement. */
+  readonly hits: number;
+  readonly misses: number;
+}
+
+/**
+ * Answers reads of the metadata API with the newest state of this node, from a cache where possible.
+ *
+ * It first looks for the client's answer in the `AnswerCache`. There an answer is a list of fragments: pieces of
+ * rendered text that many clients share. On a miss it takes the client's entitlement (its rules and mapping), and reads and
+ * renders only the fragments that are missing.
+ */
+export class Answers {
+  readonly #feed: ChangeFeed;
+  readonly #entitlements: Entitlements;
+  readonly #trees: TreeAnswers;
+  readonly #assembler = new AnswerAssembler();
+  #cache: AnswerCache;
+  /** The number of calls that `prepare` will skip. */
+  #preparesToSkip = 0;
+  #hits = 0;
+  #misses = 0;
+
+  constructor(parts: {
+    readonly feed: ChangeFeed;
+    readonly entitlements: Entitlements;
+    readonly trees: TreeAnswers;
+    readonly settings: MetadSettings;
+  }) {
+    const { feed, settings } = parts;
+    this.#feed = feed;
+    this.#entitlements = parts.entitlements;
+    this.#trees = parts.trees;
+    const stamps = new ChangeStamps();
+    const newCache = (): AnswerCache => new AnswerCache(feed, stamps, settings.maxAnswerCacheBytes);
+    this.#cache = newCache();
+    feed.listenFirst((changes) => {
+      for (const change of changes) {
+        stamps.follow(change);
+        if (change.type === 'reset') this.#cache = newCache();
+      }
+    });
+  }
+
+  get cacheUse(): CacheUse {
+    return {
+      bytes: this.#cache.bytes,
+      limitBytes: this.#cache.maxBytes,
+      hits: this.#hits,
+      misses: this.#misses,
+    };
+  }
+
+  /** Releases some of the cached responses that no client can use again. */
+  sweep(): void {
+    this.#cache.sweep(ENTRIES_PER_SWEEP);
+  }
+
+  /** The body shows the state at the version of the answer. Returns a promise only for a large answer. */
+  answer(question: Question, requester: Requester): Answer | Promise<Answer> {
+    const own =
+      question.guestAddress === undefined
+        ? null
+        : this.#answerWithGuestAddress(question, question.guestAddress);
+    if (own !== null) return own;
+    const { version } = this.#feed;
+    const fragments = this.#cachedFragments(question, version);
+    if (
+      fragments === undefined ||
+      (question.reply?.hasEnvelope && !this.#noteKnownAccess(question, version))
+    ) {
+      this.#misses += 1;
+      return this.#trees.answer(
+        (view, newest) => this.#ask(question, view, newest),
+        question.form,
+        requester,
+      );
+    }
+    this.#hits += 1;
+    return fragments instanceof Fragment
+      ? this.#assembler.whole(fragments, question.form, version)
+      : this.#assembler.joined(fragments, question.form, version);
+  }
+
+  /**
+   * Answers for a host without an IPv4 address, whose `local-ipv4` is the address that the guest used. Null for any other
+   * question. That address changes without a new version, so the answer is not cached and has no ETag.
+   */
+  #answerWithGuestAddress(question: Question, ipv4: string): Answer | null {
+    const { client, path, form } = question;
+    if (!mayShowIpv4(path) || !isIPv4(ipv4)) return null;
+    return this.#feed.read((view, version) => {
+      const entitlement = entitlementAt(this.#entitlements, client, {
+        view,
+        version,
+        changesKnownTo: this.#feed.publishedVersion,
+      });
+      const boot = bootAt(entitlement, path);
+      if (boot?.ipv4 !== '') return null;
+      this.#misses += 1;
+      noteAccess(question, entitlement);
+      const bytes = readBootFile(view.registry(), boot, path, this.#cache.seeds, ipv4);
+      return bytes === null
+        ? problemAnswer(MISSING, form, version)
+        : bootFileAnswer(bytes, question, { version, headers: NO_STORE });
+    });
+  }
+
+  /** Caches a small answer that will be needed later, perhaps together with thousands of others. */
+  prepare(question: Question): void {
+    if (this.#cachedFragments(question, this.#feed.version) !== undefined) return;
+    if (this.#preparesToSkip > 0) this.#preparesToSkip -= 1;
+    else if (!this.#trees.tryAtOnce((view, version) => this.#ask(question, view, version)))
+      this.#preparesToSkip = SKIPPED_AFTER_LARGE;
+  }
+
+  #cachedFragments(question: Question, version: Version): CachedAnswer['fragments'] | undefined {
+    // A stopped feed publishes no changes, so nothing would invalidate a cached answer.
+    if (!this.#feed.isLive || question.client === null) return undefined;
+    return this.#cache.fragmentsOf(question.client, question, version);
+  }
+
+  /**
+   * Notes the access for the envelope of a cached answer. Returns false if the entitlement is not cached. Both must then be
+   * read in one transaction, because the state may already be newer than `version`.
+   */
+  #noteKnownAccess(question: Question, version: Version): boolean {
+    const { client, path } = question;
+    if (client === null) return false;
+    const at = { version, changesKnownTo: this.#feed.publishedVersion };
+    const entitlement = isAtOrBelow(path, SELF)
+      ? this.#entitlements.knownForSelf(client, at)
+      : this.#entitlements.known(client, at);
+    if (entitlement !== null) noteAccess(question, entitlement);
+    return entitlement !== null;
+  }
+
+  #ask(question: Question, view: StateView, version: Version): TreeQuestion {
+    const { client, path } = question;
+    const at = { view, version, changesKnownTo: this.#feed.publishedVersion };
+    const entitlement =
+      client !== null && isAtOrBelow(path, SELF)
+        ? this.#entitlements.forSelf(view, client, at)
+        : entitlementAt(this.#entitlements, client, at);
+    // A read that restarts asks again, so the last note is the one of the answer's version.
+    noteAccess(question, entitlement);
+    return new UncachedRead(question, {
+      view,
+      version,
+      entitlement,
+      cache: this.#cache,
+      assembler: this.#assembler,
+    });
+  }
+}
+
+/**
+ * One read of the metadata API that has missed the cache, within one read transaction. It is a class, because V8 makes
+ * a prototype for each object literal with a generator.
+ */
+class UncachedRead implements TreeQuestion {
+  readonly key: string;
+  readonly form: Form;
+  readonly known: Answer | undefined;
+  readonly question: Question;
+  readonly view: StateView;
+  readonly version: Version;
+  readonly entitlement: Entitlement;
+  /**
+   * The cache when the read began. If the whole state is replaced meanwhile, the results go into a cache that nobody
+   * reads.
+   */
+  readonly cache: AnswerCache;
+  readonly #assembler: AnswerAssembler;
+  /** The answer, if it was joined from fields. `readFields` has already cached it. */
+  #joined: Answer | null = null;
+
+  constructor(
+    question: Question,
+    parts: Pick<UncachedRead, 'view' | 'version' | 'entitlement' | 'cache'> & { assembler: AnswerAssembler },
+  ) {
+    this.question = question;
+    this.form = question.form;
+    this.view = parts.view;
+    this.version = parts.version;
+    this.entitlement = parts.entitlement;
+    this.cache = parts.cache;
+    this.#assembler = parts.assembler;
+    this.key = answerKey(this.entitlement, question);
+    const fragment = this.cache.fragment(this.key, this.version);
+    if (fragment !== undefined) cacheAnswer(this, fragment);
+    this.known = fragment && this.#assembler.whole(fragment, this.form, this.version);
+  }
+
+  *read(): Steps<TreeReadOutcome> {
+    const fields = topLevelFieldsOf(this.entitlement, this.question);
+    const contents = fields && (yield* readFields(this, fields));
+    if (contents === null) return yield* readWhole(this);
+    this.#joined = this.#assembler.joined(contents, this.form, this.version);
+    return { type: 'made', answer: this.#joined };
+  }
+
+  keep(made: Answer): Answer {
+    if (made === this.#joined) return made;
+    const { key, version, entitlement, question } = this;
+    const content = { ...made, body: shareable(made) };
+    cacheAnswer(
+      this,
+      this.cache.setFragment(key, content, version, scopeOf(entitlement, question.path).interests),
+    );
+    return this.#assembler.whole(content, this.form, version);
+  }
+}
+
+function noteAccess({ reply, path }: Question, entitlement: Entitlement): void {
+  if (reply?.hasEnvelope) reply.access = guestAccessOf(entitlement, path);
+}
+
+function cacheAnswer(
+  { question, entitlement, version, cache }: UncachedRead,
+  fragments: CachedAnswer['fragments'],
+): void {
+  const { client } = question;
+  if (client !== null) cache.setAnswer(question, fragments, { client, entitlement, version });
+}
+
+/** Returns the content of each field, and reads only the fields that are not cached. Null if a field is too large. */
+function* readFields(read: UncachedRead, fields: readonly TopLevelField[]): Steps<Content[] | null> {
+  const { question, view, version, entitlement, cache } = read;
+  const fragments = new Array<Fragment>(fields.length);
+  const contents: Content[] = [];
+  let steps = 0;
+  for (const [i, { key, keys }] of fields.entries()) {
+    const known = cache.fragment(key, version);
+    if (known !== undefined) {
+      fragments[i] = known;
+      contents.push({
+        status: known.status,
+        contentType: known.contentType,
+        body: known.body,
+        length: known.length,
+      });
+      continue;
+    }
+    const reader = new LeafReader(view, FIELD_LIMITS);
+    const tree = yield* readGroup(reader, entitlement, { keys, as: '' });
+    if (reader.isOverLimit) return null;
+    const content = yield* contentOf(renderFields(tree, question.form), question.form);
+    const interests: string[] = [];
+    for (const { targets } of keys)
+      for (const target of targets) interests.push(...(entitlement.access?.searchPaths(target) ?? []));
+    fragments[i] = cache.setFragment(key, content, version, interests);
+    contents.push(content);
+    // Each reader measures only its own field. Add up their fractions of steps, so that many small fields also yield.
+    steps += reader.steps % 1;
+    if (steps < 1) continue;
+    steps = 0;
+    yield;
+  }
+  cacheAnswer(read, fragments);
+  return contents;
+}
+
+function* contentOf(pieces: Iterable<string>, form: Form): Steps<Content> {
+  let body: string | null = null;
+  for (const piece of pieces) {
+    if (body !== null) yield;
+    body = (body ?? '') + piece;
+  }
+  const made = answerOf({ form, body: body ?? '', version: null });
+  return { ...made, body: shareable(made) };
+}
+
+function* readWhole({ question, view, version, entitlement, cache }: UncachedRead): Steps<TreeReadOutcome> {
+  const { path } = question;
+  const boot = bootAt(entitlement, path);
+  if (boot !== null) {
+    const bytes = readBootFile(view.registry(), boot, path, cache.seeds);
+    if (bytes === null) return refuse(MISSING);
+    const headers = tagHeaders(version, question.form.format);
+    return { type: 'made', answer: bootFileAnswer(bytes, question, { version, headers }) };
+  }
+  const reader = new LeafReader(view, METADATA_LIMITS);
+  const found = yield* readMetadata(reader, entitlement, path);
+  if (reader.isOverLimit) return refuse(TOO_LARGE);
+  return found.type === 'missing' ? refuse(MISSING) : found;
+}
+
+/** A boot file is sent as it is, whatever format the client accepts. */
+function bootFileAnswer(
+  bytes: Buffer,
+  question: Question,
+  { version, headers }: { readonly version: Version; readonly headers: Readonly<Record<string, string>> },
+): Answer {
+  const { form } = question;
+  const parts = { form, version, headers };
+  if (isEmbedded(question)) return answerOf({ ...parts, body: renderDocument(fileDocument(bytes), form) });
+  const isText = isUtf8(bytes);
+  const contentType = isText ? CONTENT_TYPE.text : 'application/octet-stream';
+  return { ...answerOf({ ...parts, body: isText ? bytes.toString() : [bytes] }), contentType };
+}

@@ -1,0 +1,247 @@
+import type { Version } from '@metad/kv-store';
+import { networkNameOf } from '@metad/kv-store/internal';
+import type { Networks } from '../../features/networks/networks.ts';
+import type { ApiRequest } from '../http/api-request.ts';
+import { notReached, type Problem, unavailable } from '../http/problem.ts';
+import { type Consistency, readConsistency, readMaxLagMs, readMinVersion } from '../http/query-options.ts';
+import type { Replica, ReplicaStatus } from '../replica.ts';
+import type { CatchUp } from '../wait/catch-up.ts';
+import type { ChangeFeed } from '../wait/change-feed.ts';
+import type { Clock } from '../wait/deadlines.ts';
+import type { WaitEnd } from '../wait/waiter.ts';
+import type { Staleness } from './staleness.ts';
+
+/** A read barrier in progress. */
+interface Barrier {
+  readonly begunAt: number;
+  readonly outcome: Promise<Problem | null>;
+}
+
+/** The result of a freshness check: a problem, or null on success. It is a promise only if a read barrier is needed. */
+export type FreshnessResult = Problem | null | Promise<Problem | null>;
+
+export const STALE = unavailable('this node is stale: ask another one');
+
+/** A stream that opened on a stale node ends after this time, because another node may be current by then. */
+const STALE_STREAM_MS = 30_000;
+
+/**
+ * A long poll that began on a stale node ends after this time. It is shorter than for a stream, because the client of a
+ * long poll can ask other nodes without giving up this node.
+ */
+const STALE_WAIT_MS = 5000;
+
+/** Whether the client would rather get 503 than a stale answer. */
+export function refusesStale(request: ApiRequest): boolean {
+  return request.header('x-metad-stale') === 'refuse';
+}
+
+function notServing(message: string): Problem {
+  return { reason: 'notServing', message };
+}
+
+/**
+ * Returns why this node can't answer reads now; null if it can. A node without the newest data must not answer "not found":
+ * the data may still be on their way.
+ */
+export function findServingProblem(status: ReplicaStatus): Problem | null {
+  const { caughtUp, showsLastState, damage, quarantine, removal } = status;
+  if (quarantine) return notServing('this node is quarantined: ask another one');
+  if (damage) return notServing('the state of this node is damaged and being repaired: ask another one');
+  if (removal) return notServing('this node was removed from its cluster: ask another one');
+  return caughtUp || showsLastState ? null : notServing('this node has not caught up yet');
+}
+
+/**
+ * Makes sure that the next read is as fresh as the request demands.
+ *
+ * A read barrier proves that this node shows everything that was committed before the barrier began.
+ * `consistency=linearizable` passes a new barrier. `max_lag=S`, and the `maxLag` of a network, accept a barrier that
+ * began in the last S seconds.
+ */
+export class Freshness {
+  readonly #replica: Replica;
+  readonly #feed: ChangeFeed;
+  readonly #catchUp: CatchUp;
+  readonly #clock: Clock;
+  readonly #staleness: Staleness;
+  readonly #networks: Networks;
+  #barrier: Barrier | null = null;
+
+  constructor(parts: {
+    readonly replica: Replica;
+    readonly feed: ChangeFeed;
+    readonly catchUp: CatchUp;
+    readonly clock: Clock;
+    readonly staleness: Staleness;
+    readonly networks: Networks;
+  }) {
+    this.#replica = parts.replica;
+    this.#feed = parts.feed;
+    this.#catchUp = parts.catchUp;
+    this.#clock = parts.clock;
+    this.#staleness = parts.staleness;
+    this.#networks = parts.networks;
+  }
+
+  /** See {@link findServingProblem}. */
+  findProblem(): Problem | null {
+    return findServingProblem(this.#replica.status());
+  }
+
+  /** Whether the state is from before this node's start and may be out of date. */
+  get isLastState(): boolean {
+    const { caughtUp, showsLastState } = this.#replica.status();
+    return showsLastState === true && !caughtUp;
+  }
+
+  /** Whether this node is out of touch with the leader. */
+  get isStale(): boolean {
+    return this.#staleness.isStale;
+  }
+
+  /** How long a request waits for a read barrier at this node. Undefined if the node does not measure that. */
+  get barrierMs(): number | undefined {
+    return this.#staleness.barrierMs;
+  }
+
+  /** Whether this node is damaged or in quarantine. */
+  get isUntrusted(): boolean {
+    const { damage, quarantine } = this.#replica.status();
+    return Boolean(damage || quarantine);
+  }
+
+  /** Whether clients should go to another node. */
+  get isStopping(): boolean {
+    return this.#replica.status().isStopping === true;
+  }
+
+  /** Enforces the `maxLag` of the client's network, and `X-Metad-Stale: refuse`. This is in the path of every read. */
+  admit(request: ApiRequest, client: string | null): FreshnessResult {
+    if (this.isStale && refusesStale(request)) return this.findProblem() ?? STALE;
+    const maxLagMs = this.#lagLimitMs(client, null);
+    return maxLagMs === null ? null : this.ensureLag(maxLagMs);
+  }
+
+  /** Waits until this node's state is as fresh as the request demands. Returns a problem, or null on success. */
+  async ensure(
+    request: ApiRequest,
+    query: URLSearchParams | null,
+    fallback: Consistency,
+  ): Promise<Problem | null> {
+    const consistency = readConsistency(query, fallback);
+    if (consistency.type === 'problem') return consistency.problem;
+    const minVersion = readMinVersion(query, request.header('x-metad-version'));
+    if (minVersion.type === 'problem') return minVersion.problem;
+    const maxLagMs = readMaxLagMs(query);
+    if (maxLagMs.type === 'problem') return maxLagMs.problem;
+    const stale =
+      consistency.value === 'linearizable'
+        ? await this.#beginBarrier().outcome
+        : await this.ensureLag(maxLagMs.value);
+    if (stale !== null || minVersion.value === null) return stale;
+    return this.ensureVersion(minVersion.value, request, consistency.value);
+  }
+
+  /**
+   * Waits for a limited time until this node reaches `version`. Returns a problem, or null on success. After the barrier of
+   * a linearizable request this node has all versions that exist, so it does not wait for a later one.
+   */
+  async ensureVersion(
+    version: Version,
+    request: ApiRequest,
+    consistency: Consistency,
+  ): Promise<Problem | null> {
+    const newest = this.#feed.version;
+    if (consistency === 'linearizable' && version > newest) {
+      const summary = `the requested version does not exist yet: the newest is ${newest}`;
+      return { ...unavailable(`there is no version ${version} yet: the newest is ${newest}`), summary };
+    }
+    const outcome = await this.#catchUp.reaches(version, request);
+    if (outcome === 'reached') return null;
+    return outcome === 'stopped' ? unavailable('this node is stopping') : notReached(version);
+  }
+
+  /**
+   * Repeats the checks of `ensure` at the end of a long poll. A change that ends it is newer than the request, so the
+   * answer is linearizable. After a time-out a read barrier is needed: perhaps nothing arrived because this node is cut
+   * off.
+   */
+  ensureAfterWait(query: URLSearchParams, end: Extract<WaitEnd, 'changed' | 'timedOut'>): FreshnessResult {
+    const consistency = readConsistency(query, 'local');
+    if (consistency.type === 'problem') return consistency.problem;
+    const maxLagMs = readMaxLagMs(query);
+    if (maxLagMs.type === 'problem') return maxLagMs.problem;
+    const needsBarrier = consistency.value === 'linearizable' && end === 'timedOut';
+    return needsBarrier ? this.#beginBarrier().outcome : this.ensureLag(maxLagMs.value);
+  }
+
+  /**
+   * Makes sure that this node shows everything that was committed `maxLagMs` ago or earlier. With null, only checks that it
+   * can answer reads at all. The proof is a read barrier, shared by all requests within that time. It depends on no clock
+   * of another node.
+   */
+  ensureLag(maxLagMs: number | null): FreshnessResult {
+    const problem = this.findProblem();
+    if (problem !== null || maxLagMs === null) return problem;
+    const oldest = this.#clock.now() - maxLagMs;
+    if (this.#staleness.provenAt >= oldest) return null;
+    if (!this.#replica.status().hasLeader && !this.#staleness.mayBeElecting)
+      return unavailable(`this node is more than ${maxLagMs} ms behind`);
+    const barrier = this.#barrier;
+    return (barrier !== null && barrier.begunAt >= oldest ? barrier : this.#beginBarrier()).outcome;
+  }
+
+  /**
+   * Returns the check that a stream makes before each event and heartbeat. A stream's headers can't change, so a stream
+   * that opened without `X-Metad-Stale` ends when this node becomes stale.
+   */
+  streamCheck(client: string | null, maxLagMs: number | null): () => FreshnessResult {
+    const staleUntil = this.#clock.now() + (this.isStale ? STALE_STREAM_MS : 0);
+    return () =>
+      this.isStale && this.#clock.now() >= staleUntil
+        ? STALE
+        : this.ensureLag(this.#lagLimitMs(client, maxLagMs));
+  }
+
+  /**
+   * Calls `end` when a long poll should end because this node is stale, until the returned function is called. Its client may
+   * then look for a current node.
+   */
+  watchStaleness(end: () => void): () => void {
+    const staleUntil = this.#clock.now() + (this.isStale ? STALE_WAIT_MS : 0);
+    return this.#staleness.whileStale(() => {
+      if (this.#clock.now() >= staleUntil) end();
+    });
+  }
+
+  /** Returns the lower of the request's `max_lag` and the `maxLag` of the client's network; null if neither is set. */
+  #lagLimitMs(client: string | null, requestedMs: number | null): number | null {
+    const seconds = client === null ? null : (this.#networks.get(networkNameOf(client))?.maxLag ?? null);
+    return seconds === null ? requestedMs : Math.min(seconds * 1000, requestedMs ?? Number.POSITIVE_INFINITY);
+  }
+
+  /** Waits until this node shows everything that was committed before the call. Returns a problem, or null on success. */
+  passBarrier(): Promise<Problem | null> {
+    return this.#beginBarrier().outcome;
+  }
+
+  #beginBarrier(): Barrier {
+    const begunAt = this.#clock.now();
+    const outcome = this.#passBarrier(begunAt).finally(() => {
+      if (this.#barrier === barrier) this.#barrier = null;
+    });
+    const barrier: Barrier = { begunAt, outcome };
+    this.#barrier = barrier;
+    return barrier;
+  }
+
+  async #passBarrier(begunAt: number): Promise<Problem | null> {
+    const barrier = await this.#replica.readBarrier();
+    if (barrier.type === 'unavailable') return this.findProblem() ?? unavailable(barrier.message);
+    this.#staleness.noteProof(begunAt);
+    // The state may be ahead of the published changes. This read makes its version known to the feed.
+    this.#feed.read(() => undefined);
+    return null;
+  }
+}

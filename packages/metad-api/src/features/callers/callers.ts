@@ -1,0 +1,245 @@
+import type { StateView, Version } from '@metad/kv-store';
+import { DEFAULT_NETWORK } from '@metad/kv-store/internal';
+import type { Sender } from '../../core/http/api-request.ts';
+import { inNetwork, NETWORK_NAME } from '../../core/http/client-name.ts';
+import {
+  type ClientIp,
+  createClientIp,
+  createForwardCheck,
+  createProxyCheck,
+  readAddress,
+} from '../../core/http/ip-address.ts';
+import { NOT_FOUND, type Problem } from '../../core/http/problem.ts';
+import type { MetadSettings } from '../../core/settings.ts';
+import { type Owner, readOwner } from '../../core/view/owners.ts';
+import type { Feed } from '../../core/view/record-cache.ts';
+import { isOtherVm } from '../enrollment/enrollment.ts';
+import { GUEST_FORWARDED_HEADER } from '../gateways/gateway-protocol.ts';
+import type { Gateways } from '../gateways/gateways.ts';
+import { isProxyOf, type Networks } from '../networks/networks.ts';
+import { findInstance, INSTANCE_HEADER, isSigned } from './neutron.ts';
+
+/** The sender of a request to the metadata port. */
+export interface Caller {
+  /**
+   * The client: `ADDRESS` or `ADDRESS@NETWORK`. Behind a gateway the address is a MAC address. Null if the sender can't
+   * be identified; it then sees no data.
+   */
+  readonly client: string | null;
+  /**
+   * How the client was identified:
+   * - `connection`: by the peer address.
+   * - `forwarded`: by `X-Forwarded-For` from one of the `trusted_proxies`.
+   * - `proxy`: by the headers of one of a network's `proxies`.
+   * - `neutron`: by the instance id that OpenStack's metadata proxy has signed.
+   * - `gateway`: by the NIC that a gateway names.
+   */
+  readonly via: 'connection' | 'forwarded' | 'proxy' | 'neutron' | 'gateway';
+  /** Only behind a gateway: its name. */
+  readonly gateway?: string;
+  /** Only behind a gateway: the IP address that the guest used. The guest chooses it, so it must decide nothing. */
+  readonly guestAddress?: string;
+  /** Only behind a gateway: the hypervisor's name for the VM. Users choose it, so it can be any text. */
+  readonly vm?: string;
+  /** Only behind a gateway: the UUID of the VM. */
+  readonly uuid?: string;
+  /**
+   * Set if a write can make the same request identify another client. `networks`: a write to the settings of a network
+   * can do that. `instance`: so can a write that changes a host's instance id.
+   */
+  readonly namedBy?: 'networks' | 'instance';
+  /** Set with `namedBy`: the client was identified in the state of this version, or of a later one. */
+  readonly namedAt?: Version;
+  /** The owner of the address. Set only if the request names an instance, and read in the same transaction. */
+  readonly owner?: Owner | null;
+  /** Set if the request must be refused at once. Only an unknown instance may instead wait for its registration. */
+  readonly refusal?: Problem;
+  /** Why the sender can't be identified, for the log. */
+  readonly fault?: string;
+}
+
+const NETWORK_HEADER = 'x-metad-network';
+const FORWARDED_HEADER = 'x-forwarded-for';
+
+const UNSIGNED: Problem = { reason: 'forbidden', message: 'X-Instance-ID-Signature is not accepted' };
+
+/** For a VM with the MAC address of another VM's enrolled host. It is not `NOT_FOUND` itself, so no long poll stays open. */
+const OTHER_VM: Problem = { ...NOT_FOUND };
+
+interface CallerParts {
+  readonly feed: Feed;
+  readonly networks: Networks;
+  readonly gateways: Gateways;
+  readonly settings: MetadSettings;
+  readonly onUntrustedProxy?: ((peer: string) => void) | undefined;
+  readonly onUnidentified?: ((peer: string, reason: string) => void) | undefined;
+}
+
+/**
+ * Identifies the client of each request to the metadata port. It knows the listeners of networks, the trusted proxies,
+ * gateways and Neutron's signature. Rules, mappings, session tokens, budgets and long polls see only the resulting client name.
+ * A network is a named address space: the same address in two networks is two clients.
+ *
+ * A request whose headers name a network or an instance is never served as another client. Nothing falls back from one
+ * network to another.
+ */
+export class Callers {
+  readonly #parts: CallerParts;
+  readonly #clientIp: ClientIp;
+  readonly #isTrusted: (peerAddress: string) => boolean;
+  readonly #forwardCheck: ReturnType<typeof createForwardCheck>;
+  readonly #listeners = new Set<string>();
+  #secrets: readonly string[] = [];
+
+  /** Throws a RangeError for an invalid setting. */
+  constructor(parts: CallerParts) {
+    this.#parts = parts;
+    this.#clientIp = createClientIp(parts.settings);
+    this.#isTrusted = createProxyCheck(parts.settings);
+    this.#forwardCheck = createForwardCheck(parts.settings);
+    this.setNeutronSecrets(parts.settings.neutronSecrets ?? []);
+  }
+
+  setNeutronSecrets(secrets: readonly string[]): void {
+    if (secrets.includes('')) throw new RangeError('neutronSecrets: anybody can sign with an empty secret');
+    this.#secrets = secrets;
+  }
+
+  get hasNeutronSecret(): boolean {
+    return this.#secrets.length > 0;
+  }
+
+  /** Notes that this node has a port whose clients are all in this network. */
+  addListener(network: string): void {
+    this.#listeners.add(network);
+  }
+
+  hasListener(network: string): boolean {
+    return this.#listeners.has(network);
+  }
+
+  /** Whether a gateway may name NICs of this network. It reads the keys of all gateways. */
+  hasGateway(view: StateView, network: string): boolean {
+    return this.#parts.gateways.serves(view, network);
+  }
+
+  /**
+   * Finds the client that sent a request. This is in the path of every read. The first case that applies decides:
+   * - On the connection of a gateway, the client is the NIC that it names. No other connection can name a NIC.
+   * - Neutron's `X-Instance-ID` names a host.
+   * - At the listener of a network, the client is the peer.
+   * - `X-Metad-Network` names a network other than the default. The peer must be one of its proxies.
+   * - `X-Forwarded-For` names the client if the peer is a trusted proxy, or a proxy of the default network. A proxy of
+   *   only other networks must name its network.
+   * - Otherwise the client is the peer.
+   */
+  identify(request: Sender): Caller {
+    if (request.gatewayKey !== undefined) return this.#identifyNic(request, request.gatewayKey);
+    const { networks } = this.#parts;
+    // Until Neutron is set up on this node, its proxy is treated like any other proxy.
+    const expectsNeutron = this.#secrets.length > 0 || networks.neutron.size > 0;
+    if (expectsNeutron && request.header(INSTANCE_HEADER) !== undefined)
+      return this.#identifyInstance(request);
+    const { peerAddress = '', network: listener } = request;
+    // The addresses on a network's listener are the tenant's choice, so none of them is a proxy.
+    if (listener !== undefined) return { client: this.peer(peerAddress, listener), via: 'connection' };
+    const assertedNetwork = request.header(NETWORK_HEADER) ?? DEFAULT_NETWORK;
+    const forwardedFor = request.header(FORWARDED_HEADER);
+    if (assertedNetwork !== DEFAULT_NETWORK)
+      return this.#identifyBehindProxy(peerAddress, assertedNetwork, forwardedFor);
+    if (forwardedFor === undefined) return { client: this.peer(peerAddress), via: 'connection' };
+    if (this.#isTrusted(peerAddress))
+      return { client: this.#clientIp(peerAddress, forwardedFor), via: 'forwarded' };
+    const namedAt = this.#parts.feed.version;
+    if (networks.hasProxy(peerAddress) || this.#isProxyOf(assertedNetwork, peerAddress))
+      return this.#identifyBehindProxy(peerAddress, assertedNetwork, forwardedFor);
+    return { client: this.peer(peerAddress), via: 'connection', namedBy: 'networks', namedAt };
+  }
+
+  /** Tells the log about a proxy that may be set up wrongly. Call it once for each request. */
+  logProxyProblems(request: Sender, { client, via, fault }: Caller): void {
+    const { settings, onUnidentified, onUntrustedProxy } = this.#parts;
+    if (fault !== undefined) onUnidentified?.(this.peer(request.peerAddress, request.network) ?? '', fault);
+    if (!settings.xff || via !== 'connection' || client === null || request.network !== undefined) return;
+    if (request.header(FORWARDED_HEADER) !== undefined) onUntrustedProxy?.(client);
+  }
+
+  /** The client at the other end of a connection. */
+  peer(peerAddress: string | undefined, listener = DEFAULT_NETWORK): string | null {
+    const address = this.#clientIp(peerAddress, undefined);
+    return address && inNetwork(address, listener);
+  }
+
+  /** Whether a connection to the metadata port carries the requests of many clients. */
+  isProxy(peerAddress: string): boolean {
+    return this.#isTrusted(peerAddress) || this.#parts.networks.hasProxy(peerAddress);
+  }
+
+  /**
+   * Whether the client itself made the request. False if the client only forwards the request of somebody else, as an
+   * open proxy does.
+   */
+  isFromClientItself(request: Sender, { via }: Caller): boolean {
+    const forwardedFor = request.header(FORWARDED_HEADER);
+    if (via === 'gateway') return (forwardedFor ?? request.header(GUEST_FORWARDED_HEADER)) === undefined;
+    if (via === 'forwarded') return this.#forwardCheck(request.peerAddress, forwardedFor);
+    return via === 'proxy' ? !forwardedFor?.includes(',') : forwardedFor === undefined;
+  }
+
+  #isProxyOf(network: string, peerAddress: string): boolean {
+    return isProxyOf(this.#parts.networks.get(network), peerAddress);
+  }
+
+  #identifyBehindProxy(peerAddress: string, network: string, forwardedFor = ''): Caller {
+    const namedAt = this.#parts.feed.version;
+    const unidentified = (fault: string): Caller => ({
+      client: null,
+      via: 'proxy',
+      namedBy: 'networks',
+      namedAt,
+      fault,
+    });
+    if (!NETWORK_NAME.test(network)) return unidentified('X-Metad-Network is not the name of one network');
+    if (!this.#isProxyOf(network, peerAddress))
+      return unidentified(`it is not in the "proxies" of the network ${network}`);
+    // Only the last element: a guest may have the address of a proxy, and may have written the elements before it.
+    const address = readAddress(forwardedFor.slice(forwardedFor.lastIndexOf(',') + 1).trim());
+    if (address === null) return unidentified('X-Forwarded-For does not end with an address');
+    return { client: inNetwork(address, network), via: 'proxy', namedBy: 'networks', namedAt };
+  }
+
+  /**
+   * Sets no `namedBy`, although a write can revoke the key. A revoked key closes the connection instead, because an
+   * answer would make the guest believe that it has lost its host.
+   */
+  #identifyNic(request: Sender, fingerprint: string): Caller {
+    const { gateways } = this.#parts;
+    const named = gateways.findNic(request, fingerprint);
+    if (named.type === 'problem')
+      return { client: null, via: 'gateway', refusal: named.problem, fault: named.problem.message };
+    return isOtherVm(gateways.holders.get(named.value.client), named.value.uuid)
+      ? { ...named.value, refusal: OTHER_VM }
+      : named.value;
+  }
+
+  #identifyInstance(request: Sender): Caller {
+    const source = { via: 'neutron', namedBy: 'instance', namedAt: this.#parts.feed.version } as const;
+    const unidentified = (refusal: Problem, fault: string): Caller => ({
+      client: null,
+      ...source,
+      refusal,
+      fault,
+    });
+    if (request.network !== undefined)
+      return unidentified(UNSIGNED, "a network's listener accepts no X-Instance-ID");
+    if (this.#secrets.length === 0) return unidentified(UNSIGNED, 'this node has no neutron_secret');
+    if (!isSigned(request, this.#secrets))
+      return unidentified(UNSIGNED, 'X-Instance-ID is not signed with neutron_secret');
+    // One transaction: the address may have its next owner a moment later.
+    return this.#parts.feed.read((view) => {
+      const found = findInstance(view, request);
+      if (found.type === 'problem') return unidentified(NOT_FOUND, found.problem.message);
+      return { client: found.value, ...source, owner: readOwner(view, found.value) };
+    });
+  }
+}

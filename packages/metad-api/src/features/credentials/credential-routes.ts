@@ -1,0 +1,347 @@
+import { randomBytes } from 'node:crypto';
+import { createRoute } from '@hono/zod-openapi';
+import { canonicalPath, ROOT, type Setting, type StateView } from '@metad/kv-store';
+import { CORRECTED_TIME_LEVEL } from '@metad/kv-store/internal';
+import { z } from 'zod';
+import type {
+  CreatedCredentialBody,
+  CredentialListBody,
+  CredentialScopes,
+  ManagedCredential,
+  NewCredential,
+  OwnCredentialBody,
+} from '../../client/managed-credentials.ts';
+import {
+  ALL_SCOPES,
+  type Credential,
+  type Identity,
+  settingOfCertificate,
+  settingOfToken,
+  storedCredential,
+} from '../../core/credentials/credential.ts';
+import { type CredentialSetting, credentialsIn } from '../../core/credentials/stored-credentials.ts';
+import { EXPECTED_NETWORK, NETWORK_NAME } from '../../core/http/client-name.ts';
+import { readExpiry } from '../../core/http/expiry.ts';
+import { badRequest, type Checked, ok, type Problem, refuse } from '../../core/http/problem.ts';
+import { findPathProblem, findWrittenExcess } from '../../core/http/target.ts';
+import {
+  answerDocument,
+  documentAnswer,
+  documentContent,
+  FORMAT_QUERY,
+  type ManageParts,
+  READ_QUERY,
+  WRITE_QUERY,
+} from '../../core/manage/base/common.ts';
+import { findLevelProblem } from '../../core/manage/base/feature-level.ts';
+import { WRITE_HEADERS, WRITE_RESPONSES, write } from '../../core/manage/write/write.ts';
+import { type Document, record } from '../../core/render/document.ts';
+import { clusterTimeOf } from '../../core/replica.ts';
+import { addRoute } from '../../core/routing/add-route.ts';
+import type { PortApp } from '../../core/routing/context.ts';
+import { FEW_VALUES } from '../../core/routing/json-shape.ts';
+import { respond } from '../../core/routing/respond.ts';
+import { jsonBody, needs, queryOf, response, type ShapeOf } from '../../core/routing/schemas.ts';
+import { compareUtf8 } from '../../core/sort.ts';
+import type { Steps } from '../../core/steps.ts';
+
+/** Tokens begin with this, so that people and secret scanners recognise them. */
+const TOKEN_PREFIX = 'metad_';
+const TOKEN_BYTES = 24;
+/** The number is limited, because some checks and every list read all credentials. */
+const MAX_CREDENTIALS = 1000;
+const MAX_PATHS = 100;
+
+const PATHS_FORM = 'expected true, or a list of paths that start with "/"';
+const PATHS = z.array(z.string().regex(/^\//, PATHS_FORM)).min(1, PATHS_FORM).max(MAX_PATHS);
+const ALL = z.literal(true, 'expected true');
+const ALL_OR_PATHS = z.union([ALL, PATHS], PATHS_FORM);
+const NETWORKS_FORM = 'expected true, or a list of networks such as ["red", "default"]';
+const NETWORK = z.string().refine((name) => NETWORK_NAME.test(name.replace(/^\//, '')), EXPECTED_NETWORK);
+const NETWORKS = z.union([ALL, z.array(NETWORK).min(1, NETWORKS_FORM).max(MAX_PATHS)], NETWORKS_FORM);
+const SCOPES_SCHEMA = z
+  .strictObject({
+    read: ALL_OR_PATHS.optional(),
+    write: ALL_OR_PATHS.optional(),
+    rules: ALL.optional(),
+    addresses: NETWORKS.optional(),
+    metrics: ALL.optional(),
+    backup: ALL.optional(),
+    membership: ALL.optional(),
+    admin: ALL.optional(),
+  } satisfies ShapeOf<CredentialScopes>)
+  .meta({ id: 'Scopes' });
+
+const EXPIRES = 'expected a date such as "2027-01-31", a time such as "90d" or "12h", or null';
+const BODY = z.strictObject({
+  scopes: SCOPES_SCHEMA,
+  expires: z.string(EXPIRES).nullable().default(null),
+  certificate: z.boolean().default(false),
+} satisfies ShapeOf<NewCredential>);
+
+const CREDENTIAL_FIELDS = {
+  name: z.string(),
+  type: z.enum(['token', 'certificate']),
+  scopes: SCOPES_SCHEMA,
+  created: z.iso.datetime(),
+  expires: z.iso.datetime().nullable(),
+} satisfies ShapeOf<ManagedCredential>;
+const LIST = z.object({
+  credentials: z.array(z.object(CREDENTIAL_FIELDS).meta({ id: 'Credential' })),
+} satisfies ShapeOf<CredentialListBody>);
+const CREATED = z
+  .object({ ...CREDENTIAL_FIELDS, token: z.string().optional() } satisfies ShapeOf<CreatedCredentialBody>)
+  .meta({ id: 'NewCredential' });
+
+const OWN_CREDENTIAL = z
+  .object({ name: z.string().nullable(), scopes: SCOPES_SCHEMA } satisfies ShapeOf<OwnCredentialBody>)
+  .meta({ id: 'OwnCredential' });
+
+const CREDENTIAL_PATH = '/v1/credentials/:name{[^]+}';
+
+/** `/v1/credentials`: who may use the manage and the cluster port, and for what. */
+export function credentialRoutes(app: PortApp, parts: ManageParts, hasPortToken: () => boolean): void {
+  whoamiRoute(app, parts);
+  listRoute(app, parts);
+  createCredentialRoute(app, parts, hasPortToken);
+  revokeRoute(app, parts);
+}
+
+function whoamiRoute(app: PortApp, { freshness, feed }: ManageParts): void {
+  const route = createRoute({
+    method: 'get',
+    path: '/v1/whoami',
+    operationId: 'whoami',
+    tags: ['credentials'],
+    summary: "Show the name and the scopes of the sender's own credential",
+    ...needs(ALL_SCOPES, { byPath: true }),
+    request: { query: queryOf(z.object(READ_QUERY)) },
+    responses: {
+      200: response(
+        "The name is null for the port's own token, and on an open port",
+        documentContent(OWN_CREDENTIAL),
+      ),
+    },
+  });
+  addRoute(app, route, async (c) => {
+    const { http, search, identity, form } = c.var;
+    const problem = await freshness.ensure(http, search, 'linearizable');
+    if (problem !== null) return respond(c, problem);
+    const document = record({ name: identity.name, scopes: scopesDocument(identity.scopes) });
+    return respond(c, documentAnswer(document, form, { version: feed.version }));
+  });
+}
+
+function listRoute(app: PortApp, { freshness, trees }: ManageParts): void {
+  const route = createRoute({
+    method: 'get',
+    path: '/v1/credentials',
+    operationId: 'listCredentials',
+    tags: ['credentials'],
+    summary: 'List the credentials, without their tokens',
+    ...needs(['admin']),
+    request: { query: queryOf(z.object(READ_QUERY)) },
+    responses: { 200: response('All credentials, by name', documentContent(LIST)) },
+  });
+  addRoute(app, route, async (c) => {
+    const { http, search } = c.var;
+    const problem = await freshness.ensure(http, search, 'linearizable');
+    if (problem !== null) return respond(c, problem);
+    return answerDocument(c, trees, 'credentials', listCredentials);
+  });
+}
+
+function createCredentialRoute(app: PortApp, parts: ManageParts, hasPortToken: () => boolean): void {
+  const route = createRoute({
+    method: 'put',
+    path: CREDENTIAL_PATH,
+    operationId: 'createCredential',
+    tags: ['credentials'],
+    summary: 'Make a new token, or accept a client certificate. Earlier tokens of the name stay valid',
+    ...needs(['admin']),
+    request: {
+      query: WRITE_QUERY,
+      // Without an idempotency key: only the answer has the new token, so a repeated request must make another one.
+      headers: WRITE_HEADERS.omit({ 'idempotency-key': true }),
+      body: jsonBody(BODY),
+    },
+    'x-max-body-values': FEW_VALUES,
+    responses: { 200: response('The credential. Its token is never shown again', documentContent(CREATED)) },
+  });
+  addRoute(app, route, async (c) => {
+    const { identity } = c.var;
+    const body = c.req.valid('json');
+    // A sender without a name has used the port's own token, or the port is open. The first credential would close an
+    // open port.
+    if (identity.name === null && !hasPortToken()) return respond(c, LOCKED_OUT);
+    const checked = readCredential(c.var.path, body, parts);
+    if (checked.type === 'problem') return respond(c, checked.problem);
+    const problem = await parts.freshness.ensure(c.var.http, null, 'linearizable');
+    if (problem !== null) return respond(c, problem);
+    // A node of release 0.2.0 fails on a credential with a scope that it does not know.
+    const levelProblem = body.scopes.addresses === undefined ? null : parts.feed.read(findLevelProblem);
+    if (levelProblem !== null) return respond(c, levelProblem);
+    const stored = parts.feed.read(credentialsIn);
+    if (stored.length >= MAX_CREDENTIALS) return respond(c, TOO_MANY);
+    const token = body.certificate
+      ? null
+      : `${TOKEN_PREFIX}${randomBytes(TOKEN_BYTES).toString('base64url')}`;
+    const mayOrder = parts.feed.read((view) => view.featureLevel()) >= CORRECTED_TIME_LEVEL;
+    const credential = mayOrder ? asNewest(checked.value, stored) : checked.value;
+    const setting = token === null ? settingOfCertificate(credential.name) : settingOfToken(token);
+    const added = storedCredential(setting, credential);
+    const document = record({
+      ...fieldsOf({ setting, credential }),
+      ...(token === null ? {} : { token }),
+    });
+    const operations = [
+      { type: 'setSettings', settings: [added, ...expiredOf(stored, credential)] },
+    ] as const;
+    return write(c, { operations, document }, parts);
+  });
+}
+
+function revokeRoute(app: PortApp, parts: ManageParts): void {
+  const route = createRoute({
+    method: 'delete',
+    path: CREDENTIAL_PATH,
+    operationId: 'revokeCredential',
+    tags: ['credentials'],
+    summary: 'Revoke all credentials of a name, or with keep=newest only its older tokens',
+    ...needs(['admin']),
+    request: {
+      query: queryOf(
+        z.object({
+          keep: z.literal('newest', 'expected "newest"').optional(),
+          ...FORMAT_QUERY,
+        }),
+      ),
+      headers: WRITE_HEADERS,
+    },
+    responses: WRITE_RESPONSES,
+  });
+  addRoute(app, route, async (c) => {
+    const { path } = c.var;
+    const query = c.req.valid('query');
+    // Tokens that were added on other nodes must be revoked, too.
+    const problem = await parts.freshness.ensure(c.var.http, null, 'linearizable');
+    if (problem !== null) return respond(c, problem);
+    const name = path.slice(1);
+    const credentialsOfName = parts.feed
+      .read(credentialsIn)
+      .filter(({ credential }) => credential.name === name);
+    if (credentialsOfName.length === 0)
+      return respond(c, { reason: 'notFound', message: `there is no credential ${JSON.stringify(name)}` });
+    const revoked = query.keep === undefined ? credentialsOfName : olderTokens(credentialsOfName);
+    // An empty value removes a setting.
+    const settings = revoked.map(({ setting }): Setting => [setting, '']);
+    return write(c, { operations: [{ type: 'setSettings', settings }] }, parts);
+  });
+}
+
+const LOCKED_OUT: Problem = {
+  reason: 'conflict',
+  message:
+    'this port is open to everybody, and the first credential would close it, to you as well; ' +
+    'start the nodes with --manage_token_file first, and send that token',
+};
+
+const TOO_MANY: Problem = {
+  reason: 'conflict',
+  message: `there are ${MAX_CREDENTIALS} credentials already; delete some with DELETE /v1/credentials/NAME`,
+};
+
+function readCredential(
+  path: string,
+  body: z.output<typeof BODY>,
+  { settings, replica }: ManageParts,
+): Checked<Credential> {
+  const now = clusterTimeOf(replica);
+  const name = path.slice(1);
+  if (!/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/.test(name)) return refuse(badRequest(nameProblem(name)));
+  const expiresAt = body.expires === null ? null : readExpiry(body.expires, now);
+  if (Number.isNaN(expiresAt))
+    return refuse(badRequest(`expires: ${EXPIRES}, not ${JSON.stringify(body.expires)}`));
+  if (expiresAt !== null && expiresAt <= now)
+    return refuse(badRequest(`expires: ${JSON.stringify(body.expires)} is in the past`));
+  const scopes: Record<string, readonly string[]> = {};
+  for (const [scope, given] of Object.entries(body.scopes)) {
+    if (given === undefined) continue;
+    for (const written of given === true ? [] : given) {
+      const excess = findWrittenExcess(written, settings);
+      if (excess !== null) return refuse(excess);
+    }
+    const paths = given === true ? [ROOT] : given.map((written) => canonicalPath(written.toWellFormed()));
+    for (const one of paths) {
+      const problem = findPathProblem(one, settings);
+      if (problem !== null) return refuse(problem);
+    }
+    scopes[scope] = paths;
+  }
+  if (Object.keys(scopes).length === 0)
+    return refuse(badRequest(`scopes: name at least one of ${ALL_SCOPES.join(', ')}`));
+  return ok({ name, scopes, createdAt: now, expiresAt });
+}
+
+function nameProblem(name: string): string {
+  const form = '1 to 64 letters, digits, dots, hyphens and underscores, the first a letter or digit';
+  return `${JSON.stringify(name)} can't be the name of a credential; expected ${form}`;
+}
+
+/**
+ * Returns the changes of settings that remove the expired credentials of the same name, so that these don't add up when
+ * tokens are changed regularly.
+ */
+function expiredOf(stored: readonly CredentialSetting[], { name, createdAt = 0 }: Credential): Setting[] {
+  return stored
+    .filter(({ credential }) => credential.name === name && (credential.expiresAt ?? Infinity) <= createdAt)
+    .map(({ setting }) => [setting, '']);
+}
+
+/** Returns all tokens of a name except the newest one. */
+function olderTokens(credentialsOfName: readonly CredentialSetting[]): CredentialSetting[] {
+  return credentialsOfName
+    .filter(({ setting, credential }) => setting !== settingOfCertificate(credential.name))
+    .toSorted((a, b) => orderOf(b) - orderOf(a))
+    .slice(1);
+}
+
+function orderOf({ credential }: Pick<CredentialSetting, 'credential'>): number {
+  return credential.order ?? credential.createdAt ?? 0;
+}
+
+/**
+ * Makes sure that a new credential is ordered after all others of its name. If the cluster's time has gone back,
+ * `keep=newest` would otherwise revoke the new token and keep an old one.
+ */
+function asNewest(credential: Credential, stored: readonly CredentialSetting[]): Credential {
+  const last = Math.max(...stored.filter((one) => one.credential.name === credential.name).map(orderOf));
+  return last < orderOf({ credential }) ? credential : { ...credential, order: last + 1 };
+}
+
+function* listCredentials(view: StateView): Steps<Checked<Document>> {
+  const stored = credentialsIn(view).toSorted(
+    (a, b) => compareUtf8(a.credential.name, b.credential.name) || orderOf(a) - orderOf(b),
+  );
+  return ok(record({ credentials: stored.map((one) => record(fieldsOf(one))) }));
+}
+
+function fieldsOf({ setting, credential }: CredentialSetting): Record<string, Document> {
+  const { name, scopes, createdAt = 0, expiresAt } = credential;
+  return {
+    name,
+    type: setting === settingOfCertificate(name) ? 'certificate' : 'token',
+    scopes: scopesDocument(scopes),
+    created: new Date(createdAt).toISOString(),
+    expires: expiresAt === null ? null : new Date(expiresAt).toISOString(),
+  };
+}
+
+/** Shows scopes as a request gives them: `true` for all paths, or else the list of paths or networks. */
+function scopesDocument(scopes: Identity['scopes']): Document {
+  const shown = Object.entries(scopes).map(([scope, paths]): [string, Document] => [
+    scope,
+    paths.includes(ROOT) || paths.map((path) => (scope === 'addresses' ? path.slice(1) : path)),
+  ]);
+  return new Map(shown);
+}

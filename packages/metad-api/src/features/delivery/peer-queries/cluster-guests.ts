@@ -1,0 +1,109 @@
+import type { SilentNode } from '../../../client/delivery.ts';
+import type { RefusalCause } from '../../../client/delivery-guests.ts';
+import type { Clock } from '../../../core/wait/deadlines.ts';
+import { type GuestRow, readGuestPage } from './guest-page.ts';
+import {
+  ANSWER_TOO_LONG,
+  MALFORMED_ANSWER,
+  type Members,
+  memberIds,
+  type PagedQuery,
+  type PageResult,
+  type QueryFailure,
+  queryPages,
+} from './paging.ts';
+import { readRequestPage } from './request-page.ts';
+
+/** These bound what an invited learner (an untrusted read replica) can make this node do and hold. */
+const MAX_PAGES = 250;
+const MAX_GUESTS = 500_000;
+
+const RELEASE_TOO_OLD: QueryFailure = { reason: 'its release does not count guests' };
+
+/** What all members know of one address. Times are those of this node's clock; `-Infinity` means never. */
+export interface GuestTimes {
+  servedAt: number;
+  refusedAt: number;
+  cause: RefusalCause | null;
+  /** When it last asked for boot files that it lacks. */
+  emptyBootAt: number;
+  /**
+   * Whether the last thing that the guest told some member about a path is that it failed to apply the answer. It may
+   * have told another member of a success since.
+   */
+  mayHaveFailed: boolean;
+}
+
+/** The guests of all members, by address. */
+export interface ClusterGuests {
+  /** The members that have not answered. */
+  readonly unresponsive: readonly SilentNode[];
+  readonly guests: ReadonlyMap<string, Readonly<GuestTimes>>;
+}
+
+/** The ages in an answer count from some moment between these two times. */
+interface Interval {
+  readonly askedAt: number;
+  readonly answeredAt: number;
+}
+
+/**
+ * Asks all members when they last served and refused each address. The members are compared address by address: a guest
+ * that one node refuses may be served by the next, and the node that refuses it may never have served it.
+ */
+export async function queryGuests(members: Members, clock: Clock): Promise<ClusterGuests> {
+  const guests = new Map<string, GuestTimes>();
+  const ids = memberIds(members);
+  const paged: PagedQuery = {
+    maxPages: MAX_PAGES,
+    now: () => clock.now(),
+    queryAt: (guestsFrom) => ({ kind: 'guests', guestsFrom }),
+    takePage: (text, askedAt) => takePage(text, guests, { askedAt, answeredAt: clock.now() }),
+  };
+  const failures = await Promise.all(ids.map((node) => queryPages(members, node, paged)));
+  const unresponsive = ids.flatMap((node, at) => {
+    const reason = failures[at]?.reason;
+    return reason ? { node, reason } : [];
+  });
+  return { guests, unresponsive };
+}
+
+/** Checks one page of a member, and merges it into `guests`. */
+function takePage(text: string, guests: Map<string, GuestTimes>, interval: Interval): PageResult {
+  const page = readGuestPage(text);
+  // Release 0.4.0 answers with an empty page of requests: see `fieldsForOlderReleases` in peer-query.ts.
+  if (page === null) return readRequestPage(text) ? RELEASE_TOO_OLD : MALFORMED_ANSWER;
+  if (guests.size >= MAX_GUESTS) return ANSWER_TOO_LONG;
+  for (const guest of page.guests) merge(guests, guest, interval);
+  return { next: page.next };
+}
+
+/**
+ * Merges one member's row into all that is known of the guest. If the order of two events on different members is
+ * uncertain, the guest counts as served after its refusal: it may go on to the next node within a millisecond.
+ */
+function merge(
+  guests: Map<string, GuestTimes>,
+  { client, servedAge, refusal, emptyBootAge, hasFailed }: GuestRow,
+  at: Interval,
+): void {
+  const guest = guests.get(client) ?? {
+    servedAt: -Infinity,
+    refusedAt: -Infinity,
+    cause: null,
+    emptyBootAt: -Infinity,
+    mayHaveFailed: false,
+  };
+  guests.set(client, guest);
+  if (hasFailed) guest.mayHaveFailed = true;
+  if (emptyBootAge !== null) guest.emptyBootAt = Math.max(guest.emptyBootAt, at.askedAt - emptyBootAge - 1);
+  // An age counts from some time in the interval, and is rounded to 1 ms. So take the earliest possible time for the
+  // refusal, and the latest for serving.
+  const refusedAt = refusal === null ? Infinity : at.askedAt - refusal.age - 1;
+  // On one node the order is certain: a listed refusal came after the guest was last served there.
+  if (servedAge !== null)
+    guest.servedAt = Math.max(guest.servedAt, Math.min(at.answeredAt - servedAge + 1, refusedAt - 1));
+  if (refusal === null || refusedAt < guest.refusedAt) return;
+  guest.refusedAt = refusedAt;
+  guest.cause = refusal.cause;
+}

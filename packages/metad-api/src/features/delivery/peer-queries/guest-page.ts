@@ -1,0 +1,156 @@
+import { z } from 'zod';
+import { REFUSAL_CAUSES, type RefusalCause } from '../../../client/delivery-guests.ts';
+import { StepMeter, type Steps } from '../../../core/steps.ts';
+import type { GuestStatusTracker } from '../request-log/guest-status.ts';
+import { type GuestStatus, NEVER, RECENT_MS, type Refusal } from '../request-log/refusal.ts';
+import type { RequestLog } from '../request-log/request-log.ts';
+import { parseWithSchema } from './parse-json.ts';
+import { COUNT, NAME } from './peer-query.ts';
+
+// The answer to another member's query of the kind `guests`: when this node last served and refused each registered
+// address, which is one with a host, a mapping or rules. A guest of a range is listed only while it fails to apply.
+
+/**
+ * The maximum number of guests in a page. Even with the longest names, a page is smaller than the 256 KiB that a node
+ * accepts from an invited learner (an untrusted read replica).
+ */
+const PAGE_GUESTS = 1500;
+/**
+ * A cursor is the serial number of a record in the request log. After those records come the addresses that have lately
+ * lost their mapping and rules. Their cursors are this number plus a serial number of their own.
+ */
+const UNREGISTERED_FROM = 2 ** 40;
+/** The work of writing one guest, of classifying it again from the state, and of skipping it, in the unit of `StepMeter`. */
+const GUEST_COST = 1;
+const CLASSIFYING_COST = 16;
+const SKIPPED_COST = 0.02;
+
+/**
+ * Release 0.5.0 refuses a page if a row has the cause `noBootFiles` or a further item, but it ignores unknown fields of
+ * the page. So such a row says `noAccess`, and the field `boots` has the real cause.
+ */
+const GUEST = z.tuple([
+  NAME, // client
+  COUNT.nullable(), // ms since it was served
+  z.tuple([z.enum(REFUSAL_CAUSES).exclude(['noBootFiles']), COUNT]).nullable(), // a refusal since then, and its age in ms
+  z.literal(true).optional(), // the guest says that it has failed to apply the answer for some path
+]);
+
+/** A guest that has asked for boot files that it lacks. */
+const BOOT = z.tuple([
+  COUNT, // the index of its row
+  COUNT.nullable(), // the age of its `emptyBoot` in ms; null if that lack is the real cause of the row's refusal
+]);
+
+const ANSWER = z.object({
+  guests: z.array(GUEST).max(PAGE_GUESTS),
+  boots: z.array(BOOT).max(PAGE_GUESTS).optional(),
+  next: COUNT.nullable(),
+});
+type WirePage = z.output<typeof ANSWER>;
+
+/** What one member knows of one address. Ages are in ms, and null means never. */
+export interface GuestRow {
+  readonly client: string;
+  readonly servedAge: number | null;
+  readonly refusal: { readonly cause: RefusalCause; readonly age: number } | null;
+  readonly emptyBootAge: number | null;
+  readonly hasFailed: boolean;
+}
+
+/** Returns null if the text is no valid page of guests. */
+export function readGuestPage(text: string): { guests: GuestRow[]; next: number | null } | null {
+  const page = parseWithSchema(ANSWER, text);
+  if (page === null) return null;
+  const boots = new Map(page.boots);
+  const guests = page.guests.map(([client, servedAge, refusal, hasFailed = false], at): GuestRow => {
+    const boot = boots.get(at);
+    return {
+      client,
+      servedAge,
+      refusal: refusal && { cause: boot === null ? 'noBootFiles' : refusal[0], age: refusal[1] },
+      emptyBootAge: boot ?? null,
+      hasFailed,
+    };
+  });
+  return { guests, next: page.next };
+}
+
+interface RowStatus extends GuestStatus {
+  readonly emptyBoot: Refusal | null;
+  readonly hasFailed: boolean;
+  /** See `KnownGateways.refusedAt`. Gateways need a feature level at which all members know that cause. */
+  readonly gatewayRefusedAt?: number;
+}
+
+/** The rows of one answer. */
+class Page {
+  readonly #guests: WirePage['guests'] = [];
+  readonly #boots: z.output<typeof BOOT>[] = [];
+
+  get isFull(): boolean {
+    return this.#guests.length === PAGE_GUESTS;
+  }
+
+  /** Adds a row, unless the node has neither served nor refused the address. */
+  add(client: string, status: RowStatus, now: number): void {
+    const { servedAt, refusal, gatewayRefusedAt = NEVER } = status;
+    const [lastCause, refusedAt] =
+      gatewayRefusedAt === NEVER
+        ? [refusal?.cause ?? null, refusal?.lastingAt(now) ?? NEVER]
+        : (['gateway', gatewayRefusedAt] as const);
+    const cause = refusedAt !== NEVER && refusedAt >= servedAt ? lastCause : null;
+    const emptyBootAt = status.emptyBoot?.lastingAt(now) ?? NEVER;
+    if (cause === null && servedAt === NEVER && emptyBootAt === NEVER) return;
+    if (cause === 'noBootFiles') this.#boots.push([this.#guests.length, null]);
+    else if (emptyBootAt !== NEVER) this.#boots.push([this.#guests.length, now - emptyBootAt]);
+    const row: z.output<typeof GUEST> = [
+      client,
+      servedAt === NEVER ? null : now - servedAt,
+      cause && [cause === 'noBootFiles' ? 'noAccess' : cause, now - refusedAt],
+    ];
+    if (status.hasFailed) row.push(true);
+    this.#guests.push(row);
+  }
+
+  end(next: number | null): WirePage {
+    return { guests: this.#guests, ...(this.#boots.length > 0 && { boots: this.#boots }), next };
+  }
+}
+
+/** Returns the page of this node's guests that begins at the cursor `from`. */
+export function* listGuests(from: number, log: RequestLog, statuses: GuestStatusTracker): Steps<WirePage> {
+  const [meter, page] = [new StepMeter(), new Page()];
+  for (const { client, serial, revision } of from < UNREGISTERED_FROM ? log.records() : []) {
+    if (serial < from) {
+      if (meter.shouldYieldAfter(SKIPPED_COST)) yield;
+      continue;
+    }
+    if (page.isFull) return page.end(serial);
+    const record = log.find(client);
+    const now = log.now();
+    if (record?.category.type === 'registered') {
+      const { refusal, emptyBoot, hasFailed } = record;
+      const gatewayRefusedAt = statuses.gateways.refusedAt(record, now);
+      page.add(
+        client,
+        { servedAt: record.lastServed(now), refusal, emptyBoot, hasFailed, gatewayRefusedAt },
+        now,
+      );
+    } else if (record?.category.type === 'range' && record.hasFailed) {
+      // The guests of a range come and go, so one that has stopped asking is left out.
+      const isAsking = !record.isSilentSince(now - RECENT_MS);
+      if (isAsking) page.add(client, { servedAt: now, refusal: null, emptyBoot: null, hasFailed: true }, now);
+    }
+    if (meter.shouldYieldAfter(record?.revision === revision ? GUEST_COST : CLASSIFYING_COST)) yield;
+  }
+  for (const { client, serial, until, servedAt, refusal } of statuses.unregistered()) {
+    const [cursor, now] = [UNREGISTERED_FROM + serial, log.now()];
+    // Such an address counts only while it is refused. It can't be served any more.
+    const isWanted = cursor >= from && until > now && (refusal?.lastingAt(now) ?? NEVER) !== NEVER;
+    if (isWanted && page.isFull) return page.end(cursor);
+    if (isWanted) page.add(client, { servedAt, refusal, emptyBoot: null, hasFailed: false }, now);
+    if (meter.shouldYieldAfter(isWanted ? GUEST_COST : SKIPPED_COST)) yield;
+  }
+  return page.end(null);
+}

@@ -1,0 +1,208 @@
+import type { Setting, StateView } from '@metad/kv-store';
+import {
+  type AccessChange,
+  fileOwnerOf,
+  fileOwnersOf,
+  type Grant,
+  type HostRecord,
+  ownerMerges,
+  type Preview,
+  profileNameOf,
+  winningFiles,
+} from '@metad/kv-store/internal';
+import { NO_GRANT } from '@metad/kv-store/internal/host-model';
+import { addressOf, inNetwork } from '../../../core/http/client-name.ts';
+import { prefixLengthOf } from '../../../core/http/prefix-set.ts';
+import { QUERY_COST, type Steps } from '../../../core/steps.ts';
+import { findRange } from '../../../core/view/ranges.ts';
+import { readPolicy, type SessionPolicy } from '../../sessions/policy.ts';
+import { Admission } from '../scan/admission.ts';
+import type { Scan } from '../scan/scans.ts';
+
+/**
+ * The grant (mapping and rules) that applies to a client. If the client gets it from a range, `range` names that range.
+ * `profiles` are those of its host.
+ */
+export interface GrantSource extends Pick<HostRecord, 'profiles'> {
+  readonly grant: Grant;
+  readonly range?: string;
+}
+
+/** The state of access before a previewed write, and after it. */
+export interface BeforeAndAfter {
+  readonly before: AccessState;
+  readonly after: AccessState;
+}
+
+/**
+ * Everything that decides what guests get, except the data: hosts, grants, ranges, boot files, and the settings of
+ * sessions and networks. It is either the present state, or the present state overlaid with the changes of a preview.
+ */
+export class AccessState {
+  readonly policy: SessionPolicy;
+  readonly admission: Admission;
+  /** The addresses whose host, mapping or rules the preview sets. */
+  readonly changedClients = new Map<string, { readonly host: string | null; readonly grant: Grant }>();
+  /** The names of the hosts whose records the preview changes, by their new instance ids. */
+  readonly changedInstances = new Map<string, string>();
+  /** The names of the profiles whose records or boot files the preview changes. */
+  readonly changedProfiles = new Set<string>();
+  readonly #view: StateView;
+  /** The rows that the preview changes, by kind and name. Null: the row is removed. */
+  readonly #records = new Map<string, string | null>();
+  /** The names of the boot files that the preview writes or removes, by their owner. */
+  readonly #changedFiles = new Map<string, string[]>();
+  #hasNewRanges = false;
+
+  private constructor(view: StateView, policy: SessionPolicy) {
+    this.#view = view;
+    this.policy = policy;
+    this.admission = new Admission(this);
+  }
+
+  static *beforeAndAfter({ view, meter }: Scan, preview: Preview): Steps<BeforeAndAfter> {
+    const before = new AccessState(view, readPolicy(view));
+    yield;
+    const { sessionSettings } = preview;
+    const after = new AccessState(view, sessionSettings ? policyIn(sessionSettings) : before.policy);
+    for (const { kind, path, after: text } of preview.changes) {
+      if (kind === 'host' || kind === 'file' || kind === 'profile')
+        after.#records.set(`${kind} ${path}`, text);
+      if (kind === 'file') after.#noteFile(path);
+      if (kind === 'profile') after.changedProfiles.add(path);
+      if (kind === 'host' && text !== null) after.changedInstances.set(JSON.parse(text).instanceId, path);
+      if (meter.shouldYieldAfter(kind === 'host' ? QUERY_COST : 1)) yield;
+    }
+    // An address may leave one host and join another, and the changes come in any order. So first release all
+    // addresses.
+    for (const change of preview.access) {
+      for (const [client] of change.type === 'host' ? (change.before?.addresses ?? []) : [])
+        after.changedClients.set(client, { host: null, grant: NO_GRANT });
+      if (meter.shouldYieldAfter(1)) yield;
+    }
+    for (const change of preview.access) {
+      after.#applyChange(change);
+      if (meter.shouldYieldAfter(QUERY_COST)) yield;
+    }
+    return { before, after };
+  }
+
+  #noteFile(record: string): void {
+    const owner = fileOwnerOf(record);
+    this.#changedFiles.set(owner, [...(this.#changedFiles.get(owner) ?? []), record.slice(owner.length + 1)]);
+    const profile = profileNameOf(owner);
+    if (profile !== null) this.changedProfiles.add(profile);
+  }
+
+  #applyChange(change: AccessChange): void {
+    switch (change.type) {
+      case 'client': {
+        const host = this.hostOf(change.name);
+        this.changedClients.set(change.name, { host, grant: change.after });
+        return;
+      }
+      case 'host':
+        this.#records.set(`session ${change.name}`, change.after?.session ?? null);
+        if (change.after === null) this.#records.set(`host ${change.name}`, null);
+        for (const [client, grant] of change.after?.addresses ?? [])
+          this.changedClients.set(client, { host: change.name, grant });
+        return;
+      case 'range':
+        this.#records.set(`range ${change.name}`, change.after && JSON.stringify(change.after));
+        this.#hasNewRanges ||= change.before === null;
+        return;
+      case 'network':
+        this.#records.set(`network ${change.name}`, change.after);
+        return;
+      case 'restored':
+      case 'unknown':
+        return;
+    }
+  }
+
+  /** Returns the stored text of a host, profile, session mode, range or network, or null if there is none. */
+  record(kind: 'host' | 'profile' | 'session' | 'range' | 'network', name: string): string | null {
+    const changed = this.#records.get(`${kind} ${name}`);
+    return changed === undefined ? (this.#view.registry().row(kind, name)?.value ?? null) : changed;
+  }
+
+  host(name: string): HostRecord | null {
+    return JSON.parse(this.record('host', name) ?? 'null');
+  }
+
+  hostOf(client: string): string | null {
+    const changed = this.changedClients.get(client);
+    return changed === undefined ? (this.#view.registry().binding(client)?.host ?? null) : changed.host;
+  }
+
+  hasBootFiles(host: string | null): boolean {
+    return host !== null && this.bootFiles(host).length > 0;
+  }
+
+  /** The boot files that a host gets. Those that the preview writes have no version. */
+  bootFiles(host: string): { readonly owner: string; readonly name: string }[] {
+    const merges = (owner: string) =>
+      ownerMerges(owner, (kind, name) => JSON.parse(this.record(kind, name) ?? 'null'));
+    return winningFiles(
+      fileOwnersOf(host, this.host(host)?.profiles),
+      (owner) => {
+        const changed = this.#changedFiles.get(owner) ?? [];
+        const kept = this.#view
+          .registry()
+          .files(owner)
+          .filter(({ name }) => !changed.includes(name));
+        const written = changed.filter((name) => this.#records.get(`file ${owner}/${name}`) !== null);
+        return [...kept, ...written.map((name) => ({ name }))];
+      },
+      merges,
+    );
+  }
+
+  /** Returns the grant that applies to a client: its own, or that of its range. Null for an unknown client. */
+  grantSourceOf(client: string): GrantSource | null {
+    const grant = this.changedClients.get(client)?.grant ?? this.#view.effects().grant(client);
+    const host = this.hostOf(client);
+    if (host !== null) return { grant, profiles: this.host(host)?.profiles };
+    const hasOwnGrant = grant.mapping.length > 0 || grant.rules !== null;
+    return hasOwnGrant ? { grant } : this.#rangeAround(client, Number.POSITIVE_INFINITY);
+  }
+
+  /**
+   * Returns the grant that applies to the addresses of a range: its own, or that of the enclosing range if the range
+   * does not exist in this state.
+   */
+  grantSourceOfRange(range: string): GrantSource | null {
+    const [prefix, network] = [addressOf(range), range.split('@')[1]];
+    const first = prefix.slice(0, prefix.indexOf('/'));
+    return this.#rangeAround(
+      network === undefined ? first : inNetwork(first, network),
+      prefixLengthOf(prefix),
+    );
+  }
+
+  /** Finds the smallest range that contains a client, among those whose prefix length is at most `maxLength`. */
+  #rangeAround(client: string, maxLength: number): GrantSource | null {
+    const registry = this.#view.registry();
+    const found = findRange(
+      {
+        // `findRange` uses the names only to skip prefix lengths that have no range. The stored names lack the ranges
+        // that the preview adds. If there are such ranges, return a name for every query, so that it skips nothing.
+        names: (kind, page) => (this.#hasNewRanges ? [''] : registry.names(kind, page)),
+        row: (_, name) => {
+          const value = this.record('range', name);
+          return value !== null && prefixLengthOf(addressOf(name)) <= maxLength ? { value } : undefined;
+        },
+      },
+      client,
+    );
+    return found && { grant: JSON.parse(found.grant), range: found.name };
+  }
+}
+
+function policyIn(all: readonly Setting[]): SessionPolicy {
+  const byName = new Map(all);
+  return readPolicy({
+    setting: (name) => byName.get(name),
+    settings: (prefix) => all.filter(([name]) => name.startsWith(prefix)),
+  });
+}

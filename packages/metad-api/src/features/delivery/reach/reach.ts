@@ -1,0 +1,86 @@
+import type { Operations } from '@metad/kv-store';
+import { HOSTS_LEVEL, type Preview } from '@metad/kv-store/internal';
+import type { Reach } from '../../../client/delivery.ts';
+import { type Checked, detailed, type MessageWithDetails, ok } from '../../../core/http/problem.ts';
+import { quote } from '../../../core/render/quote.ts';
+import type { RequestVariables } from '../../../core/routing/context.ts';
+import type { ClusterRequests } from '../peer-queries/cluster-requests.ts';
+import type { DeliveryTracker } from '../peer-queries/delivery-tracker.ts';
+import type { Scan, Scans, Work } from '../scan/scans.ts';
+import { AccessState } from './access-state.ts';
+import { type Effects, findEffects } from './effects.ts';
+import { findEmptyTargets } from './empty-targets.ts';
+import { ReachedClients } from './reached-clients.ts';
+import { RefusedGuests } from './refused-guests.ts';
+import { findShownChanges } from './shown-changes.ts';
+
+// The reach of a write is whom it would affect: the hosts, addresses and ranges that would see other data or get other
+// access, and the guests that it would lock out. A preview (a dry run) with `reach=true` reports it. It takes a scan
+// and perhaps peer queries, so no real write computes it or waits for it.
+//
+// `AccessState` models access before and after the write. `ReachedClients` collects the affected clients,
+// `RefusedGuests` checks their latest requests under both states, and `findEffects` lists the values that they gain and
+// lose. A grant is a mapping together with its rules. `reach.model.test.ts` compares the results with real reads.
+
+/** What a previewed write would mean for guests. All fields but `warnings` become fields of the preview's response. */
+export interface ReachReport extends Effects {
+  /** The counts: how many hosts, addresses and ranges the write affects, and how many guests it would refuse. */
+  readonly reach: Reach;
+  /** The new targets of mappings that would have no data. */
+  readonly emptyTargets: readonly string[];
+  readonly warnings: readonly (string | MessageWithDetails)[];
+}
+
+/**
+ * Computes the reach of a previewed write. The result is null unless the request has `reach=true`. It is also null
+ * below feature level 3, where the state has no list of the clients.
+ */
+export async function findReachIfAsked(
+  { http, search }: Pick<RequestVariables, 'http' | 'search'>,
+  write: { readonly preview: Preview; readonly operations: Operations },
+  { scans, deliveryTracker }: { readonly scans: Scans; readonly deliveryTracker: DeliveryTracker },
+): Promise<Checked<ReachReport | null>> {
+  if (search?.get('reach') !== 'true') return ok(null);
+  return await scans.run(http, function* (scan) {
+    if (scan.view.featureLevel() < HOSTS_LEVEL) return ok(null);
+    return ok(yield* findReach(scan, write.preview, write.operations, deliveryTracker.clusterRequests()));
+  });
+}
+
+function* findReach(
+  scan: Scan,
+  preview: Preview,
+  operations: Operations,
+  clusterRequests: ClusterRequests,
+): Work<ReachReport> {
+  const states = yield* AccessState.beforeAndAfter(scan, preview);
+  const reached = new ReachedClients(scan, states);
+  yield* reached.addChanged(preview);
+  yield* reached.addChangedSettings(preview);
+  // This comes before the readers are added, because a change of the data refuses nobody.
+  const refused = new RefusedGuests(scan, states, clusterRequests);
+  yield* refused.find(reached);
+  yield* reached.addReaders(yield* findShownChanges(scan, preview, operations));
+  const emptyTargets = yield* findEmptyTargets(scan, preview);
+  const areAccessChangesKnown = !preview.access.some(({ type }) => type === 'unknown');
+  return {
+    reach: {
+      hosts: reached.hosts.size,
+      addresses: reached.addresses.size,
+      ranges: reached.ranges.size,
+      exact: !preview.isTruncated,
+      refused: refused.count,
+      refusedExact: refused.isCountExact && areAccessChangesKnown,
+    },
+    ...(yield* findEffects(scan, states, preview)),
+    emptyTargets,
+    warnings: [...refused.warnings(), ...emptyTargets.map(describeEmpty)],
+  };
+}
+
+function describeEmpty(path: string): MessageWithDetails {
+  return detailed(
+    { message: `the mapping target ${quote(path)} has no data` },
+    { path, remedy: 'fillTarget' },
+  );
+}

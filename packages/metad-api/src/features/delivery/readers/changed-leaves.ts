@@ -1,0 +1,88 @@
+import { ROOT } from '@metad/kv-store';
+import { sorted } from '../../../core/sort.ts';
+import { QUERY_COST, type StepMeter, type Steps } from '../../../core/steps.ts';
+import type { Access } from '../../../core/view/access.ts';
+import type { DataSelection } from './candidates.ts';
+
+/** A version that changes more rows than this counts as a change of everything. */
+export const MAX_CHANGED_NAMES = 200_000;
+
+/** The paths of the values that a write has set or removed. */
+export class ChangedLeaves implements DataSelection {
+  /** Sorted, each with a slash at its end. So a branch is one interval, which includes its own path. */
+  readonly #keys: readonly string[];
+  readonly #meter: StepMeter;
+
+  private constructor(keys: readonly string[], meter: StepMeter) {
+    this.#keys = keys;
+    this.#meter = meter;
+  }
+
+  static *of(paths: readonly string[], meter: StepMeter): Steps<ChangedLeaves> {
+    const keys = paths.map((path) => `${path}/`);
+    return new ChangedLeaves(yield* sorted(keys, (a, b) => (a < b ? -1 : Number(a > b))), meter);
+  }
+
+  get isEmpty(): boolean {
+    return this.#keys.length === 0;
+  }
+
+  has(leaf: string): boolean {
+    return this.#keys[this.#firstFrom(`${leaf}/`)] === `${leaf}/`;
+  }
+
+  /** Yields the changed paths at or below `branch`. */
+  *within(branch: string): Generator<string> {
+    const start = startOf(branch);
+    for (let at = this.#firstFrom(start); this.#keys[at]?.startsWith(start); at += 1)
+      yield this.#keys[at]?.slice(0, -1) ?? ROOT;
+  }
+
+  /** Yields the names of the children of `branch` that contain a changed path, each with a slash before it. */
+  *namesIn(branch: string): Generator<string> {
+    const start = startOf(branch);
+    for (let at = this.#firstFrom(`${start}\0`); this.#keys[at]?.startsWith(start); ) {
+      const key = this.#keys[at] ?? '';
+      const child = key.slice(0, key.indexOf('/', start.length));
+      yield child.slice(start.length - 1);
+      // `0` is the character after the slash.
+      at = this.#firstFrom(`${child}0`);
+    }
+  }
+
+  mayBeIn(branch: string): boolean {
+    const start = startOf(branch);
+    return this.#keys[this.#firstFrom(start)]?.startsWith(start) ?? false;
+  }
+
+  mayBeAllowed(access: Access): Steps<boolean> {
+    return this.some(access, ROOT);
+  }
+
+  /** Whether the rules allow a changed path at or below `branch` for which `matches` returns true. */
+  *some(access: Access, branch: string, matches?: (leaf: string) => boolean): Steps<boolean> {
+    if (!this.mayBeIn(branch)) return false;
+    for (const searched of access.searchPaths(branch)) {
+      for (const leaf of this.within(searched)) {
+        if (access.allows(leaf) && (matches?.(leaf) ?? true)) return true;
+        if (this.#meter.shouldYieldAfter(matches === undefined ? 1 : 2 * QUERY_COST)) yield;
+      }
+    }
+    return false;
+  }
+
+  /** Returns the index of the first key that is not less than `key`. */
+  #firstFrom(key: string): number {
+    let [from, to] = [0, this.#keys.length];
+    while (from < to) {
+      const middle = (from + to) >> 1;
+      if ((this.#keys[middle] ?? '') < key) from = middle + 1;
+      else to = middle;
+    }
+    return from;
+  }
+}
+
+function startOf(branch: string): string {
+  return branch === ROOT ? ROOT : `${branch}/`;
+}

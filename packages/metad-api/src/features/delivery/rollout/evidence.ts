@@ -1,0 +1,223 @@
+import { version as versionOf } from '@metad/kv-store';
+import { QUERY_COST, type Steps } from '../../../core/steps.ts';
+import { findGivenUpPaths, PAUSE_MS } from '../peer-queries/claimed-paths.ts';
+import type { ClusterRequests, SeenClient, SeenRequest } from '../peer-queries/cluster-requests.ts';
+import { machineOf } from '../request-log/former-records.ts';
+import { CUT } from '../request-log/recorder.ts';
+import { KEPT_MS } from '../request-log/request-log.ts';
+import { isIdentifiedByHost, type Machine } from './machine.ts';
+import type { Past } from './past.ts';
+
+/** The reads of one machine on all nodes. `forgotten` notes where a node has dropped some, for lack of quota. */
+export interface MachineReads {
+  readonly reads: readonly SeenRequest[];
+  readonly forgotten: SeenClient['forgotten'];
+  /** Whether a read can put the machine behind: it is open or recent, and the guest has not given up its path. */
+  readonly isActive: (read: SeenRequest) => boolean;
+}
+
+const PAGE_VERSIONS = 64;
+
+/**
+ * Finds the reads of a machine (a host, or an address without one) in the request logs of all members, and tells why
+ * some may be missing. Such a *gap* has one of these causes:
+ * - A member has not answered, or has had a *loss*: it has restarted, was removed, or had no quota for an address.
+ * - The host may have had other addresses, and a node has not kept the reads from them (its *former records*).
+ * - A node has dropped reads of the machine, which asked for too many paths, or has cut a path that was too long.
+ *
+ * Most gaps don't matter for a guest that *waits with a claim*: it has an open request that has made a claim. Such a
+ * guest is an agent, whose claims cover all files that it writes. It keeps a long poll open for each of its paths. So
+ * the logs have those paths again, and any lost request was for a path that it has given up.
+ */
+export class Evidence {
+  readonly #past: Past;
+  readonly #clusterRequests: ClusterRequests;
+  /** In ms since 1970. Reads before this time put no host behind, so it does not matter if they are lost. */
+  readonly #activeSince: number;
+  /** The ids of the hosts that were removed at some time. Read when they are first needed. */
+  #removedHostIds: Set<string> | null = null;
+  /** Caches `#timeOf` by version. */
+  readonly #times = new Map<number, number>();
+
+  constructor(past: Past, clusterRequests: ClusterRequests, activeSince: number) {
+    this.#past = past;
+    this.#clusterRequests = clusterRequests;
+    this.#activeSince = activeSince;
+  }
+
+  /** Asks all members for the requests of these machines. Pass the result to `of`. */
+  query(machines: readonly Machine[]): Promise<ReadonlyMap<string, SeenClient>> {
+    const [clients, former]: [string[], string[]] = [[], []];
+    for (const machine of machines) {
+      const { name, host } = machine;
+      if (name !== null && host !== null) former.push(machineOf(name, host));
+      for (const client of machine.clients.keys()) {
+        clients.push(client);
+        if (!isIdentifiedByHost(machine, client)) former.push(client);
+      }
+    }
+    return this.#clusterRequests.ofClients(clients, former);
+  }
+
+  /**
+   * Picks the reads of one machine, without those of earlier owners of its addresses. In doubt a read counts, which can
+   * only put the machine behind.
+   */
+  of(machine: Machine, seen: ReadonlyMap<string, SeenClient>): MachineReads {
+    const [reads, forgotten]: [SeenRequest[], MachineReads['forgotten']] = [[], []];
+    const take = (known: SeenClient | undefined, since: number): void => {
+      for (const read of known?.requests ?? []) if (this.#isReadOfMachine(read, since)) reads.push(read);
+      for (const lost of known?.forgotten ?? []) if (lost.version >= since) forgotten.push(lost);
+    };
+    for (const [client, binding] of machine.clients)
+      take(seen.get(client), isIdentifiedByHost(machine, client) ? (binding?.since ?? 0) : 0);
+    const { name, host } = machine;
+    if (name !== null && host !== null) take(seen.get(machineOf(name, host)), 0);
+    const givenUp = findGivenUpPaths(reads);
+    const isActive = ({ open, time, path }: SeenRequest): boolean =>
+      open > 0 || (time >= this.#activeSince && !givenUp.has(path));
+    return { reads, forgotten, isActive };
+  }
+
+  /**
+   * Whether a request is a GET of the machine that got the address at the version `boundAt`, and not of an earlier
+   * owner. An open GET always counts. One that has ended never counts if a host has lost the address since. If it is
+   * from before `boundAt`, it counts only if the address had no host, mapping or rules then, or if its node has not
+   * reached `boundAt` yet.
+   */
+  #isReadOfMachine(read: SeenRequest, boundAt: number): boolean {
+    const { method, version, open, wasRegistered, node, since } = read;
+    if (method !== 'GET' || open > 0) return method === 'GET';
+    const isLagging = (): boolean =>
+      this.#clusterRequests.nodes.some((one) => one.id === node && one.version < boundAt);
+    return version >= since && (version >= boundAt || !wasRegistered || isLagging());
+  }
+
+  /** Returns the reason why requests of the machine may be missing, or null if the logs have them all. */
+  *findGap(machine: Machine, { reads, forgotten, isActive }: MachineReads): Steps<string | null> {
+    const waiting = reads.flatMap(({ waitsWithClaim, claims }) => (waitsWithClaim && claims) || []);
+    if (waiting.length === 0) {
+      const gapOfNode = (yield* this.#findLossOf(machine)) ?? this.#findUntracked(machine);
+      if (gapOfNode !== null) return gapOfNode;
+    }
+    // A node may lack some of the paths for which a guest waits now. Only a claim for the version covers those.
+    const { version } = this.#past.timeline;
+    if (waiting.some(({ latest }) => 'applied' in latest && latest.applied >= version)) return null;
+    const since = Math.max(this.#activeSince, ...waiting.map(({ time }) => time - PAUSE_MS));
+    const lost = forgotten.find(
+      ({ time, isOnlyBoot }) => time >= since && !(isOnlyBoot && this.#hasSameBoot(machine)),
+    );
+    if (lost !== undefined) return `it has asked for more paths than node ${lost.node} keeps`;
+    return reads.some((read) => read.path.endsWith(CUT) && isActive(read))
+      ? 'it has asked for a path that is too long to keep'
+      : null;
+  }
+
+  /**
+   * Returns the reason why some member's log may lack addresses of a range, or null. A log drops such an address after
+   * `KEPT_MS` anyway, so an older loss hides none.
+   */
+  findLossOfRanges(): string | null {
+    return this.#findLossSince(0, Math.max(this.#activeSince, Date.now() - KEPT_MS));
+  }
+
+  /**
+   * Returns the reason why some member's log may lack a response with the version, or null. If a later version has replaced
+   * the change, no new request makes up for such a loss, however long ago it was.
+   */
+  findLossSinceVersion(): string | null {
+    const { version } = this.#past.timeline;
+    return this.#findLossSince(version, 0, this.#timeOf(version));
+  }
+
+  /** Returns the reason why some member's log may lack guests that take up to `ms` to ask again, or null. */
+  findLossWithin(ms: number): string | null {
+    const time = Math.max(this.#activeSince, Date.now() - ms);
+    return this.#findLossSince(0, time, time);
+  }
+
+  /**
+   * Returns the reason why some member's log may lack requests, whoever made them, or null. It ignores the losses from
+   * before the version `born` or before `time`, and the members that went away before `awayTime`.
+   */
+  #findLossSince(born: number, time = this.#activeSince, awayTime = this.#activeSince): string | null {
+    const { nodes } = this.#clusterRequests;
+    const unresponsive = nodes.find(
+      ({ failureReason, awaySince }) => failureReason !== null && (awaySince ?? Date.now()) >= awayTime,
+    );
+    if (unresponsive !== undefined) return `node ${unresponsive.id} has not answered`;
+    for (const { id, loss } of nodes) {
+      if (loss === null || loss.version < born || loss.time < time) continue;
+      if (loss.cause === 'removal') return 'a node was removed or demoted';
+      return loss.cause === 'restart'
+        ? `node ${id} has restarted`
+        : `node ${id} has no room for more addresses`;
+    }
+    return null;
+  }
+
+  /** Like `#findLossSince`, for the losses since this machine can have asked. */
+  *#findLossOf({ host, clients }: Machine): Steps<string | null> {
+    const anyLoss = this.#findLossSince(0);
+    if (anyLoss === null || host === null) return anyLoss;
+    // An address that joined the host by the mapping key `node`, as in the original Metad API, may have had a mapping
+    // and made requests before the host existed.
+    if ([...clients.values()].some((binding) => !binding?.bindsTokens)) return anyLoss;
+    const lossSinceCreation = this.#findLossSince(host.born);
+    if (lossSinceCreation === anyLoss) return anyLoss;
+    this.#removedHostIds ??= yield* this.#readRemovedHostIds();
+    // `born` is the version that created the host, or the undo that brought it back. In the second case the host may
+    // have asked before `born`.
+    return this.#removedHostIds.has(host.id) ? anyLoss : lossSinceCreation;
+  }
+
+  /** Reads from the history the ids of the hosts that were removed at some time. */
+  *#readRemovedHostIds(): Steps<Set<string>> {
+    const { view, meter } = this.#past.scan;
+    const ids = new Set<string>();
+    for (let last: number | null = 0; last !== null; ) {
+      const page = view.effects().endedHosts(last, PAGE_VERSIONS);
+      for (const [, { id }] of page.hosts) ids.add(id);
+      last = page.last;
+      if (meter.shouldYieldAfter(2 * PAGE_VERSIONS + QUERY_COST * page.hosts.length)) yield;
+    }
+    return ids;
+  }
+
+  /**
+   * Returns a reason if the host's record has changed in a span of versions in which some node has kept no former
+   * records. Any change of the record may have taken an address from the host.
+   */
+  #findUntracked({ name, host }: Machine): string | null {
+    if (name === null || host === null) return null;
+    const nodesWithUntracked = this.#clusterRequests.nodes.filter(
+      ({ untracked }) => untracked && untracked.version > host.born,
+    );
+    const recordVersion =
+      nodesWithUntracked.length === 0 ? 0 : (this.#past.scan.view.registry().row('host', name)?.version ?? 0);
+    const node = nodesWithUntracked.find(
+      ({ untracked }) => recordVersion > Math.max(host.born, untracked?.after ?? 0),
+    );
+    return node !== undefined && (this.#activeSince === 0 || this.#timeOf(recordVersion) >= this.#activeSince)
+      ? `node ${node.id} has not kept the requests from its earlier addresses`
+      : null;
+  }
+
+  /** Returns when a version was written. Returns 0 if it has left the history. */
+  #timeOf(version: number): number {
+    const read = () => this.#past.scan.view.history({ before: versionOf(version), limit: 1 })[0]?.time ?? 0;
+    const time = this.#times.get(version) ?? read();
+    this.#times.set(version, time);
+    return time;
+  }
+
+  /**
+   * Whether the machine has boot files, and the version has not changed them. Then forgotten reads of cloud-init don't
+   * matter, because data never show in the documents that are made from boot files.
+   */
+  #hasSameBoot({ name }: Machine): boolean {
+    const { scan, timeline, entitlements } = this.#past;
+    if (name === null || timeline.hasUnknownChanges || entitlements.hosts.get(name)) return false;
+    return scan.view.registry().bootFiles(name).length > 0;
+  }
+}

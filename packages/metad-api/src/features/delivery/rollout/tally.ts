@@ -1,0 +1,127 @@
+import type { ClaimStep } from '../../../client/claim.ts';
+import type { AppliedState, RolloutHost } from '../../../client/delivery.ts';
+import type { Steps } from '../../../core/steps.ts';
+import type { SeenRequest } from '../peer-queries/cluster-requests.ts';
+import type { AppliedResult } from './applied-check.ts';
+
+export interface TallyOptions {
+  /** The states whose hosts are listed. */
+  readonly states: readonly AppliedState[];
+  /** Whether the hosts must say that they have applied the version. */
+  readonly byClaims: boolean;
+  /** The maximum number of listed hosts. */
+  readonly limit: number;
+}
+
+type MachineName = Pick<RolloutHost, 'host' | 'address' | 'range'>;
+
+interface Failure {
+  /** Why the machine has no access. Null if it has. */
+  readonly lockout: string | null;
+  /** The step that the guest's claim names. */
+  readonly step?: ClaimStep;
+  /** Set if the machine was failing before the version. */
+  readonly failingSince?: number | null;
+}
+
+/** The fields of a listed host whose state no request has decided. */
+const NO_REQUEST = { node: null, path: null, version: null, time: null, waiting: false };
+
+/** The result of a rollout. It counts all machines (hosts, and addresses without one), and lists some. */
+export class Tally {
+  /** The number of machines in each state, including those that `hosts` does not list. */
+  readonly counts: Record<AppliedState, number> = {
+    applied: 0,
+    failed: 0,
+    delivered: 0,
+    behind: 0,
+    idle: 0,
+    unknown: 0,
+  };
+  /** How many of the failed machines were failing before the version. */
+  failingBefore = 0;
+  readonly hosts: RolloutHost<AppliedState>[] = [];
+  /** A later version that has replaced a change before some host got the change. */
+  supersededBy: number | null = null;
+  readonly #options: TallyOptions;
+  /** The addresses that the version has locked out. */
+  readonly #lockedOut = new Set<string>();
+
+  constructor(options: TallyOptions) {
+    this.#options = options;
+  }
+
+  /** Counts a machine, and lists it if its state is wanted and the list is not full. */
+  *add(
+    who: MachineName,
+    state: Exclude<AppliedState, 'failed'>,
+    result: AppliedResult,
+    why: string | null,
+  ): Steps<void> {
+    this.counts[state] += 1;
+    const { states, limit } = this.#options;
+    const isListed = states.includes(state) && this.hosts.length < limit;
+    const needsLaterVersion = isListed || (state === 'behind' && this.supersededBy === null);
+    const laterVersion = needsLaterVersion && 'findLater' in result ? yield* result.findLater() : null;
+    if (state === 'behind') this.supersededBy ??= laterVersion;
+    if (!isListed) return;
+    const reason =
+      laterVersion !== null && state === 'behind' ? `version ${laterVersion} has replaced the change` : why;
+    const read = result.type === 'none' ? null : result.read;
+    this.hosts.push({ ...this.#describe(who, state, read), reason, supersededBy: laterVersion });
+  }
+
+  /**
+   * Counts a failed machine. Such machines are listed first, so that a full list names them too. Among them, those that
+   * this version has broken come before those that were already failing.
+   */
+  addFailed(who: MachineName, read: SeenRequest, { lockout, step, failingSince = null }: Failure): void {
+    if (lockout !== null && failingSince === null && this.#mergeLockout(who, read.client, lockout)) return;
+    const position = this.counts.failed - (failingSince === null ? this.failingBefore : 0);
+    this.counts.failed += 1;
+    if (failingSince !== null) this.failingBefore += 1;
+    const { states, limit } = this.#options;
+    if (!states.includes('failed') || position >= limit) return;
+    const cause = lockout === null ? `it has failed at the step ${step}` : `it is locked out: ${lockout}`;
+    this.hosts.splice(position, 0, {
+      ...this.#describe(who, 'failed', read),
+      reason: failingSince === null ? cause : `already failing since version ${failingSince}; ${cause}`,
+      failingSince,
+      lockedOut: lockout !== null,
+    });
+    this.hosts.splice(limit);
+  }
+
+  /**
+   * A guest that falls back to a range is found twice: as its former host, and as an address of the range. Returns true
+   * the second time. Its one row then has the name of the host.
+   */
+  #mergeLockout({ host }: MachineName, client: string, lockout: string): boolean {
+    if (!this.#lockedOut.has(client)) {
+      this.#lockedOut.add(client);
+      return false;
+    }
+    const at = this.hosts.findIndex(({ address, lockedOut }) => lockedOut && address === client);
+    const row = this.hosts[at];
+    if (row !== undefined && host !== null)
+      this.hosts[at] = { ...row, host, reason: `it is locked out: ${lockout}` };
+    return true;
+  }
+
+  #describe(who: MachineName, state: AppliedState, read: SeenRequest | null): RolloutHost<AppliedState> {
+    const request = read && {
+      address: read.client,
+      node: read.node,
+      path: read.path,
+      version: read.sentVersion || null,
+      time: new Date(read.time).toISOString(),
+      waiting: read.open > 0,
+    };
+    const claims = this.#options.byClaims && {
+      claim: read?.claims?.latest ?? null,
+      failingSince: null,
+      lockedOut: false,
+    };
+    return { state, ...who, ...(request ?? NO_REQUEST), reason: null, supersededBy: null, ...claims };
+  }
+}

@@ -1,0 +1,90 @@
+import { createRoute } from '@hono/zod-openapi';
+import { z } from 'zod';
+import type { Reader, ReaderPage } from '../../../client/delivery.ts';
+import { ok } from '../../../core/http/problem.ts';
+import {
+  cursorOf,
+  documentContent,
+  ensureReadable,
+  LIMIT,
+  type ManageParts,
+  nameIn,
+  pageSize,
+  READ_QUERY,
+} from '../../../core/manage/base/common.ts';
+import { addRoute } from '../../../core/routing/add-route.ts';
+import type { PortApp } from '../../../core/routing/context.ts';
+import { respond } from '../../../core/routing/respond.ts';
+import { needs, queryOf, REST, response, type ShapeOf } from '../../../core/routing/schemas.ts';
+import { findReaders, READER_KINDS, type ReaderCursor } from '../readers/readers.ts';
+import { respondWith } from './delivery-answer.ts';
+
+const QUERY = z.object({
+  limit: LIMIT.optional(),
+  cursor: z
+    .string()
+    .refine((cursor) => readCursor(cursor) !== null, 'expected the cursor of a page')
+    .optional(),
+  ...READ_QUERY,
+});
+
+const READER = z
+  .object({
+    host: z.string().nullable(),
+    address: z.string().nullable().describe('Null for a range, and for the next address of a host'),
+    range: z.string().nullable(),
+    value: z
+      .string()
+      .nullable()
+      .describe('The path of one value that it sees. Null if it sees only boot files'),
+    keys: z.array(z.string()).describe('Up to 16 keys of its mapping that show such values below /self'),
+    rule: z.string().nullable().describe('The path of the rule that allows `value`. Null if it has no rules'),
+    bootFiles: z.array(z.string()).describe('Its boot files at or below the path'),
+  } satisfies ShapeOf<Reader>)
+  .meta({ id: 'Reader' });
+const READER_PAGE = z
+  .object({ readers: z.array(READER), cursor: z.string().nullable() } satisfies ShapeOf<ReaderPage>)
+  .meta({ id: 'ReaderPage' });
+
+/** Adds `/v1/readers`, which lists the hosts, addresses and ranges that can see a path of the data. */
+export function readerRoutes(app: PortApp, parts: ManageParts): void {
+  for (const [below, name] of [
+    ['', 'Root'],
+    [`/${REST}`, ''],
+  ]) {
+    const route = createRoute({
+      method: 'get',
+      path: `/v1/readers${below}`,
+      operationId: `listReaders${name}`,
+      tags: ['clients'],
+      summary: 'List the hosts, addresses and ranges that can see anything at or below a path of the data',
+      ...needs(['read', 'rules']),
+      request: { query: queryOf(QUERY) },
+      responses: {
+        200: response(
+          'A page: the addresses of hosts, then hosts that lack an address, then other addresses, then ranges',
+          documentContent(READER_PAGE),
+        ),
+      },
+    });
+    addRoute(app, route, async (c) => {
+      const { cursor, limit } = c.req.valid('query');
+      const problem = await ensureReadable(c.var, parts);
+      if (problem !== null) return respond(c, problem);
+      const after = cursor === undefined ? null : readCursor(cursor);
+      const page = { path: c.var.path, after, limit: pageSize(limit) };
+      const result = await parts.scans.run(c.var.http, function* (scan) {
+        const { readers, last } = yield* findReaders(scan, page);
+        const body = { readers, cursor: last && cursorOf(`${last.kind} ${last.name}`) };
+        return ok({ body, version: scan.version });
+      });
+      return respondWith(c, result);
+    });
+  }
+}
+
+function readCursor(cursor: string): ReaderCursor | null {
+  const [kindText, name] = nameIn(cursor).split(' ');
+  const kind = READER_KINDS.find((one) => one === kindText);
+  return kind === undefined || name === undefined ? null : { kind, name };
+}

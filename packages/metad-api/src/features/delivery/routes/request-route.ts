@@ -1,0 +1,247 @@
+import { createRoute } from '@hono/zod-openapi';
+import type { StateView } from '@metad/kv-store';
+import { networkNameOf } from '@metad/kv-store/internal';
+import { z } from 'zod';
+import type { GuestRequest, GuestRequests } from '../../../client/delivery.ts';
+import { describeRefusal } from '../../../client/not-enrolled.ts';
+import { canonicalClient, clientInAnySpelling } from '../../../core/http/client-name.ts';
+import { badRequest, type Checked, ok, refuse } from '../../../core/http/problem.ts';
+import { documentContent, LIMIT, type ManageParts, READ_QUERY } from '../../../core/manage/base/common.ts';
+import { addRoute } from '../../../core/routing/add-route.ts';
+import type { PortApp } from '../../../core/routing/context.ts';
+import { respond } from '../../../core/routing/respond.ts';
+import { needs, queryOf, response, type ShapeOf, SWITCH } from '../../../core/routing/schemas.ts';
+import { sorted } from '../../../core/sort.ts';
+import { inTurns, StepMeter, type Steps } from '../../../core/steps.ts';
+import { findRange } from '../../../core/view/ranges.ts';
+import {
+  explainNotEnrolled,
+  explainOtherTenant,
+  isOtherVm,
+  readHolder,
+} from '../../enrollment/enrollment.ts';
+import { readNetwork } from '../../networks/networks.ts';
+import type { ClusterRequests, SeenClient, SeenRequest } from '../peer-queries/cluster-requests.ts';
+import { MAX_LATEST } from '../peer-queries/peer-query.ts';
+import { NOT_ENROLLED } from '../peer-queries/request-page.ts';
+import { REQUEST_KINDS, UNIDENTIFIED } from '../request-log/client-record.ts';
+import { HELD_GUEST } from '../request-log/reasons.ts';
+import { isRegistered } from '../request-log/request-log.ts';
+import { CLAIM, respondWith, UNRESPONSIVE_NODES } from './delivery-answer.ts';
+
+const STANDARD_LIMIT = 100;
+
+const QUERY = z.object({
+  host: z
+    .string()
+    .max(253, 'expected the name of a host')
+    .optional()
+    .describe('Only the addresses of this host'),
+  address: z
+    .string()
+    .refine(
+      (text) => clientInAnySpelling(text) !== null,
+      'expected an address such as 10.0.0.5 or 10.0.0.5@red',
+    )
+    .optional(),
+  unknown: SWITCH.describe(
+    'The last request of each address that has no host, mapping, rules or range, or that waits for its registration',
+  ),
+  limit: LIMIT.optional(),
+  ...READ_QUERY,
+});
+type Query = z.output<typeof QUERY>;
+
+const REQUEST = z
+  .object({
+    time: z.iso.datetime().describe('Of the last response, or of the start of an open request'),
+    node: z.int(),
+    address: z.string(),
+    identified: z
+      .boolean()
+      .describe('False: the request names no client, and `address` is that of its proxy'),
+    host: z.string().nullable().describe('The host that has the address, if it had it then'),
+    gateway: z.string().optional().describe('For a MAC address: the gateway through which this request came'),
+    vm: z.string().optional().describe("The hypervisor's name for the VM. Any text"),
+    uuid: z.string().optional().describe('The UUID of the VM'),
+    method: z.string(),
+    path: z.string().describe('Any text that the guest chose, without the query'),
+    kind: z.enum(REQUEST_KINDS),
+    status: z.int().nullable().describe('Null before the first response'),
+    version: z.int(),
+    waiting: z.boolean(),
+    count: z.int(),
+    reason: z.string().nullable().describe('Why it was refused'),
+    notEnrolled: NOT_ENROLLED.optional().describe(
+      'The reason as a code with facts, if a VM was not enrolled',
+    ),
+    claim: CLAIM.optional().describe('The last one that the guest has made for this path'),
+  } satisfies ShapeOf<GuestRequest>)
+  .meta({ id: 'GuestRequest' });
+
+type Gap = GuestRequests['gaps'][number];
+
+const REQUESTS = z
+  .object({
+    requests: z.array(REQUEST),
+    truncated: z.boolean(),
+    silent: UNRESPONSIVE_NODES,
+    gaps: z
+      .array(
+        z.object({
+          node: z.int(),
+          cause: z.enum(['restart', 'removal', 'limit']),
+          time: z.iso.datetime(),
+        } satisfies ShapeOf<Gap>),
+      )
+      .describe('Requests before these times may be missing'),
+  } satisfies ShapeOf<GuestRequests>)
+  .meta({ id: 'GuestRequests' });
+
+/** Adds `/v1/requests`, which lists the latest requests to the metadata ports of all members. */
+export function requestRoute(app: PortApp, parts: ManageParts): void {
+  const { feed, freshness, deliveryTracker } = parts;
+  const route = createRoute({
+    method: 'get',
+    path: '/v1/requests',
+    operationId: 'listRequests',
+    tags: ['clients'],
+    summary: 'List the latest request of each address for each path, on all nodes',
+    ...needs(['read', 'rules']),
+    request: { query: queryOf(QUERY) },
+    responses: { 200: response('The newest first', documentContent(REQUESTS)) },
+  });
+  addRoute(app, route, async (c) => {
+    const { http, search } = c.var;
+    const query = c.req.valid('query');
+    // The default consistency is local, because this route is needed most when the cluster has no quorum.
+    const problem = await freshness.ensure(http, search, 'local');
+    if (problem !== null) return respond(c, problem);
+    const clients = feed.read((view) => clientsOf(view, query));
+    if (clients.type === 'problem') return respond(c, clients.problem);
+    const options = {
+      limit: Math.min(query.limit ?? STANDARD_LIMIT, MAX_LATEST),
+      ofNobody: query.unknown === 'true',
+    };
+    const clusterRequests = deliveryTracker.clusterRequests();
+    const seen = await (clients.value
+      ? clusterRequests.ofClients(clients.value)
+      : clusterRequests.latest(options));
+    const { requests, hasMore } = await inTurns(listRequests(seen, options, feed));
+    const truncated = hasMore || clusterRequests.hasMore;
+    const body = {
+      requests,
+      truncated,
+      silent: clusterRequests.unresponsiveNodes(),
+      gaps: gapsOf(clusterRequests),
+    };
+    return respondWith(c, ok({ body, version: feed.version }));
+  });
+}
+
+/** The work of looking up the owner or the range of an address, in the unit of `StepMeter`. */
+const LOOKUP_COST = 32;
+
+function* listRequests(
+  seen: ReadonlyMap<string, SeenClient>,
+  { limit, ofNobody }: { readonly limit: number; readonly ofNobody: boolean },
+  feed: ManageParts['feed'],
+): Steps<{ readonly requests: readonly GuestRequest[]; readonly hasMore: boolean }> {
+  const all = [...seen.values()].flatMap(({ requests }) =>
+    requests.sort(newestFirst).slice(0, ofNobody ? 1 : undefined),
+  );
+  const meter = new StepMeter();
+  const requests: GuestRequest[] = [];
+  for (const request of yield* sorted(all, newestFirst)) {
+    if (meter.shouldYieldAfter(LOOKUP_COST)) yield;
+    // `ofNobody` asks for addresses without a host, a mapping, rules or a range. A member that lags may list an address
+    // that has got one of these since.
+    if (ofNobody && feed.read((view) => hasOwner(view, request))) continue;
+    if (requests.length === limit) return { requests, hasMore: true };
+    requests.push(feed.read((view) => requestOf(view, request)));
+  }
+  return { requests, hasMore: false };
+}
+
+/** Returns the clients to look up in the request logs, or null if the query names neither a host nor an address. */
+function clientsOf(view: StateView, { host, address, unknown }: Query): Checked<readonly string[] | null> {
+  if ([host, address, unknown === 'true' ? unknown : undefined].filter((one) => one !== undefined).length > 1)
+    return refuse(badRequest('pass only one of host, address and unknown'));
+  const client = address === undefined ? null : clientInAnySpelling(address);
+  // Requests that name no client are logged under the sender's address, with the prefix `UNIDENTIFIED`.
+  if (client !== null) return ok([client, UNIDENTIFIED + client]);
+  if (host === undefined) return ok(null);
+  const addresses = view.registry().host(host)?.addresses;
+  return addresses
+    ? ok(addresses)
+    : refuse({ reason: 'notFound', message: `there is no host ${JSON.stringify(host)}` });
+}
+
+/** Requests of the same millisecond get a fixed order, which does not depend on which member has answered first. */
+function newestFirst(a: SeenRequest, b: SeenRequest): number {
+  return b.time - a.time || a.node - b.node || Number(a.client > b.client) - Number(a.client < b.client);
+}
+
+/** A range does not count for a guest that was told to wait for its registration, nor does the host of another VM. */
+function hasOwner(view: StateView, { client, reason, place }: SeenRequest): boolean {
+  if (client.startsWith(UNIDENTIFIED)) {
+    const holder = place && readHolder(view, client.slice(UNIDENTIFIED.length));
+    return Boolean(holder) && !isOtherVm(holder, place?.uuid);
+  }
+  return isRegistered(view, client) || (reason !== HELD_GUEST && findRange(view.registry(), client) !== null);
+}
+
+function requestOf(view: StateView, request: SeenRequest): GuestRequest {
+  const { node, client, method, path, kind, status, version, open, count, reason, place } = request;
+  const identified = !client.startsWith(UNIDENTIFIED);
+  const binding = view.registry().binding(client);
+  return {
+    time: new Date(request.time).toISOString(),
+    node,
+    address: identified ? client : client.slice(UNIDENTIFIED.length),
+    // Only a NIC has a place.
+    identified: identified || Boolean(place),
+    host: binding !== undefined && version >= binding.since ? binding.host : null,
+    ...(place && { gateway: place.gateway }),
+    ...(place?.vm && { vm: place.vm }),
+    ...(place?.uuid && { uuid: place.uuid }),
+    method,
+    path,
+    kind,
+    status: status || null,
+    version,
+    waiting: open > 0,
+    count,
+    reason,
+    ...(request.notEnrolled && { notEnrolled: request.notEnrolled }),
+    ...hintToEnroll(view, request),
+    ...(request.claims && { claim: request.claims.latest }),
+  };
+}
+
+/**
+ * Keeps tools from suggesting `host add`. A VM that could be enrolled would not get the network's profiles and tenant that
+ * way, and a VM of another tenant would change its tenant.
+ */
+function hintToEnroll(
+  view: StateView,
+  { client: nic, place, notEnrolled }: SeenRequest,
+): Partial<GuestRequest> {
+  if (!place?.uuid || notEnrolled || canonicalClient(nic) !== nic) return {};
+  if (isRegistered(view, nic)) return {};
+  const refusal = readNetwork(view, networkNameOf(nic))?.enroll
+    ? (explainNotEnrolled(view, nic, { uuid: place.uuid, nics: [nic], tags: [] }) ??
+      ({ cause: 'notAsked', nic } as const))
+    : explainOtherTenant(view, nic, place.uuid);
+  return refusal ? { notEnrolled: refusal, reason: describeRefusal(refusal) } : {};
+}
+
+/** Lists, for each member, the times before which requests may be missing from its log. */
+function gapsOf({ nodes }: ClusterRequests): object[] {
+  return nodes.flatMap(({ id, loss, overflows }) =>
+    [
+      ...(loss === null ? [] : [loss]),
+      ...(overflows.size === 0 ? [] : [{ cause: 'limit', time: Math.max(...overflows.values()) }]),
+    ].map(({ cause, time }) => ({ node: id, cause, time: new Date(time).toISOString() })),
+  );
+}

@@ -1,0 +1,159 @@
+import type { StateView, Version } from '@metad/kv-store';
+import {
+  crossesTenants,
+  type EnrolledCounts,
+  type EnrollHost,
+  findEnrollmentObstacle,
+  findRegisteredForOtherTenant,
+  hostsWithUuid,
+  lowerAscii,
+  MAX_HOST_PROFILES,
+  networkNameOf,
+  REATTACH_LEVEL,
+  type VmFacts,
+} from '@metad/kv-store/internal';
+import { unreachable } from '@metad/raft-core';
+import type { EnrollmentRefusal } from '../../client/not-enrolled.ts';
+
+// Enrollment gives a VM a host when it first asks for boot files. This file says which VM an enrolled host serves, and
+// why a VM is not enrolled.
+
+/** The host that has a NIC. */
+export interface Holder {
+  readonly host: string;
+  /** The version that gave it the NIC. */
+  readonly since: Version;
+  /** The only VM that an enrolled host serves. Undefined for other hosts. */
+  readonly uuid: string | undefined;
+}
+
+export function readHolder(view: StateView, nic: string): Holder | null {
+  const registry = view.registry();
+  const binding = registry.binding(nic);
+  if (binding === undefined) return null;
+  const { host, since } = binding;
+  return { host, since, uuid: registry.host(host)?.enrolled?.uuid };
+}
+
+/** Whether a VM with this UUID has the MAC address of an enrolled host, but is not that host's VM. */
+export function isOtherVm(
+  holder: Pick<Holder, 'uuid'> | null | undefined,
+  uuid: string | undefined,
+): boolean {
+  return holder?.uuid !== undefined && holder.uuid !== uuid;
+}
+
+/**
+ * Returns why the NIC `nic` of a VM gets no host. Returns null if it has its host, if it can be enrolled, or if its network
+ * enrolls nothing.
+ */
+export function explainNotEnrolled(
+  view: StateView,
+  nic: string,
+  vm: Omit<VmFacts, 'network'>,
+  counts?: EnrolledCounts,
+): EnrollmentRefusal | null {
+  const holder = readHolder(view, nic);
+  if (holder !== null) {
+    if (!isOtherVm(holder, vm.uuid)) return null;
+    return { cause: vm.uuid === '' ? 'uuidLost' : 'macReused', host: holder.host };
+  }
+  const network = networkNameOf(nic);
+  const obstacle = findEnrollmentObstacle(view.registry(), { ...vm, network }, counts);
+  switch (obstacle?.cause) {
+    case undefined:
+    case 'off':
+      return null;
+    case 'nicTaken':
+      if (obstacle.host === '')
+        return obstacle.nic === nic ? null : { cause: 'nicHasGrant', nic: obstacle.nic };
+      return isOtherVm(readHolder(view, obstacle.nic), vm.uuid)
+        ? { cause: 'macReused', host: obstacle.host, nic: obstacle.nic }
+        : { cause: 'vmHasHost', host: obstacle.host, nic };
+    case 'uuidTaken':
+    case 'vmHasHost':
+      return { cause: obstacle.cause, host: obstacle.host, nic };
+    case 'otherTenant':
+      return obstacle;
+    case 'noUuid':
+      return { cause: 'noUuid' };
+    case 'tooManyProfiles':
+      return { cause: 'tooManyProfiles', limit: MAX_HOST_PROFILES };
+    case 'full':
+      return { cause: 'networkFull', network, limit: obstacle.limit };
+    default:
+      return unreachable(obstacle);
+  }
+}
+
+/** For a NIC in a network without enrollment: finds a host of another tenant that may be the host of its VM. */
+export function explainOtherTenant(view: StateView, nic: string, uuid: string): EnrollmentRefusal | null {
+  const [registry, network] = [view.registry(), networkNameOf(nic)];
+  const registered = findRegisteredForOtherTenant(registry, network, [nic]);
+  if (registered) return { cause: 'otherTenant', ...registered };
+  const host = hostsWithUuid(registry, uuid).find((name) => {
+    const record = registry.host(name);
+    return record?.enrolled && crossesTenants(registry, record, record.enrolled.network, network);
+  });
+  return host === undefined ? null : { cause: 'uuidTaken', host, nic };
+}
+
+/** The command that enrolls a VM in the network of `nic`. */
+export function enrollCommand(
+  view: StateView,
+  nic: string,
+  { proof, ...vm }: Omit<EnrollHost, 'type' | 'network' | 'files'>,
+): EnrollHost {
+  return {
+    type: 'enrollHost',
+    network: networkNameOf(nic),
+    ...vm,
+    // With a file of its own, the host boots even while its profiles have none.
+    files: [['meta-data', btoa('{}\n')]],
+    ...(proof && view.featureLevel() >= REATTACH_LEVEL && { proof }),
+  };
+}
+
+/** Whether a lower-case search text is a part of an enrolled VM's first name, of its UUID, or of its default host name. */
+export function isVmFoundBy(
+  text: string,
+  { vm, uuid }: { readonly vm: string; readonly uuid: string },
+): boolean {
+  return lowerAscii(vm).includes(text) || uuid.includes(text) || hostnameOf(vm).includes(text);
+}
+
+/** A DNS name that Linux takes as a host name. Its first and last labels have a letter, so it is no IP address. */
+const FQDN = /^(?=.{3,64}$)(?=[\d-]*[a-z])(?:(?!-)[a-z\d-]+(?<!-)\.)+[a-z][a-z\d-]*(?<!-)$/;
+
+/** The default host name of an enrolled guest, or ''. cloud-init splits a name with dots into a host name and an FQDN. */
+export function guestNameOf({ vm, fqdn }: { readonly vm: string; readonly fqdn?: boolean }): string {
+  return fqdn && FQDN.test(lowerAscii(vm)) ? lowerAscii(vm) : hostnameOf(vm);
+}
+
+/** Latin letters that Unicode does not split into a plain letter and a mark. */
+const SPELLINGS: Readonly<Record<string, string>> = {
+  ß: 'ss',
+  æ: 'ae',
+  œ: 'oe',
+  ø: 'o',
+  ł: 'l',
+  đ: 'd',
+  ı: 'i',
+};
+
+/**
+ * Makes a VM's name a DNS label: `Büro_PC.1` becomes `buro-pc-1`. Returns '' if no letter is left, because resolvers read
+ * a number as an IP address.
+ */
+export function hostnameOf(vm: string): string {
+  const label = vm
+    .normalize('NFKD')
+    .replace(/\p{M}/gu, '')
+    .toLowerCase()
+    .replace(/\p{L}/gu, (letter) => SPELLINGS[letter] ?? letter)
+    .replace(/[^a-z\d]+/g, '-')
+    .replace(/^-/, '')
+    .slice(0, 63)
+    .replace(/-$/, '');
+  return /[a-z]/.test(label) ? label : '';
+}

@@ -1,0 +1,126 @@
+import { writeOf } from '@metad/kv-store';
+import { type EnrollHost, networkNameOf } from '@metad/kv-store/internal';
+import type { EnrollmentRefusal } from '../../../client/not-enrolled.ts';
+import { UNREGISTERED_HEADER } from '../../../core/http/headers.ts';
+import { type Problem, unavailable } from '../../../core/http/problem.ts';
+import { RateLimiter } from '../../../core/http/rate-limiter.ts';
+import type { Reply } from '../../../core/metadata/pending-response.ts';
+import type { Freshness, FreshnessResult } from '../../../core/read/freshness.ts';
+import type { SharedBarriers } from '../../../core/read/shared-barriers.ts';
+import { isInvited, type Replica } from '../../../core/replica.ts';
+import type { Owners } from '../../../core/view/owners.ts';
+import type { ChangeFeed } from '../../../core/wait/change-feed.ts';
+import type { Clock } from '../../../core/wait/deadlines.ts';
+import { isBootRequest } from '../../boot-files/requests/unregistered-guests.ts';
+import type { Caller, Callers } from '../../callers/callers.ts';
+import type { Gateways } from '../../gateways/gateways.ts';
+import type { Networks } from '../../networks/networks.ts';
+import { enrollCommand, explainNotEnrolled } from '../enrollment.ts';
+
+/** At one node, a gateway may enroll this many VMs at once, and then one per interval. */
+export const ENROLLMENT_RATE = { burst: 250, intervalMs: 1000 };
+/** A write can fail when the leader changes. */
+const MAX_WRITES = 3;
+
+const TRY_AGAIN = unavailable('this machine has no host yet; try again');
+/** With this header, the gateway tries no other node. */
+const WAIT: Problem = { ...TRY_AGAIN, headers: { [UNREGISTERED_HEADER]: 'true' } };
+const TOO_FAST: EnrollmentRefusal = { cause: 'tooFast', limit: ENROLLMENT_RATE.burst };
+const NO_QUORUM: EnrollmentRefusal = { cause: 'noQuorum' };
+const NEEDS_VOTER: EnrollmentRefusal = { cause: 'needsVoter' };
+
+interface EnrollerParts {
+  readonly replica: Replica;
+  readonly feed: ChangeFeed;
+  readonly freshness: Freshness;
+  readonly barriers: SharedBarriers;
+  readonly callers: Callers;
+  readonly gateways: Gateways;
+  readonly networks: Networks;
+  readonly owners: Owners;
+  readonly clock: Clock;
+}
+
+/**
+ * Gives a VM a host before its first request for boot files is answered, if its network has `enroll`.
+ *
+ * In such a network, every request of a NIC without a host first passes a read barrier. So a node that lags never denies a
+ * host that another node has just made. A node that can't pass it, or can't write, answers 503, and the gateway asks the
+ * next one.
+ */
+export class Enroller {
+  readonly #parts: EnrollerParts;
+  readonly #rate: RateLimiter;
+  /** The writes in progress, by UUID. cloud-init asks at two addresses at once. */
+  readonly #writes = new Map<string, ReturnType<Replica['propose']>>();
+
+  constructor(parts: EnrollerParts) {
+    this.#parts = parts;
+    this.#rate = new RateLimiter(parts.clock, ENROLLMENT_RATE);
+  }
+
+  /** Returns null at once for a guest that has its host. Sets `reply.notEnrolled`. This is in the path of every read. */
+  admit(reply: Reply, caller: Caller): FreshnessResult {
+    const { client, via } = caller;
+    if (via !== 'gateway' || client === null) return null;
+    if (this.#needsHost(caller)) return this.#enroll(reply, client);
+    if (caller.refusal) this.#explain(reply, client, this.#commandFor(reply, client, caller));
+    return null;
+  }
+
+  #needsHost({ client, refusal }: Caller): boolean {
+    const { networks, owners } = this.#parts;
+    if (client === null || networks.get(networkNameOf(client))?.enroll === undefined) return false;
+    return refusal !== undefined || owners.get(client) === null;
+  }
+
+  async #enroll(reply: Reply, nic: string): Promise<Problem | null> {
+    const { replica, freshness, barriers, callers } = this.#parts;
+    const { request, path } = reply;
+    const refuse = (reason: EnrollmentRefusal, problem = TRY_AGAIN): Problem => {
+      reply.notEnrolled = reason;
+      return freshness.findProblem() ?? problem;
+    };
+    const isBoot = path !== null && isBootRequest(request, path);
+    let failure = NO_QUORUM;
+    for (let writes = 0; ; writes++) {
+      if (writes > 0 || reply.barrier === null) reply.barrier = (await barriers.pass()) ? 'passed' : 'failed';
+      if (freshness.findProblem() || reply.barrier === 'failed') return refuse(NO_QUORUM);
+      // The key of the gateway may have been revoked meanwhile.
+      const caller = callers.identify(request);
+      if (caller.client === null) return null;
+      const command = this.#commandFor(reply, nic, caller);
+      if (this.#explain(reply, nic, command) || !isBoot || !this.#needsHost(caller)) return null;
+      if (isInvited(replica.status())) return refuse(NEEDS_VOTER);
+      if (writes === MAX_WRITES) return refuse(failure);
+      const gateway = caller.gateway ?? '';
+      if (writes === 0 && !this.#writes.has(command.uuid) && !this.#rate.allows(gateway))
+        return refuse(TOO_FAST, WAIT);
+      const outcome = await this.#write(command, gateway);
+      if ('message' in outcome) failure = { cause: 'writeFailed', message: outcome.message };
+      else if (!this.#needsHost(callers.identify(request))) return null;
+    }
+  }
+
+  #write(command: EnrollHost, gateway: string): ReturnType<Replica['propose']> {
+    const { uuid } = command;
+    const write =
+      this.#writes.get(uuid) ??
+      this.#parts.replica
+        .propose(writeOf([command], { author: `the gateway ${gateway}` }))
+        .finally(() => this.#writes.delete(uuid));
+    this.#writes.set(uuid, write);
+    return write;
+  }
+
+  /** Returns whether something keeps the VM from a host. */
+  #explain(reply: Reply, nic: string, command: EnrollHost): boolean {
+    reply.notEnrolled = this.#parts.feed.read((view) => explainNotEnrolled(view, nic, command));
+    return reply.notEnrolled !== null;
+  }
+
+  #commandFor({ request }: Reply, nic: string, { vm = '', uuid = '' }: Caller): EnrollHost {
+    const facts = { uuid, vm, ...this.#parts.gateways.describeVm(request, nic) };
+    return this.#parts.feed.read((view) => enrollCommand(view, nic, facts));
+  }
+}

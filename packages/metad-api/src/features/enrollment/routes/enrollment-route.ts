@@ -1,0 +1,68 @@
+import { createRoute } from '@hono/zod-openapi';
+import type { StateView } from '@metad/kv-store';
+import { type EnrollHost, findEnrollmentObstacle } from '@metad/kv-store/internal';
+import { type Checked, ok, refuse } from '../../../core/http/problem.ts';
+import { type ManageParts, WRITE_QUERY } from '../../../core/manage/base/common.ts';
+import { propose, WRITE_HEADERS, WRITE_RESPONSES } from '../../../core/manage/write/write.ts';
+import { addRoute } from '../../../core/routing/add-route.ts';
+import type { PortApp } from '../../../core/routing/context.ts';
+import { respond } from '../../../core/routing/respond.ts';
+import { needs } from '../../../core/routing/schemas.ts';
+import { refusalOf } from '../../gateways/status/refused-vms.ts';
+import { type VmLookup, vmsWithNic } from '../../gateways/status/vm-index.ts';
+import { readClient } from '../../hosts/routes/host-commands.ts';
+import { enrollCommand } from '../enrollment.ts';
+
+const ROUTE = createRoute({
+  method: 'put',
+  path: '/v1/enrollments/:address{[^]+}',
+  operationId: 'enrollVm',
+  tags: ['hosts'],
+  summary: 'Enroll the running VM that has this NIC, as its first request for boot files would',
+  ...needs(['admin']),
+  request: { query: WRITE_QUERY, headers: WRITE_HEADERS.omit({ 'idempotency-key': true }) },
+  responses: WRITE_RESPONSES,
+});
+
+const conflict = (message: string) => refuse({ reason: 'conflict', message });
+
+/** `/v1/enrollments`: for a VM that has lost its host, as in a restore. It has booted, so it asks for no boot files. */
+export function enrollmentRoute(app: PortApp, parts: ManageParts): void {
+  const { feed, freshness, gatewayWatch, heardGateways } = parts;
+  addRoute(app, ROUTE, async (c) => {
+    const nic = readClient(c.var.path.slice(1));
+    if (nic.type === 'problem') return respond(c, nic.problem);
+    await gatewayWatch.refresh();
+    const problem = await freshness.passBarrier();
+    if (problem !== null) return respond(c, problem);
+    const plan = () => feed.read((view) => planEnrollment(view, nic.value, heardGateways.vms));
+    const command = plan();
+    if (command.type === 'problem') return respond(c, command.problem);
+    const result = await propose(c, { operations: [command.value] }, parts);
+    // The command has no effect if another write has just put an obstacle in its way.
+    const after = plan();
+    return respond(c, after.type === 'problem' ? after.problem : result);
+  });
+}
+
+/** For a VM that is enrolled already, the command has no effect. So a request can be repeated. */
+function planEnrollment(view: StateView, nic: string, vms: VmLookup): Checked<EnrollHost> {
+  const [vm, ...others] = vmsWithNic(vms, nic);
+  if (vm === undefined) return conflict(`no gateway reports a running VM with the NIC ${nic}`);
+  const { name, uuid, nics, tags, proof, source } = vm;
+  if (source.isHearsay)
+    return conflict(`only an invited learner reports this VM; let the gateway ${source.name} reach a voter`);
+  if (others.some((one) => one.uuid !== uuid)) return conflict(`several VMs have the NIC ${nic}`);
+  const refusal = refusalOf(view, nic, vm, vms);
+  if (refusal !== null) return conflict(`${refusal.problem}; ${refusal.remedy}`);
+  if (tags === undefined)
+    return conflict(
+      "its gateway does not report the VM's tags; run curl http://169.254.169.254/nocloud/meta-data in the VM, which enrolls it",
+    );
+  const command = enrollCommand(view, nic, { vm: name, uuid, nics, tags, proof });
+  const obstacle = findEnrollmentObstacle(view.registry(), command);
+  if (obstacle?.cause === 'off') return conflict(`the network ${command.network} enrolls no VMs`);
+  return obstacle === null || view.registry().binding(nic)
+    ? ok(command)
+    : conflict(`${nic} has a mapping or rules`);
+}

@@ -1,0 +1,92 @@
+import { networkNameOf } from '@metad/kv-store/internal';
+import { type Answer, CONNECTION_RESET, withFields } from '../../../core/http/answer.ts';
+import type { EventSink, ResponseWriter, Sender } from '../../../core/http/api-request.ts';
+import { STATUS_OF } from '../../../core/http/problem.ts';
+import type { Caller } from '../../callers/callers.ts';
+import { type Holder, isOtherVm } from '../../enrollment/enrollment.ts';
+import { HOST_HEADER, NIC_HEADER, SEGMENT_HEADER, SINCE_HEADER } from '../gateway-protocol.ts';
+import type { Gateways } from '../gateways.ts';
+
+/** Returns the header fields that tell a gateway for which NIC and host an answer is. */
+export function confirmationOf(request: Sender, holder: Holder | null): string[] {
+  const nic = request.header(NIC_HEADER) ?? '';
+  if (holder === null) return [NIC_HEADER, nic];
+  return [NIC_HEADER, nic, HOST_HEADER, encodeURIComponent(holder.host), SINCE_HEADER, String(holder.since)];
+}
+
+/**
+ * Writes the response to a guest behind a gateway. It confirms the NIC, and sends nothing once the key no longer allows
+ * that NIC. It sends no data once the NIC is enrolled for another VM, which can happen while a request is open.
+ */
+export class ConfirmingWriter implements ResponseWriter {
+  readonly #gateways: Gateways;
+  readonly #writer: ResponseWriter;
+  readonly #request: Sender;
+  readonly #client: string;
+  readonly #uuid: string | undefined;
+  #sink: EventSink | null = null;
+  #isAnswered = false;
+
+  constructor(gateways: Gateways, writer: ResponseWriter, request: Sender, { client, uuid }: Caller) {
+    this.#gateways = gateways;
+    this.#writer = writer;
+    this.#request = request;
+    this.#client = client ?? '';
+    this.#uuid = uuid;
+  }
+
+  /** Whether the request is still open, and a change of the assignments could take its network away. */
+  get isWithdrawable(): boolean {
+    if (this.#isAnswered) return false;
+    const key = this.#gateways.check(this.#request.gatewayKey ?? '');
+    return key.type === 'ok' && key.value.managedBridges !== undefined;
+  }
+
+  /** Resets only this request, because the guests of other networks share its connection. */
+  endIfWithdrawn(): void {
+    if (this.#isAllowed()) return;
+    if (this.#sink === null) this.answer(CONNECTION_RESET, '');
+    else this.#sink.destroy();
+  }
+
+  answer(answer: Answer, requestId: string): void {
+    if (this.#isAnswered) return;
+    // A reset and a 500 show no data, so they need no check of the key. That check reads the state, which may be
+    // unreadable now.
+    const isFault = answer === CONNECTION_RESET || answer.status === STATUS_OF.internal;
+    const fields = isFault ? confirmationOf(this.#request, null) : this.#confirm(answer.status);
+    this.#writer.answer(fields === null ? CONNECTION_RESET : withFields(answer, fields), requestId);
+    this.#isAnswered = true;
+  }
+
+  open(fields: readonly string[], requestId: string): EventSink {
+    const confirmation = this.#confirm(200) ?? confirmationOf(this.#request, null);
+    const sink = this.#writer.open([...fields, ...confirmation], requestId);
+    this.#sink = sink;
+    return {
+      write: (chunk) => {
+        if (this.#confirm(200) !== null) return sink.write(chunk);
+        sink.destroy();
+        return false;
+      },
+      onceWritable: (listener) => sink.onceWritable(listener),
+      end: () => sink.end(),
+      destroy: () => sink.destroy(),
+    };
+  }
+
+  #isAllowed(): boolean {
+    const key = this.#gateways.check(this.#request.gatewayKey ?? '');
+    return (
+      key.type === 'ok' && key.value.reads(networkNameOf(this.#client), this.#request.header(SEGMENT_HEADER))
+    );
+  }
+
+  /** Returns the confirmation, or null if the guest may not get a response with this status now. */
+  #confirm(status: number): string[] | null {
+    if (!this.#isAllowed()) return null;
+    const holder = this.#gateways.holders.get(this.#client);
+    if (!isOtherVm(holder, this.#uuid)) return confirmationOf(this.#request, holder);
+    return status < STATUS_OF.badRequest ? null : confirmationOf(this.#request, null);
+  }
+}

@@ -1,0 +1,359 @@
+import { createPublicKey } from 'node:crypto';
+import { createRoute } from '@hono/zod-openapi';
+import type { StateView } from '@metad/kv-store';
+import { ASSIGNMENTS_LEVEL, GATEWAYS_LEVEL } from '@metad/kv-store/internal';
+import { z } from 'zod';
+import { type AssignedNetwork, specOf } from '../../../client/gateway-assignments.ts';
+import type { GatewayListBody, ManagedGateway, NewGateway } from '../../../client/managed-gateways.ts';
+import { EXPECTED_NETWORK, NETWORK_NAME } from '../../../core/http/client-name.ts';
+import { readExpiry } from '../../../core/http/expiry.ts';
+import { badRequest, type Checked, ok, type Problem, refuse } from '../../../core/http/problem.ts';
+import {
+  answerDocument,
+  documentContent,
+  FORMAT_QUERY,
+  type ManageParts,
+  READ_QUERY,
+  WRITE_QUERY,
+} from '../../../core/manage/base/common.ts';
+import { WRITE_HEADERS, WRITE_RESPONSES, write } from '../../../core/manage/write/write.ts';
+import { type Document, record } from '../../../core/render/document.ts';
+import { clusterTimeOf } from '../../../core/replica.ts';
+import { addRoute } from '../../../core/routing/add-route.ts';
+import type { PortApp } from '../../../core/routing/context.ts';
+import { FEW_VALUES } from '../../../core/routing/json-shape.ts';
+import { respond } from '../../../core/routing/respond.ts';
+import { jsonBody, needs, queryOf, response, type ShapeOf } from '../../../core/routing/schemas.ts';
+import { compareUtf8 } from '../../../core/sort.ts';
+import type { Steps } from '../../../core/steps.ts';
+import { readNetwork } from '../../networks/networks.ts';
+import { noGateway } from '../assignments/assignment-plan.ts';
+import {
+  ASSIGNED_NETWORK,
+  ASSIGNMENT_CHANGE,
+  ASSIGNMENT_RESULT,
+  MANAGED_BRIDGES,
+  MAX_CHANGE_VALUES,
+} from '../assignments/assignment-schemas.ts';
+import { AssignmentWriter } from '../assignments/assignment-writer.ts';
+import { disruptionsOfKey, disruptionsOfRevocation } from '../assignments/disruptions.ts';
+import { findTakenByAssignment } from '../assignments/own-segments.ts';
+import {
+  fingerprintOf,
+  type GatewayKey,
+  gatewayKeysIn,
+  gatewayNote,
+  hasExpired,
+  MAX_GATEWAY_KEYS,
+  revocationOf,
+  storedGatewayKey,
+} from '../gateway-keys.ts';
+import { EXPECTED_GATEWAY, GATEWAY_NAME } from '../gateway-protocol.ts';
+import { formatList } from '../status/gateway-problems.ts';
+
+/** Every list and every write of these routes reads the networks of all keys. */
+const MAX_NETWORKS = 256;
+
+const EXPECTED_KEY = 'expected an Ed25519 public key as PEM';
+const EXPECTED_NETWORKS = `expected a list of 1 to ${MAX_NETWORKS} networks`;
+const EXPIRES = 'expected a date such as "2027-01-31", a time such as "90d" or "12h", or null';
+
+const BODY = z.strictObject({
+  networks: z
+    .array(z.string(EXPECTED_NETWORK).regex(NETWORK_NAME, EXPECTED_NETWORK), EXPECTED_NETWORKS)
+    .max(MAX_NETWORKS, EXPECTED_NETWORKS)
+    .describe('The networks whose NICs it may name. May be empty with managedBridges'),
+  segments: z
+    .array(ASSIGNED_NETWORK, 'expected a list')
+    .max(MAX_NETWORKS, `expected at most ${MAX_NETWORKS} items`)
+    .optional()
+    .describe('The bridges and VLANs of those networks. No other network is then assigned there'),
+  managedBridges: MANAGED_BRIDGES,
+  publicKey: z.string(EXPECTED_KEY).max(1024, EXPECTED_KEY).describe('Ed25519, as PEM'),
+  expires: z.string(EXPIRES).max(64, EXPIRES).nullable().default(null),
+} satisfies ShapeOf<NewGateway>);
+
+const GATEWAY = z
+  .object({
+    name: z.string(),
+    networks: z.array(z.string()),
+    managedBridges: MANAGED_BRIDGES,
+    fingerprint: z.string().describe('The SHA-256 of the public key (SPKI), in hex'),
+    created: z.iso.datetime(),
+    expires: z.iso.datetime().nullable(),
+    warnings: z
+      .array(z.string())
+      .optional()
+      .describe('Only for a new key: the bridges and VLANs that it drops, or moves to another tenant'),
+  } satisfies ShapeOf<ManagedGateway>)
+  .meta({ id: 'Gateway' });
+const LIST = z.object({ gateways: z.array(GATEWAY) } satisfies ShapeOf<GatewayListBody>);
+
+const GATEWAY_PATH = '/v1/gateways/:name{[^]+}';
+
+export function levelTooLow(things: string, level: number): Problem {
+  const message = `${things} need feature level ${level}: upgrade all nodes, and see metadctl status`;
+  return { reason: 'conflict', message };
+}
+
+/** `/v1/gateways`: the keys with which hypervisors may ask for the NICs of some networks. */
+export function gatewayRoutes(app: PortApp, parts: ManageParts): void {
+  listRoute(app, parts);
+  const writer = new AssignmentWriter(parts);
+  addKeyRoute(app, parts, writer);
+  assignRoute(app, parts, writer);
+  removeRoute(app, parts);
+}
+
+function listRoute(app: PortApp, { freshness, trees }: ManageParts): void {
+  const route = createRoute({
+    method: 'get',
+    path: '/v1/gateways',
+    operationId: 'listGateways',
+    tags: ['gateways'],
+    summary: 'List the keys of the gateways',
+    // The list has only public keys. It shows who may ask for the hosts of a network, as the network's settings do, so
+    // it needs the same scopes.
+    ...needs(['read', 'rules']),
+    request: { query: queryOf(z.object(READ_QUERY)) },
+    responses: { 200: response('All keys, by name and age', documentContent(LIST)) },
+  });
+  addRoute(app, route, async (c) => {
+    const problem = await freshness.ensure(c.var.http, c.var.search, 'linearizable');
+    return problem === null ? answerDocument(c, trees, 'gateways', listKeys) : respond(c, problem);
+  });
+}
+
+function addKeyRoute(app: PortApp, parts: ManageParts, writer: AssignmentWriter): void {
+  const route = createRoute({
+    method: 'put',
+    path: GATEWAY_PATH,
+    operationId: 'addGateway',
+    tags: ['gateways'],
+    summary: 'Accept a key of a gateway. Earlier keys of the name stay valid',
+    ...needs(['admin']),
+    request: {
+      query: WRITE_QUERY,
+      // A repeated request finds its key in the state, and changes nothing.
+      headers: WRITE_HEADERS.omit({ 'idempotency-key': true }),
+      body: jsonBody(BODY),
+    },
+    'x-max-body-values': FEW_VALUES + 4 * MAX_NETWORKS,
+    responses: { 200: response('The key', documentContent(GATEWAY)) },
+  });
+  addRoute(app, route, async (c) => {
+    const now = clusterTimeOf(parts.replica);
+    const wanted = readKey(c.var.path.slice(1), c.req.valid('json'), now);
+    if (wanted.type === 'problem') return respond(c, wanted.problem);
+    const problem = await parts.freshness.passBarrier();
+    if (problem !== null) return respond(c, problem);
+    if (parts.feed.read((view) => view.featureLevel()) < GATEWAYS_LEVEL)
+      return respond(c, levelTooLow('gateways', GATEWAYS_LEVEL));
+    const { managedBridges, segments } = wanted.value;
+    if ((managedBridges || segments) && parts.feed.read((view) => view.featureLevel()) < ASSIGNMENTS_LEVEL)
+      return respond(c, levelTooLow(managedBridges ? 'managed bridges' : 'segments', ASSIGNMENTS_LEVEL));
+    if (parts.feed.read((view) => hasLeftAssignment(view, wanted.value.name, parts))) {
+      // Each change drops the assignments of removed gateways, even an empty one.
+      const dropped = await writer.write(c, { gateways: [] });
+      if ('reason' in dropped) return respond(c, dropped);
+    }
+    await parts.gatewayWatch.refresh();
+    const stored = parts.feed.read(sortedKeys);
+    const key = keyToStore(wanted.value, stored);
+    if (key.type === 'problem') return respond(c, key.problem);
+    const assignments = parts.feed.read((view) => parts.gateways.assignments(view));
+    const taken = findTakenByAssignment(key.value, stored, assignments);
+    if (taken !== null) return respond(c, taken);
+    // Otherwise expired keys would add up when keys are changed regularly.
+    const expired = stored.filter((one) => one.name === key.value.name && hasExpired(one, now));
+    const revocation = parts.feed.read((view) => revocationOf(view, expired, now));
+    const settings = [...revocation, storedGatewayKey(key.value)];
+    const others = stored.filter((one) => one !== key.value);
+    const document = show(
+      key.value,
+      parts.feed.read((view) => disruptionsOfKey(view, key.value, others, parts)),
+    );
+    return write(c, { operations: [{ type: 'setSettings', settings }], document }, parts);
+  });
+}
+
+/** Whether a new gateway would inherit the assignment of a removed one with the same name. */
+function hasLeftAssignment(view: StateView, name: string, { gateways }: ManageParts): boolean {
+  const isAssigned = gateways.assignments(view).assignees.get(name)?.slot !== undefined;
+  return isAssigned && !gatewayKeysIn(view).some((key) => key.name === name);
+}
+
+function assignRoute(app: PortApp, parts: ManageParts, writer: AssignmentWriter): void {
+  const route = createRoute({
+    method: 'patch',
+    path: '/v1/gateways',
+    operationId: 'assignGateways',
+    tags: ['gateways'],
+    summary: 'Change the networks and the preferred nodes of gateways, in one write',
+    description:
+      'Answers 409 if a bridge or VLAN has another network, or a gateway has not confirmed its withdrawal.',
+    ...needs(['admin']),
+    request: {
+      query: WRITE_QUERY,
+      headers: WRITE_HEADERS,
+      body: jsonBody(ASSIGNMENT_CHANGE),
+    },
+    'x-max-body-values': MAX_CHANGE_VALUES,
+    responses: {
+      200: response('Stored. The gateways follow within seconds', documentContent(ASSIGNMENT_RESULT)),
+    },
+  });
+  addRoute(app, route, async (c) => {
+    const problem = await parts.freshness.passBarrier();
+    if (problem !== null) return respond(c, problem);
+    if (parts.feed.read((view) => view.featureLevel()) < ASSIGNMENTS_LEVEL)
+      return respond(c, levelTooLow('assignments of gateways', ASSIGNMENTS_LEVEL));
+    // A gateway may have confirmed a withdrawal only to other nodes.
+    await parts.gatewayWatch.refresh();
+    return respond(c, await writer.write(c, c.req.valid('json'), c.req.valid('header')['idempotency-key']));
+  });
+}
+
+/** A revocation must not wait for other writes, so it leaves the assignment to `AssignmentDraft.dropRemoved`. */
+function removeRoute(app: PortApp, parts: ManageParts): void {
+  const route = createRoute({
+    method: 'delete',
+    path: GATEWAY_PATH,
+    operationId: 'removeGateway',
+    tags: ['gateways'],
+    summary: 'Revoke all keys of a gateway, or with keep=newest only its older ones',
+    ...needs(['admin']),
+    request: {
+      query: queryOf(
+        z.object({ keep: z.literal('newest', 'expected "newest"').optional(), ...FORMAT_QUERY }),
+      ),
+      headers: WRITE_HEADERS,
+    },
+    responses: WRITE_RESPONSES,
+  });
+  addRoute(app, route, async (c) => {
+    // Keys that were added on other nodes must be revoked, too.
+    const problem = await parts.freshness.passBarrier();
+    if (problem !== null) return respond(c, problem);
+    const name = c.var.path.slice(1);
+    const keys = parts.feed.read(sortedKeys).filter((key) => key.name === name);
+    if (keys.length === 0) return respond(c, noGateway(name));
+    const revoked = c.req.valid('query').keep === undefined ? keys : keys.slice(0, -1);
+    const now = clusterTimeOf(parts.replica);
+    const settings = parts.feed.read((view) => revocationOf(view, revoked, now));
+    if (revoked === keys) settings.push(gatewayNote('heard', name, null), gatewayNote('off', name, null));
+    const warnings = parts.feed.read((view) => [...warningsOfRevocation(view, revoked, parts)]);
+    warnings.push(...disruptionsOfRevocation(revoked, parts.heardGateways));
+    const assigned = parts.feed.read((view) => parts.gateways.assignments(view).networksOf(name));
+    if (revoked === keys && assigned.length > 0)
+      warnings.push(formatList(`if you add ${name} again, assign its networks again:`, assigned.map(specOf)));
+    return write(c, { operations: [{ type: 'setSettings', settings }], warnings }, parts);
+  });
+}
+
+/** Warns of each network that enrolls, and loses its last gateway. */
+function* warningsOfRevocation(
+  view: StateView,
+  revoked: readonly GatewayKey[],
+  { gateways, replica }: ManageParts,
+): Iterable<string> {
+  const valid = gateways.keys(view).filter((key) => !hasExpired(key, clusterTimeOf(replica)));
+  const { gone = [], kept = [] } = Object.groupBy(valid, (key) =>
+    revoked.some(({ fingerprint }) => fingerprint === key.fingerprint) ? 'gone' : 'kept',
+  );
+  for (const name of new Set([
+    ...gone.flatMap(({ networks }) => networks),
+    ...gateways.assignments(view).byNetwork.keys(),
+  ])) {
+    const isLost = gone.some((key) => key.reads(name)) && !kept.some((key) => key.reads(name));
+    if (isLost && readNetwork(view, name)?.enroll?.length)
+      yield `the network ${name} has no gateway now, so its next VM is not enrolled; add one with metadctl gateway add`;
+  }
+}
+
+function readKey(name: string, body: z.output<typeof BODY>, now: number): Checked<GatewayKey> {
+  if (!GATEWAY_NAME.test(name)) return refuse(badRequest(`${JSON.stringify(name)}: ${EXPECTED_GATEWAY}`));
+  const managedBridges = [...new Set(body.managedBridges)].sort();
+  if (body.networks.length + managedBridges.length === 0)
+    return refuse(badRequest(`networks: ${EXPECTED_NETWORKS}, unless there are managedBridges`));
+  const fingerprint = readFingerprint(body.publicKey);
+  if (fingerprint === null) return refuse(badRequest(`publicKey: ${EXPECTED_KEY}`));
+  const expiresAt = body.expires === null ? null : readExpiry(body.expires, now);
+  if (Number.isNaN(expiresAt))
+    return refuse(badRequest(`expires: ${EXPIRES}, not ${JSON.stringify(body.expires)}`));
+  if (expiresAt !== null && expiresAt <= now)
+    return refuse(badRequest(`expires: ${JSON.stringify(body.expires)} is in the past`));
+  return ok({
+    fingerprint,
+    name,
+    networks: [...new Set(body.networks)].sort(),
+    ...(managedBridges.length > 0 && { managedBridges }),
+    ...(body.segments && { segments: body.segments }),
+    createdAt: now,
+    expiresAt,
+  });
+}
+
+function readFingerprint(pem: string): string | null {
+  // Node.js would also take a private key, which must never leave the operator's machine.
+  if (!pem.trimStart().startsWith('-----BEGIN PUBLIC KEY-----')) return null;
+  try {
+    const key = createPublicKey(pem);
+    return key.asymmetricKeyType === 'ed25519' ? fingerprintOf(key) : null;
+  } catch {
+    return null;
+  }
+}
+
+/** A stored key never changes, so an open connection keeps the name and the networks with which it was admitted. */
+function keyToStore(wanted: GatewayKey, stored: readonly GatewayKey[]): Checked<GatewayKey> {
+  const conflict = (message: string) => refuse({ reason: 'conflict', message });
+  const same = stored.find(({ fingerprint }) => fingerprint === wanted.fingerprint);
+  if (same !== undefined) {
+    const isRepeated =
+      same.name === wanted.name &&
+      same.networks.join() === wanted.networks.join() &&
+      same.managedBridges?.join() === wanted.managedBridges?.join() &&
+      // A request that is repeated across an upgrade names its segments only the second time.
+      (!same.segments || !wanted.segments || textOf(same.segments) === textOf(wanted.segments)) &&
+      !hasExpired(same, wanted.createdAt);
+    return isRepeated ? ok(same) : conflict(`the gateway ${same.name} has this key already; make a new key`);
+  }
+  if (stored.length >= MAX_GATEWAY_KEYS)
+    return conflict(
+      `gateways have ${MAX_GATEWAY_KEYS} keys already; remove some with metadctl gateway remove`,
+    );
+  // If the cluster's time has gone back, `keep=newest` must still keep this key.
+  const earlier = stored.filter(({ name }) => name === wanted.name).map(({ createdAt }) => createdAt + 1);
+  return ok({ ...wanted, createdAt: Math.max(wanted.createdAt, ...earlier) });
+}
+
+function textOf(segments: readonly AssignedNetwork[]): string {
+  return segments.map(specOf).sort().join(' ');
+}
+
+function sortedKeys(view: StateView): GatewayKey[] {
+  return gatewayKeysIn(view).sort((a, b) => compareUtf8(a.name, b.name) || a.createdAt - b.createdAt);
+}
+
+function* listKeys(view: StateView): Steps<Checked<Document>> {
+  const keys = sortedKeys(view);
+  yield;
+  return ok(record({ gateways: keys.map((key) => show(key)) }));
+}
+
+function show(
+  { name, networks, managedBridges, fingerprint, createdAt, expiresAt }: GatewayKey,
+  warnings: readonly string[] = [],
+): Document {
+  const expires = expiresAt === null ? null : new Date(expiresAt).toISOString();
+  return record({
+    name,
+    networks,
+    ...(managedBridges && { managedBridges }),
+    fingerprint,
+    created: new Date(createdAt).toISOString(),
+    expires,
+    ...(warnings.length > 0 && { warnings }),
+  });
+}

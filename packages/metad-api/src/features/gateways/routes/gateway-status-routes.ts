@@ -1,0 +1,184 @@
+import { createRoute } from '@hono/zod-openapi';
+import { GATEWAY_NOTES_LEVEL } from '@metad/kv-store/internal';
+import { z } from 'zod';
+import { DRIVE_STATES } from '../../../client/delivery-vms.ts';
+import { ASSIGNMENT_STATES, type AssignmentStatus } from '../../../client/gateway-assignments.ts';
+import {
+  GATEWAY_PROBLEMS,
+  GATEWAY_STATES,
+  type GatewayDetails,
+  type GatewayNic,
+  type GatewayProblem,
+  type GatewayStatus,
+  type GatewayStatusList,
+  type NetworkEnrollment,
+} from '../../../client/managed-gateways.ts';
+import { ok } from '../../../core/http/problem.ts';
+import {
+  documentContent,
+  FORMAT_QUERY,
+  type ManageParts,
+  WRITE_QUERY,
+} from '../../../core/manage/base/common.ts';
+import { WRITE_HEADERS, WRITE_RESPONSES, write } from '../../../core/manage/write/write.ts';
+import { addRoute } from '../../../core/routing/add-route.ts';
+import type { PortApp, PortContext } from '../../../core/routing/context.ts';
+import { FEW_VALUES } from '../../../core/routing/json-shape.ts';
+import { respond } from '../../../core/routing/respond.ts';
+import { jsonBody, needs, queryOf, response, type ShapeOf } from '../../../core/routing/schemas.ts';
+import { inTurns } from '../../../core/steps.ts';
+import { respondWith, UNRESPONSIVE_NODES } from '../../delivery/routes/delivery-answer.ts';
+import { noGateway } from '../assignments/assignment-plan.ts';
+import { ASSIGNED_NETWORK } from '../assignments/assignment-schemas.ts';
+import { gatewayKeysIn, gatewayNote } from '../gateway-keys.ts';
+import { readEnrollment } from '../status/refused-vms.ts';
+import { levelTooLow } from './gateway-routes.ts';
+
+const PROBLEM = z.object({
+  kind: z.enum(GATEWAY_PROBLEMS),
+  message: z.string(),
+} satisfies ShapeOf<GatewayProblem>);
+
+const STATUS = {
+  name: z.string(),
+  state: z.enum(GATEWAY_STATES),
+  problems: z.array(PROBLEM),
+  removed: z.boolean().describe('Whether all its keys are revoked'),
+  markedOff: z.iso.datetime().nullable(),
+  lastContactMs: z.int().nullable().describe('The time since any node last heard it'),
+  addresses: z.array(z.string()),
+  key: z.string().nullable().describe('The fingerprint of the key that it last used'),
+  release: z.string().nullable().describe('Null, like the following fields, if it has sent no report'),
+  guard: z.boolean().nullable(),
+  authorities: z.array(z.string()).nullable().describe("The SHA-256 of each trusted CA. Empty: the system's"),
+  counts: z.object({ served: z.int(), unserved: z.int(), ignored: z.int() }).nullable(),
+  assignment: z
+    .object({
+      state: z.enum(ASSIGNMENT_STATES),
+      revision: z.int().describe('The last one that has changed its assignment'),
+      applied: z.int().describe('The revision that it has confirmed, or 0'),
+      prefer: z.array(z.string()),
+    } satisfies ShapeOf<AssignmentStatus>)
+    .optional(),
+} satisfies ShapeOf<GatewayStatus>;
+
+const NIC = z.object({
+  state: z.enum(['served', 'unserved', 'ignored']),
+  mac: z.string(),
+  network: z.string(),
+  vm: z.string(),
+  uuid: z.string(),
+  tap: z.string(),
+  reason: z.string().describe('Why it is not served, or why its VM is not enrolled'),
+  host: z.string().nullable(),
+  drive: z.enum(DRIVE_STATES).optional().describe('The cloud-init drive of its VM, if it has one'),
+} satisfies ShapeOf<GatewayNic>);
+
+const ENROLLMENT = z.object({
+  network: z.string(),
+  hosts: z.int().describe('The number of its enrolled hosts'),
+  limit: z.int(),
+  nearLimit: z.boolean(),
+  refused: z.int().describe('The number of running VMs that cannot get a host'),
+  examples: z.array(z.object({ vm: z.string(), problem: z.string(), remedy: z.string() })),
+} satisfies ShapeOf<NetworkEnrollment>);
+
+const LIST = z.object({
+  gateways: z.array(z.object(STATUS)),
+  unresponsive: UNRESPONSIVE_NODES,
+  enrollment: z.array(ENROLLMENT).optional().describe('The networks that enroll VMs, if there are any'),
+  revision: z.int().optional().describe('The newest revision of assignments that this node knows'),
+  cluster: z.string().optional().describe('The id of the cluster that counts the revision'),
+} satisfies ShapeOf<GatewayStatusList>);
+
+const DETAILS = z.object({
+  ...STATUS,
+  nics: z.array(NIC),
+  warnings: z.array(z.string()),
+  assigned: z.array(ASSIGNED_NETWORK).optional(),
+} satisfies ShapeOf<GatewayDetails>);
+
+const ONE_PATH = '/v1/gateway-status/:name{[^]+}';
+
+/** `/v1/gateway-status`: the condition of the gateways. Reading it needs no quorum. */
+export function gatewayStatusRoutes(app: PortApp, parts: ManageParts): void {
+  const { gatewayWatch, feed, freshness } = parts;
+  const read = {
+    method: 'get' as const,
+    tags: ['gateways'],
+    ...needs(['read', 'rules']),
+    request: { query: queryOf(z.object(FORMAT_QUERY)) },
+  };
+  const answer = async (c: PortContext, find: () => Promise<object> | object | null) => {
+    await gatewayWatch.refresh();
+    await gatewayWatch.lookUpHosts();
+    const problem = freshness.findProblem();
+    if (problem !== null) return respond(c, problem);
+    const body = await find();
+    return body === null
+      ? respond(c, noGateway(nameIn(c)))
+      : respondWith(c, ok({ body, version: feed.version }));
+  };
+  const list = createRoute({
+    ...read,
+    path: '/v1/gateway-status',
+    operationId: 'listGatewayStatus',
+    summary: 'List the condition and the problems of each gateway',
+    responses: { 200: response('All gateways, by name', documentContent(LIST)) },
+  });
+  addRoute(app, list, (c) =>
+    answer(c, async () => {
+      const enrollment = await inTurns(readEnrollment(parts));
+      return {
+        ...feed.read((view) => gatewayWatch.list(view)),
+        ...(enrollment.length > 0 && { enrollment }),
+      };
+    }),
+  );
+  const show = createRoute({
+    ...read,
+    path: ONE_PATH,
+    operationId: 'getGatewayStatus',
+    summary: 'Show the condition of a gateway, with its NICs',
+    responses: { 200: response('The gateway', documentContent(DETAILS)) },
+  });
+  addRoute(app, show, (c) => answer(c, () => feed.read((view) => gatewayWatch.show(view, nameIn(c)))));
+  markRoute(app, parts);
+}
+
+function markRoute(app: PortApp, parts: ManageParts): void {
+  const route = createRoute({
+    method: 'put',
+    path: ONE_PATH,
+    operationId: 'markGateway',
+    tags: ['gateways'],
+    summary: 'Mark a gateway as off on purpose, or remove the mark. It makes no version',
+    ...needs(['admin']),
+    request: {
+      query: WRITE_QUERY,
+      // A repeated request only renews the time of the mark.
+      headers: WRITE_HEADERS.omit({ 'idempotency-key': true }),
+      body: jsonBody(z.strictObject({ off: z.boolean('expected true or false') })),
+    },
+    'x-max-body-values': FEW_VALUES,
+    responses: WRITE_RESPONSES,
+  });
+  addRoute(app, route, async (c) => {
+    const problem = await parts.freshness.passBarrier();
+    if (problem !== null) return respond(c, problem);
+    if (parts.feed.read((view) => view.featureLevel()) < GATEWAY_NOTES_LEVEL)
+      return respond(c, levelTooLow('marks of gateways', GATEWAY_NOTES_LEVEL));
+    const name = nameIn(c);
+    if (!parts.feed.read(gatewayKeysIn).some((key) => key.name === name)) return respond(c, noGateway(name));
+    const note = gatewayNote(
+      'off',
+      name,
+      c.req.valid('json').off ? await parts.gatewayWatch.newMark(name) : null,
+    );
+    return write(c, { operations: [{ type: 'setSettings', settings: [note] }] }, parts);
+  });
+}
+
+function nameIn(c: PortContext): string {
+  return c.var.path.slice(1);
+}

@@ -1,0 +1,168 @@
+import { type HostRecord, lowerAscii } from '@metad/kv-store/internal';
+import { unreachable } from '@metad/raft-core';
+import type { HostCondition } from '../../../client/delivery-vms.ts';
+import { hostArgument } from '../../../client/not-enrolled.ts';
+import { quote } from '../../../core/render/quote.ts';
+import type { SeenVm } from './vm-index.ts';
+
+// The message and the one remedy of each condition. A command has only checked values, and never the name of a VM. Unless it
+// is safe, it has placeholders, so that it can't be run without a decision.
+
+/** The code and the facts of a condition. */
+export interface Verdict {
+  readonly code: HostCondition['code'];
+  readonly vm?: SeenVm;
+  readonly isOwn?: boolean;
+  /** Whether the VM can get the host without joining two VMs or two tenants. */
+  readonly isSafe?: boolean | undefined;
+  /** The NICs that the host would get. */
+  readonly nics?: readonly string[];
+  /** A further NIC of a VM that the host serves. */
+  readonly added?: string;
+  /** Another host that has the VM's UUID, or one of its NICs. */
+  readonly blocker?: string | undefined;
+  /** Another running VM with the host's UUID, instance id or MAC address. */
+  readonly rival?: SeenVm | undefined;
+  /** The VM with the host's proof, if the host serves another one. */
+  readonly original?: SeenVm | undefined;
+  /** The host's UUID is only in a snapshot or a pending change of the VM. */
+  readonly isInSnapshot?: boolean;
+  readonly tenants?: readonly [ofHost: string, ofVm: string];
+  readonly unheard?: readonly string[] | undefined;
+}
+
+type Words = [message: string, remedy?: string, command?: string];
+
+const NAMED_GATEWAYS = 5;
+const OFFLINE =
+  'If the guest is offline, cloud-init has pinned its old MAC address: give the NIC that address back, or see docs/operations/enrollment.md#a-new-nic';
+const SNIPPET_REFUSED =
+  "A new MAC address causes a first boot, in which the drive's snippet is refused. Once the VM has its host, set the guest up again as in docs/operations/drives.md#a-new-mac-address-or-uuid";
+const RESTORED =
+  "that UUID is the host's instance id, so give that VM a UUID and a MAC address of its own. Only if it is a restore that replaces the host's VM, name both in metadctl host reattach HOST UUID NIC";
+
+export function describeCondition(name: string, host: HostRecord, verdict: Verdict): HostCondition {
+  const { code, vm, rival, original, isOwn: own = false } = verdict;
+  const [message, remedy = null, command = null] = wordsOf(hostArgument(name), host, verdict);
+  const notes = [
+    rival && `${titleOf(rival)} is not served by it, and has ${factsOf(rival)}`,
+    rival && hasFormerUuid(host, rival) && RESTORED,
+    original && `the served VM may be a copy, because another one has the host's proof: ${titleOf(original)}`,
+  ];
+  return {
+    code,
+    message: [message, ...notes].filter(Boolean).join('; '),
+    remedy,
+    command,
+    vm: vm
+      ? {
+          gateway: vm.source.name,
+          name: vm.name,
+          uuid: vm.uuid,
+          proof: vm.proof,
+          nics: vm.nics,
+          own,
+          ...(vm.drive && { drive: vm.drive }),
+        }
+      : null,
+  };
+}
+
+function wordsOf(name: string, host: HostRecord, verdict: Verdict): Words {
+  const { code, vm, unheard, tenants: [ofHost, ofVm] = ['', ''] } = verdict;
+  if (code === 'gone') return ['no hypervisor has its VM', 'run metadctl host prune', 'metadctl host prune'];
+  if (code === 'unknown' || vm === undefined)
+    return unheard
+      ? [
+          `its VM may have moved to a gateway that has sent no list: ${unheard.slice(0, NAMED_GATEWAYS).join(', ')}`,
+          'start or upgrade that gateway, or remove it if it is retired',
+        ]
+      : ['no gateway reports its VM', 'metadctl host prune --dry-run tells whether the VM is gone'];
+  const title = titleOf(vm);
+  if (verdict.isInSnapshot)
+    return [
+      `${title} has the host's UUID only in a snapshot or a pending change`,
+      'start the VM, and look again. If it has another host, this one stays until that snapshot is deleted',
+    ];
+  const state = vm.nics.length > 0 ? 'runs' : 'is stopped, or has no served NIC';
+  switch (code) {
+    case 'running':
+    case 'stopped':
+      return [`${title} ${state}`];
+    case 'renamed':
+      return [`${title} ${state}; it was enrolled as ${quote(host.enrolled?.vm ?? '')}`];
+    case 'transient':
+      return [
+        `${title} has run without a definition, so it may be stopped or deleted`,
+        'if it is deleted, use metadctl host remove HOST',
+      ];
+    case 'noUuid':
+      return [
+        `${title} may be its VM, but has no UUID`,
+        `if it is, give it the UUID ${host.enrolled?.uuid} again`,
+      ];
+    case 'otherTenant':
+      if (verdict.added)
+        return [
+          `the host belongs to ${ownerOf(ofHost)}, but ${title} has the further NIC ${verdict.added} in a network of ${ownerOf(ofVm)}`,
+          "its other NICs are served. If this one needs metadata too, move it to a network with the host's tenant",
+        ];
+      return [
+        `the host belongs to the tenant ${quote(ofHost)}, but ${title} is in a network of ${quote(ofVm)}, with ${factsOf(vm)}`,
+        verdict.isOwn
+          ? 'move the VM back, or hand it over without its data with metadctl host remove HOST'
+          : 'move the VM back, or give it a UUID and a MAC address of its own',
+      ];
+    case 'otherNic':
+    case 'otherUuid':
+      return wordsOfChange(name, host, vm, verdict);
+    default:
+      return unreachable(code);
+  }
+}
+
+function wordsOfChange(name: string, host: HostRecord, vm: SeenVm, verdict: Verdict): Words {
+  const { code, isOwn, isSafe, added, blocker, nics = [] } = verdict;
+  const doubt = isOwn ? '' : '; nothing proves that it is the same VM';
+  const message = `${titleOf(vm)} has ${added ? `the further NIC ${added}` : factsOf(vm)}${doubt}`;
+  const hasOldMac = host.addresses.some((one) => vm.macs.some((mac) => one.startsWith(mac)));
+  const note = hasOldMac ? '' : `. ${vm.drive === 'snippet' ? SNIPPET_REFUSED : OFFLINE}`;
+  if (vm.nics.length === 0) return [message, 'start the VM, and look again'];
+  if (blocker !== undefined)
+    return [
+      `${message}; the host ${quote(blocker)} has one of these`,
+      'give the VM a UUID and MAC addresses that no other host has',
+    ];
+  if (isSafe) {
+    const command = `metadctl host ${added ? `bind ${name} ${added}` : `reattach ${name} ${vm.uuid} ${nics.join(' ')}`}`;
+    return [message, `run ${command}${note}`, command];
+  }
+  const owner = host.tenant === '' ? '' : ` of the tenant ${quote(host.tenant)}`;
+  const join = host.enrolled && !added ? 'reattach HOST UUID NIC' : 'bind HOST NIC';
+  const part =
+    code === 'otherNic'
+      ? 'give it a new UUID'
+      : hasFormerUuid(host, vm)
+        ? 'give it a UUID and a MAC address of its own'
+        : "give it another MAC address. Only if the host's own VM is deleted, free the address with metadctl host release HOST NIC";
+  return [
+    message,
+    `if it is the same VM${owner}, name both in metadctl host ${join}. Otherwise ${part}${note}`,
+  ];
+}
+
+function hasFormerUuid({ enrolled, instanceId }: HostRecord, { uuid }: SeenVm): boolean {
+  return enrolled !== undefined && uuid !== enrolled.uuid && uuid === lowerAscii(instanceId);
+}
+
+function ownerOf(tenant: string): string {
+  return tenant === '' ? 'no tenant' : `the tenant ${quote(tenant)}`;
+}
+
+function titleOf({ name, source }: SeenVm): string {
+  return `${name === '' ? 'a VM' : `the VM ${quote(name)}`} on ${source.name}`;
+}
+
+function factsOf({ uuid, nics, macs }: SeenVm): string {
+  return `${uuid ? `the UUID ${uuid}` : 'no UUID'} and the NIC ${(nics.length > 0 ? nics : macs).join(', ')}`;
+}

@@ -1,0 +1,181 @@
+import type { StateView } from '@metad/kv-store';
+import {
+  type HostRecord,
+  hostsWithUuid,
+  isMacClient,
+  lowerAscii,
+  networkNameOf,
+} from '@metad/kv-store/internal';
+import type { HostCondition } from '../../../client/delivery-vms.ts';
+import { addressOf } from '../../../core/http/client-name.ts';
+import { readNetwork } from '../../networks/networks.ts';
+import { describeCondition, type Verdict } from './condition-messages.ts';
+import type { SeenVm, VmLookup } from './vm-index.ts';
+
+// Compares a host with the VMs that the hypervisors report. All tools show this result, and none reasons on its own.
+//
+// A VM's owner can copy a MAC address or a UUID, so neither alone shows whose VM it is. A VM is the host's own if the host
+// would serve it, or if it has the proof that was stored at the enrollment.
+
+interface Match {
+  readonly vm: SeenVm;
+  readonly hasUuid: boolean;
+  readonly hasMac: boolean;
+  readonly isProven: boolean;
+  /** Whether the host serves it, or would if it ran. */
+  readonly fits: boolean;
+}
+
+/**
+ * Returns null for a host that is not enrolled, unless a VM matches it. `unheard` names the gateways whose VMs are missing
+ * from `vms`. Only a caller that has asked all gateways can pass it, and only with an empty list is a VM `gone`.
+ */
+export function conditionOf(
+  view: StateView,
+  name: string,
+  host: HostRecord,
+  vms: VmLookup,
+  unheard?: readonly string[],
+): HostCondition | null {
+  const [best, ...others] = findMatches(view, name, host, vms);
+  if (best === undefined)
+    return host.enrolled
+      ? describeCondition(name, host, { code: unheard?.length === 0 ? 'gone' : 'unknown', unheard })
+      : null;
+  const isAnother = ({ uuid, nics }: SeenVm) =>
+    nics.some((nic) => uuid !== best.vm.uuid || !best.vm.nics.includes(nic));
+  const rival = others.find(({ vm, fits }) => !fits && isAnother(vm))?.vm;
+  const isOwn = best.fits || best.isProven;
+  const verdict = judge(view, name, host, best);
+  // Two running VMs with one proof prove nothing, and an invited learner can make up a VM.
+  const hasTwin = others.some(({ vm, isProven }) => isProven && vm.nics.length > 0);
+  const isSafe = verdict.isSafe && !hasTwin && !best.vm.source.isHearsay;
+  const original = findOriginal(host, best, vms);
+  return describeCondition(name, host, { ...verdict, vm: best.vm, rival, original, isOwn, isSafe });
+}
+
+/** A copy with both the UUID and the MAC address is served, so only the proof gives it away. */
+function findOriginal(
+  { enrolled }: HostRecord,
+  { vm, fits, isProven }: Match,
+  vms: VmLookup,
+): SeenVm | undefined {
+  if (!enrolled?.proof || !fits || isProven || vm.nics.length === 0) return undefined;
+  return vms
+    .find([enrolled.proof])
+    .find((one) => !one.transient && (one.source === vm.source || !isFileOf(vm, one)));
+}
+
+/** Whether a lower-case search text is a part of the present name of an enrolled host's VM. */
+export function hasVmNamed(
+  view: StateView,
+  name: string,
+  vms: VmLookup,
+  text: string,
+  host = view.registry().host(name),
+): boolean {
+  const [best] = host?.enrolled ? findMatches(view, name, host, vms) : [];
+  return best !== undefined && (best.fits || best.isProven) && lowerAscii(best.vm.name).includes(text);
+}
+
+/** Returns the VMs that may be the host's, the likeliest first. */
+function findMatches(view: StateView, name: string, host: HostRecord, vms: VmLookup): Match[] {
+  const { enrolled, addresses } = host;
+  // A reattached host keeps its first UUID as its instance id, and so is in the way of a VM with that UUID.
+  const instanceId = lowerAscii(host.instanceId);
+  const uuid = enrolled?.uuid ?? instanceId;
+  const macs = addresses.filter(isMacClient).map(addressOf);
+  const matches = vms.find([uuid, instanceId, enrolled?.proof ?? '', ...macs]).flatMap((vm): Match | [] => {
+    const [hasUuid, isProven] = [vm.uuids.includes(uuid), vm.proof === enrolled?.proof];
+    const hasMac = vm.macs.some((mac) => macs.includes(mac));
+    // The files of a stopped VM don't tell its networks.
+    const hasNic =
+      vm.nics.length > 0 ? vm.nics.some((nic) => addresses.includes(nic)) : hasMac || vm.macs.length === 0;
+    const fits = hasNic && (hasUuid || enrolled === undefined);
+    if (enrolled === undefined && !(vm.nics.length > 0 && (hasNic || hasUuid))) return [];
+    return hasUuid || isProven || fits || !fitsOtherHost(view, name, vm)
+      ? { vm, hasUuid, hasMac, isProven, fits }
+      : [];
+  });
+  const rankOf = ({ vm, fits, isProven, hasUuid, hasMac }: Match): number => {
+    const [runs, exists] = [vm.nics.length > 0, !vm.transient];
+    // Each sign outweighs all later ones.
+    const ofOwn = [fits && runs, isProven && runs, fits && exists, isProven && exists];
+    const signs = [...ofOwn, hasUuid, exists, hasMac, runs];
+    return signs.reduce((rank, sign) => 2 * rank + Number(sign), 0);
+  };
+  const running = matches.filter(({ vm }) => vm.nics.length > 0);
+  return matches
+    .filter(({ vm }) => !running.some((one) => isFileOf(one.vm, vm)))
+    .sort((a, b) => rankOf(b) - rankOf(a));
+}
+
+/** An inventory lists the running VMs too, and a migration may leave a definition behind. */
+function isFileOf(running: SeenVm, { nics, name, uuid, macs }: SeenVm): boolean {
+  return (
+    nics.length === 0 &&
+    name === running.name &&
+    uuid === running.uuid &&
+    macs.some((mac) => running.macs.includes(mac))
+  );
+}
+
+/** A host that was enrolled before its network got a tenant has none, but its data may well have one. */
+function tenantOf(view: StateView, { tenant, enrolled, profiles = [] }: HostRecord): string {
+  const ofProfiles = () => profiles.map((one) => view.registry().profile(one)?.tenant).find(Boolean);
+  return tenant || (enrolled && readNetwork(view, enrolled.network)?.tenant) || ofProfiles() || '';
+}
+
+/** Networks may use the same MAC addresses. So a VM that has a host of its own raises no doubt about another. */
+function fitsOtherHost(view: StateView, name: string, { uuids, macs }: SeenVm): boolean {
+  const registry = view.registry();
+  return uuids
+    .flatMap((uuid) => hostsWithUuid(registry, uuid))
+    .some(
+      (other) =>
+        other !== name && registry.host(other)?.addresses.some((one) => macs.includes(addressOf(one))),
+    );
+}
+
+function judge(
+  view: StateView,
+  name: string,
+  host: HostRecord,
+  { vm, fits, hasUuid, isProven }: Match,
+): Verdict {
+  if (vm.transient) return { code: 'transient' };
+  const [registry, { enrolled }] = [view.registry(), host];
+  const settingsAt = (nic: string) => readNetwork(view, networkNameOf(nic));
+  const tenant = tenantOf(view, host);
+  const tenantAt = (nic: string) =>
+    settingsAt(nic)?.tenant ?? (host.networks.includes(networkNameOf(nic)) ? tenant : '');
+  const isFree = (nic: string) => !registry.binding(nic) && !registry.row('unnamed', nic);
+  if (fits) {
+    if (enrolled && vm.uuid !== enrolled.uuid) return { code: 'otherUuid', isInSnapshot: true };
+    const further = vm.nics.filter(
+      (nic) => !host.addresses.includes(nic) && settingsAt(nic)?.enroll && isFree(nic),
+    );
+    const added = further.find((nic) => tenantAt(nic) === tenant);
+    if (added) return { code: 'otherNic', added, isSafe: vm.key !== undefined };
+    if (further[0])
+      return { code: 'otherTenant', added: further[0], tenants: [tenant, tenantAt(further[0])] };
+    if (enrolled && vm.name !== '' && vm.name !== enrolled.vm) return { code: 'renamed' };
+    return { code: vm.nics.length > 0 ? 'running' : 'stopped' };
+  }
+  if (vm.uuid === '') return { code: 'noUuid' };
+  const nics = vm.nics.filter((nic) => host.addresses.includes(nic) || tenantAt(nic) === tenant);
+  const foreign = vm.nics.map(tenantAt).find((one) => one !== '');
+  if (nics.length === 0 && tenant !== '' && foreign)
+    return { code: 'otherTenant', tenants: [tenant, foreign] };
+  const owners = [
+    ...hostsWithUuid(registry, vm.uuid),
+    ...nics.map((nic) => registry.binding(nic)?.host ?? name),
+  ];
+  const blocker = owners.find((one) => one !== name);
+  return {
+    code: hasUuid ? 'otherNic' : 'otherUuid',
+    nics,
+    blocker,
+    isSafe: isProven && nics.length > 0 && blocker === undefined,
+  };
+}

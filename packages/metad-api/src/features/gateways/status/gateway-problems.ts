@@ -1,0 +1,136 @@
+import {
+  GATEWAY_PROBLEMS,
+  type GatewayProblem,
+  type GatewayProblemKind,
+} from '../../../client/managed-gateways.ts';
+import { quote } from '../../../core/render/quote.ts';
+import { type HeardGateways, type Sender, SILENCE_MS } from './gateway-contacts.ts';
+import type { GatewayReport } from './gateway-report.ts';
+
+// Finds the problems of a gateway, the metadata proxy on a hypervisor. The metrics, health and the console all show
+// them. A `Sender` is a gateway at one source address.
+
+/** After a migrated VM has begun to run, its old hypervisor removes the tap within this time. */
+const HAND_OVER_MS = 30_000;
+/** A NIC that is on two hypervisors for longer is a duplicate, even if it never asks. */
+const MAX_MIGRATION_MS = 3_600_000;
+const MAX_LISTED_ITEMS = 5;
+
+/** Returns, by gateway, a text for each of its NICs that is also active elsewhere. */
+export function findDuplicates(gateways: HeardGateways): Map<string, string[]> {
+  const found = new Map<string, string[]>();
+  for (const [client, senders] of gateways.contested())
+    for (const one of senders) {
+      const other = senders.find((two) => two.name !== one.name && isDuplicate(client, one, two));
+      if (other === undefined) continue;
+      const texts = found.get(one.name) ?? [];
+      texts.push(`${one.report?.served.get(client)?.nic} also at ${other.name} (${other.address})`);
+      found.set(one.name, texts);
+    }
+  return found;
+}
+
+/**
+ * Whether a NIC that two hypervisors report is a duplicate, and not a live migration. During a migration both taps
+ * exist, but the VM runs only at the source until the last moment. So the NIC is a duplicate if it has made a request
+ * at the newer hypervisor, and both still report it after the hand-over. If it is unknown which is newer, it must have
+ * made a request at both. After `MAX_MIGRATION_MS` at both, it is a duplicate even without a request.
+ */
+function isDuplicate(client: string, one: Sender, other: Sender): boolean {
+  const presentSince = (sender: Sender) => sender.presentSince.get(client) ?? Infinity;
+  const latest = Math.max(presentSince(one), presentSince(other));
+  const vmRunsSince = (sender: Sender) =>
+    latest - presentSince(sender) >= SILENCE_MS ? latest : (sender.askedSince.get(client) ?? Infinity);
+  const bothRunSince = Math.max(latest, vmRunsSince(one), vmRunsSince(other));
+  const confirmedAt = Math.min(one.confirmedAt, other.confirmedAt);
+  return confirmedAt >= Math.min(bothRunSince + HAND_OVER_MS, latest + MAX_MIGRATION_MS);
+}
+
+/** Returns the problem of a gateway that no node hears any more. It names the VMs of its last report. */
+export function silenceOf(last: Sender | undefined): GatewayProblem {
+  const vms = last?.report?.body.vms.map(({ name, nic }) => name || nic) ?? [];
+  return { kind: 'silent', message: formatList('is silent; its VMs were', vms) || 'is silent' };
+}
+
+/** Returns the problems of a gateway that is not silent. `heard` are its senders. */
+export function problemsOf(
+  heard: readonly Sender[],
+  gateways: HeardGateways,
+  { duplicates, unserved, moves }: Record<'duplicates' | 'unserved' | 'moves', readonly string[]>,
+): GatewayProblem[] {
+  const bodies = heard.flatMap(
+    ({ report, confirmedAt }) => (gateways.isRecent(confirmedAt) && report?.body) || [],
+  );
+  const refused = heard.filter(({ refusedAt }) => gateways.isRecent(refusedAt));
+  const messages: Partial<Record<GatewayProblemKind, string>> = {
+    unguarded: bodies.some(({ guard }) => !guard) ? 'has no guard' : '',
+    key: formatList(
+      'still uses a revoked or expired key, at',
+      refused.map(({ address }) => address),
+    ),
+    connection: formatList(
+      "can't open a new connection to",
+      bodies.flatMap(({ unreachable }) => unreachable.map(({ url, reason }) => `${url} (${reason})`)),
+    ),
+    clusters: formatList(
+      'is also answered by another cluster, at',
+      bodies.flatMap(({ otherClusters }) => otherClusters),
+    ),
+    duplicate: formatList('has NICs that are active on two hypervisors:', duplicates),
+    shared: formatList(
+      'runs on several hypervisors, at',
+      heard.filter((one) => heard.some((other) => runConcurrently(one, other))).map(({ address }) => address),
+    ),
+    restore:
+      formatList(
+        'keeps its assignment from before a restore:',
+        bodies.flatMap(({ assignment }) => assignment?.waiting ?? []),
+      ) + formatList('; accepting the restored assignment would move', moves),
+    assignment: formatList(
+      'refuses a part of its assignment:',
+      bodies.flatMap(({ assignment }) => assignment?.refused ?? []),
+    ),
+    unserved: [
+      formatList('does not serve the running VMs', bodies.flatMap(unservedVmsOf)),
+      formatList('does not serve running VMs with the MAC addresses of the hosts', unserved),
+    ]
+      .filter(Boolean)
+      .join('; it '),
+    warnings: formatList(
+      'warns:',
+      bodies.flatMap(({ warnings }) => warnings),
+    ),
+  };
+  return GATEWAY_PROBLEMS.flatMap((kind): GatewayProblem | [] => {
+    const message = messages[kind];
+    return message ? { kind, message } : [];
+  });
+}
+
+/**
+ * Lists the running VMs that should get metadata and do not, with or without a host. A NIC that has never been in one of the
+ * gateway's networks, such as a macvtap NIC, is not a problem. If the gateway cannot read a VM's NICs, the row has no MAC address.
+ */
+function unservedVmsOf({ unserved }: GatewayReport['body']): string[] {
+  return unserved.flatMap(({ name, mac, state, network, pinnedNetwork, newNetwork }) => {
+    const isProblem = pinnedNetwork || (state === 'unserved' && (network || newNetwork || !mac));
+    // A tap without a name and a MAC address may not belong to a VM.
+    return isProblem && (name || mac) ? quote(name || mac) : [];
+  });
+}
+
+/**
+ * Whether two senders are different processes that run at the same time. One hypervisor may have several addresses, but
+ * has only one process, except for a moment after a restart.
+ */
+function runConcurrently(one: Sender, other: Sender): boolean {
+  const overlap = Math.min(one.confirmedAt, other.confirmedAt) - Math.max(one.runsSince, other.runsSince);
+  return one.report?.body.run !== other.report?.body.run && overlap >= SILENCE_MS;
+}
+
+/** Returns '' if there are no items. */
+export function formatList(start: string, items: readonly string[]): string {
+  const distinct = [...new Set(items)];
+  const more = distinct.length > MAX_LISTED_ITEMS ? ` and ${distinct.length - MAX_LISTED_ITEMS} more` : '';
+  return distinct.length === 0 ? '' : `${start} ${distinct.slice(0, MAX_LISTED_ITEMS).join(', ')}${more}`;
+}

@@ -1,0 +1,287 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { type Setting, type StateView, writeOf } from '@metad/kv-store';
+import { GATEWAY_NOTES_LEVEL } from '@metad/kv-store/internal';
+import type { AssignmentStatus } from '../../../client/gateway-assignments.ts';
+import type {
+  GatewayDetails,
+  GatewayState,
+  GatewayStatus,
+  GatewayStatusList,
+} from '../../../client/managed-gateways.ts';
+import type { Freshness } from '../../../core/read/freshness.ts';
+import { clusterTimeOf, isInvited } from '../../../core/replica.ts';
+import { compareUtf8 } from '../../../core/sort.ts';
+import { stepwise } from '../../../core/steps.ts';
+import { type Assignee, revisionIn, segmentId, UNASSIGNED } from '../assignments.ts';
+import {
+  type GatewayNotes,
+  gatewayKeysIn,
+  gatewayNote,
+  gatewayNotesIn,
+  hasHadGateways,
+} from '../gateway-keys.ts';
+import type { Sender } from './gateway-contacts.ts';
+import { detailsOf, factsOf } from './gateway-facts.ts';
+import { findDuplicates, problemsOf, silenceOf } from './gateway-problems.ts';
+import type { GatewayQueries, QueryParts } from './gateway-queries.ts';
+import { describeMoves, lostInRestore } from './segment-moves.ts';
+import { UnservedHosts } from './unserved-hosts.ts';
+
+/** An admin has this long to shut a hypervisor down after marking it as off. A later contact ends the mark. */
+const SHUTDOWN_MS = 3_600_000;
+/** A request waits this long for the members. Then it uses their earlier answers. */
+const PEER_TIMEOUT_MS = 500;
+/** For the metrics, the hosts of unserved NICs are looked up this often. */
+const LOOK_UP_EVERY_MS = 30_000;
+
+interface WatchParts extends QueryParts {
+  readonly freshness: Freshness;
+  readonly queries: GatewayQueries;
+  readonly gatewayPollMs?: number | undefined;
+  readonly onError?: (error: unknown, requestId: string) => void;
+}
+
+/** What the replicated state and the recent contacts say about one gateway. */
+interface KnownGateway {
+  readonly name: string;
+  /** The senders that are heard, or else the last one of a gateway that should run. The one that was last heard comes first. */
+  readonly senders: readonly Sender[];
+  readonly removed: boolean;
+  readonly wasHeard: boolean;
+  readonly markedOff: string | null;
+  /** The changes that its notes need. */
+  readonly notes: readonly Setting[];
+}
+
+/**
+ * Decides whether each gateway, the metadata proxy on a hypervisor, is up, silent or off. It uses the probes that all
+ * members have received. Two facts, called notes, are replicated, because they must survive a restart of all nodes:
+ * that a gateway was heard once, and that an admin has marked it as off. Writing them creates no new version.
+ */
+export class GatewayWatch {
+  readonly #parts: WatchParts;
+  /** A node that does not serve takes no probes, so silence counts only from this time. */
+  #servingSince: number | null;
+  #isWriting = false;
+  readonly #unserved: UnservedHosts;
+  #lookedUpAt = -Infinity;
+  readonly #stopTimer: (() => void) | undefined;
+
+  constructor(parts: WatchParts) {
+    this.#parts = parts;
+    this.#unserved = new UnservedHosts(parts.feed, parts.heardGateways);
+    const { clock, gatewayPollMs, onError = console.error } = parts;
+    this.#servingSince = clock.now();
+    if (gatewayPollMs !== undefined)
+      this.#stopTimer = clock.every(gatewayPollMs, () => this.#poll().catch((error) => onError(error, '')));
+  }
+
+  stop(): void {
+    this.#stopTimer?.();
+  }
+
+  /** Asks the members, forgets the senders that no longer matter, and on a voter brings the notes up to date. */
+  async #poll(): Promise<void> {
+    const { replica, feed, freshness, heardGateways, clock } = this.#parts;
+    this.#servingSince = freshness.findProblem() === null ? (this.#servingSince ?? clock.now()) : null;
+    await this.refresh();
+    if (clock.now() - this.#lookedUpAt >= LOOK_UP_EVERY_MS) await this.lookUpHosts();
+    if (!feed.isLive || freshness.findProblem() !== null) return;
+    const gateways = feed.read((view) => this.#collect(view));
+    for (const { name, wasHeard } of gateways) heardGateways.dropSilent(name, { keepsLast: wasHeard });
+    const notes = feed.read(supportsNotes) ? gateways.flatMap((one) => one.notes) : [];
+    // A node that is out of touch would write notes for an old state, and could remove a newer mark.
+    if (notes.length === 0 || !replica.status().isVoter || freshness.isStale || this.#isWriting) return;
+    this.#isWriting = true;
+    // After a failure, the next round finds the same notes.
+    await replica.propose(writeOf([{ type: 'setSettings', settings: notes }])).finally(() => {
+      this.#isWriting = false;
+    });
+  }
+
+  /** Asks the members, if this node serves, and the cluster has ever had a gateway. */
+  async refresh(): Promise<void> {
+    const { feed, queries, freshness } = this.#parts;
+    if (freshness.findProblem() !== null || !feed.read(hasHadGateways)) return;
+    await Promise.race([queries.askAll(), sleep(PEER_TIMEOUT_MS, null, { ref: false })]);
+  }
+
+  /** Brings the problem `unserved` up to date. */
+  async lookUpHosts(): Promise<void> {
+    const { clock, freshness } = this.#parts;
+    this.#lookedUpAt = clock.now();
+    if (freshness.findProblem() === null) await stepwise(this.#unserved.update());
+  }
+
+  list(view: StateView): GatewayStatusList {
+    // Release 0.6.0 answers an unknown query like a node that does not serve.
+    const otherCause = supportsNotes(view) ? '' : ', or its release is too old';
+    const unresponsive = this.#parts.queries.unresponsive.map((one) => ({
+      ...one,
+      reason: one.reason + otherCause,
+    }));
+    const revision = revisionIn(view);
+    const cluster = this.#parts.replica.status().trusted?.cluster;
+    return {
+      gateways: this.#statusesOf(view, this.#collect(view)),
+      unresponsive,
+      ...(revision > 0 && { revision, ...(cluster && { cluster }) }),
+    };
+  }
+
+  show(view: StateView, name: string): GatewayDetails | null {
+    const known = this.#collect(view, name);
+    const [status] = this.#statusesOf(view, known);
+    if (status === undefined) return null;
+    const { gateways, heardGateways } = this.#parts;
+    const assigned = gateways
+      .assignments(view)
+      .networksOf(name)
+      .map(({ handover: _, ...one }) => one);
+    return {
+      ...status,
+      ...detailsOf(known[0]?.senders ?? [], view, heardGateways.vms),
+      ...(status.assignment && { assigned }),
+    };
+  }
+
+  /**
+   * Returns the revision of this cluster that a gateway has applied, or the other cluster whose assignment it follows. Null if
+   * it has told no trusted node. If several hypervisors share its file, the slowest counts.
+   */
+  confirmationOf(
+    name: string,
+  ): { readonly applied: number; readonly otherCluster: string | undefined } | null {
+    const { heardGateways, replica } = this.#parts;
+    const reported = (heardGateways.senders.get(name) ?? [])
+      .toSorted((a, b) => b.acceptedAt - a.acceptedAt)
+      .filter(({ acceptedAt }, at) => at === 0 || heardGateways.isRecent(acceptedAt))
+      .map(({ isHearsay, report }) => (isHearsay ? undefined : report?.body.assignment));
+    if (!reported.some(Boolean)) return null;
+    const cluster = replica.status().trusted?.cluster;
+    return {
+      applied: Math.min(...reported.map((one) => (one && one.cluster === cluster ? one.revision : 0))),
+      otherCluster: reported.find((one) => one?.cluster && one.cluster !== cluster)?.cluster,
+    };
+  }
+
+  #assignmentOf(
+    { name, problems }: GatewayStatus,
+    { revision, prefer }: Assignee = UNASSIGNED,
+  ): AssignmentStatus | null {
+    const isWaiting = problems.some(({ kind }) => kind === 'restore');
+    if (revision === 0 && !isWaiting) return null;
+    const applied = this.confirmationOf(name)?.applied ?? 0;
+    return {
+      state: isWaiting ? 'waiting' : applied < revision ? 'pending' : 'applied',
+      revision,
+      applied,
+      prefer,
+    };
+  }
+
+  /**
+   * Returns the note that marks a gateway as off. It lists the ids of the gateway's processes, so that a new process
+   * ends the mark even after all nodes have restarted.
+   */
+  async newMark(name: string): Promise<GatewayNotes['off']> {
+    const { replica, heardGateways } = this.#parts;
+    await this.refresh();
+    const runs = heardGateways.senders.get(name)?.flatMap(({ report }) => report?.body.run ?? []) ?? [];
+    return { at: clusterTimeOf(replica), runs };
+  }
+
+  /** Returns the gateway named `only`, or else all gateways, sorted by name. */
+  #collect(view: StateView, only?: string): KnownGateway[] {
+    const { heardGateways } = this.#parts;
+    const keysByName = Map.groupBy(gatewayKeysIn(view), ({ name }) => name);
+    const [heardOnce, marks] = [gatewayNotesIn(view, 'heard'), gatewayNotesIn(view, 'off')];
+    const maps = [keysByName, heardGateways.senders, heardOnce, marks];
+    const names = only === undefined ? new Set(maps.flatMap((map) => [...map.keys()])) : [only];
+    return [...names].sort(compareUtf8).map((name) => {
+      const [keys, all] = [keysByName.get(name) ?? [], heardGateways.senders.get(name) ?? []];
+      const removed = keys.length === 0;
+      // A gateway that was removed and added again has other keys, so it is new.
+      const wasHeard = keys.some(
+        ({ fingerprint }) => heardOnce.has(name) || all.some(({ key }) => key === fingerprint),
+      );
+      const senders = all
+        .toSorted((a, b) => b.heardAt - a.heardAt)
+        .filter(({ heardAt }, at) => heardGateways.isRecent(heardAt) || (at === 0 && wasHeard));
+      const mark = marks.get(name);
+      const isOff = mark !== undefined && !removed && !this.#isBack(senders, mark);
+      const notes: Setting[] = [];
+      if (wasHeard !== heardOnce.has(name)) notes.push(gatewayNote('heard', name, wasHeard ? 1 : null));
+      if (isOff !== marks.has(name)) notes.push(gatewayNote('off', name, null));
+      const markedOff = isOff ? new Date(mark.at).toISOString() : null;
+      return { name, senders, removed, wasHeard, markedOff, notes };
+    });
+  }
+
+  /** A removed gateway has a status only while it is heard. */
+  #statusesOf(view: StateView, gateways: readonly KnownGateway[]): GatewayStatus[] {
+    const { heardGateways, clock } = this.#parts;
+    const duplicates = findDuplicates(heardGateways);
+    const canStoreNotes = supportsNotes(view);
+    const { assignees } = this.#parts.gateways.assignments(view);
+    return gateways.flatMap((known) => {
+      const { name, senders, removed, markedOff } = known;
+      if (removed && senders.length === 0) return [];
+      const state = this.#stateOf(known, canStoreNotes);
+      const problems =
+        state === 'silent'
+          ? [silenceOf(senders[0])]
+          : problemsOf(senders, heardGateways, {
+              duplicates: duplicates.get(name) ?? [],
+              unserved: this.#unserved.at(senders),
+              moves: this.#movesOf(view, known),
+            });
+      const status = { name, state, problems, removed, markedOff, ...factsOf(senders, clock.now()) };
+      const assignment = removed ? null : this.#assignmentOf(status, assignees.get(name));
+      return { ...status, ...(assignment && { assignment }) };
+    });
+  }
+
+  /** The segments that would pass to another tenant if an admin accepted the restored assignment. */
+  #movesOf(view: StateView, { senders }: KnownGateway): string[] {
+    const { gateways, heardGateways } = this.#parts;
+    const { segments } = gateways.assignments(view);
+    const lost = senders.flatMap(({ report, confirmedAt }) =>
+      report && heardGateways.isRecent(confirmedAt) ? lostInRestore(report) : [],
+    );
+    const restored = lost
+      .flatMap((one) => segments.get(segmentId(one)) ?? [])
+      .filter(({ holders }) => holders);
+    return describeMoves(view, lost, restored);
+  }
+
+  /** Whether the gateway has started again, or runs although the time for its shutdown is over. */
+  #isBack(senders: readonly Sender[], { at, runs }: GatewayNotes['off']): boolean {
+    const { replica, heardGateways, clock } = this.#parts;
+    const marked = clock.now() + (at - clusterTimeOf(replica));
+    return senders.some(
+      ({ acceptedAt, confirmedAt, report }) =>
+        heardGateways.isRecent(acceptedAt) &&
+        (acceptedAt > marked + SHUTDOWN_MS ||
+          (report !== null && confirmedAt > marked && !runs.includes(report.body.run))),
+    );
+  }
+
+  #stateOf({ senders, wasHeard, markedOff }: KnownGateway, canStoreNotes: boolean): GatewayState {
+    const { replica, heardGateways, queries, freshness, clock } = this.#parts;
+    this.#servingSince ??= clock.now();
+    if (senders.some((one) => heardGateways.isRecent(one.heardAt)))
+      return senders.some((one) => one.acceptedAt > one.refusedAt) ? 'up' : 'refused';
+    if (markedOff !== null) return 'off';
+    // An invited learner can't ask the members.
+    if (isInvited(replica.status())) return 'unknown';
+    // The members that don't answer may hear it: this node is cut off, or they have release 0.6.0.
+    if (queries.unresponsive.length > 0 && (freshness.isStale || !canStoreNotes)) return 'unknown';
+    if (!wasHeard) return canStoreNotes ? 'new' : 'unknown';
+    return heardGateways.isRecent(this.#servingSince) ? 'unknown' : 'silent';
+  }
+}
+
+function supportsNotes(view: StateView): boolean {
+  return view.featureLevel() >= GATEWAY_NOTES_LEVEL;
+}

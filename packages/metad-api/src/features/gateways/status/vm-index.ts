@@ -1,0 +1,79 @@
+import type { DriveState } from '../../../client/delivery-vms.ts';
+import { Groups } from '../../../core/compact-set.ts';
+import { addressOf } from '../../../core/http/client-name.ts';
+import { MAX_FACTS } from '../gateways.ts';
+import type { GatewayReport, ListedVm } from './gateway-report.ts';
+
+/** A VM that a hypervisor has. Unless it runs, it has no `nics`. */
+export interface SeenVm extends Readonly<ListedVm> {
+  /** The gateway, and when it last confirmed its list. See `Sender`. */
+  readonly source: { readonly name: string; readonly confirmedAt: number; readonly isHearsay?: boolean };
+  /** The present one of its `uuids`, or ''. */
+  readonly uuid: string;
+  /** Its served NICs, as clients. */
+  readonly nics: readonly string[];
+  /** Present if the hypervisor has said that these NICs belong to one VM. */
+  readonly key?: string | undefined;
+  readonly tags?: readonly string[] | undefined;
+  readonly drive?: DriveState | undefined;
+}
+
+/** Finds the VMs that have one of these UUIDs, MAC addresses or proofs. */
+export interface VmLookup {
+  find(marks: readonly string[]): SeenVm[];
+}
+
+/** More than one VM has a NIC during a migration, or if one is a copy. */
+export function vmsWithNic(vms: VmLookup, nic: string): SeenVm[] {
+  return vms.find([addressOf(nic)]).filter(({ nics }) => nics.includes(nic));
+}
+
+function runningVmsOf(source: SeenVm['source'], { served }: GatewayReport): SeenVm[] {
+  // Without a key, the UUID and the name are close enough for an explanation.
+  const groups = Map.groupBy(served, ([nic, { key, uuid, name }]) =>
+    key ? `${key} ${uuid}` : `${uuid || nic} ${name}`,
+  );
+  return [...groups.values()].map((rows) => {
+    const { name = '', uuid = '', key, proof = '', tags, drive } = rows[0]?.[1] ?? {};
+    const nics = rows.slice(0, MAX_FACTS).map(([nic]) => nic);
+    const listed = { name, proof, uuids: uuid ? [uuid] : [], macs: nics.map(addressOf), transient: false };
+    return { ...listed, source, uuid, nics, key, drive, tags: tags?.split(',', MAX_FACTS) };
+  });
+}
+
+/** The VMs of some gateways. */
+export class VmIndex implements VmLookup {
+  readonly #bySource = new Map<SeenVm['source'], readonly SeenVm[]>();
+  readonly #byMark = new Groups<string, SeenVm>();
+  readonly #isRecent: (time: number) => boolean;
+
+  constructor(isRecent: (time: number) => boolean = () => true) {
+    this.#isRecent = isRecent;
+  }
+
+  /** Replaces the VMs of a source. */
+  set(source: SeenVm['source'], report: GatewayReport | null, listed = report?.body.stopped ?? []): void {
+    for (const vm of this.#bySource.get(source) ?? [])
+      for (const mark of marksOf(vm)) this.#byMark.delete(mark, vm);
+    const vms = [
+      ...(report ? runningVmsOf(source, report) : []),
+      ...listed.map((vm) => ({ ...vm, source, uuid: vm.uuids[0] ?? '', nics: [] })),
+    ];
+    for (const vm of vms) for (const mark of marksOf(vm)) this.#byMark.add(mark, vm);
+    if (vms.length === 0) this.#bySource.delete(source);
+    else this.#bySource.set(source, vms);
+  }
+
+  find(marks: readonly string[]): SeenVm[] {
+    const found = new Set(marks.flatMap((mark) => [...this.#byMark.get(mark)]));
+    return [...found].filter(({ source }) => this.#isRecent(source.confirmedAt));
+  }
+
+  *all(): Iterable<SeenVm> {
+    for (const [{ confirmedAt }, vms] of this.#bySource) if (this.#isRecent(confirmedAt)) yield* vms;
+  }
+}
+
+function marksOf({ uuids, macs, proof }: SeenVm): Set<string> {
+  return new Set([...uuids, ...macs, ...(proof ? [proof] : [])]);
+}

@@ -1,0 +1,185 @@
+import type { HistoryChange, HistoryEntry, StateView, Version } from '@metad/kv-store';
+import { RECORD_KINDS, VERSION_STEP } from '@metad/kv-store/internal';
+import { advised, type Checked, ok, type Refused, refuse } from '../../core/http/problem.ts';
+import { type Document, record } from '../../core/render/document.ts';
+import { QUERY_COST, StepMeter, type Steps } from '../../core/steps.ts';
+import {
+  ChangeList,
+  charactersIn,
+  costOf,
+  entriesAfter,
+  isRepair,
+  isSameDocument,
+  keyOf,
+  lengthOf,
+  presentDocument,
+  priorDocument,
+} from './changes.ts';
+import type { RequestedScope } from './history-scope.ts';
+
+export interface ChangeQuery {
+  readonly scope: RequestedScope;
+  readonly from: Version;
+  /** Maximum number of versions. */
+  readonly limit: number;
+}
+
+/** It has every change of its scope up to the version `next`. */
+type Page<Item> = { readonly changes: Item[]; next: Version };
+
+interface Edit {
+  readonly version: Version;
+  readonly change: HistoryChange;
+  /** The history stores only old values. So the result of a change is the old value of the path's next change. */
+  successor: HistoryChange | 'none' | 'removed' | 'unknown';
+}
+
+type ListedVersion = Omit<HistoryEntry, 'changes'> & { readonly edits: readonly Edit[] };
+
+/** A page ends after the version with which it exceeds this length. A version is never split. */
+const MAX_PAGE_CHARACTERS = 1024 * 1024;
+/** The history limits only the old values of a version. This limit includes the new ones. */
+const MAX_VERSION_CHARACTERS = 8 * 1024 * 1024;
+
+/**
+ * Reads the versions after `from`, oldest first. A page ends before a version that can't be listed, and the next page
+ * is refused.
+ */
+export function* readChangePage(view: StateView, query: ChangeQuery): Steps<Checked<Page<Document>>> {
+  const { from } = query;
+  // The history of a restored cluster lacks the versions that were lost, so it can't say how they were taken back.
+  if (from > view.version() || Math.floor(from / VERSION_STEP) < Math.floor(view.version() / VERSION_STEP))
+    return listAnew(`the cluster was restored or replaced since version ${from}`);
+  if (from < view.historyStart()) return listAnew(`version ${from} is no longer kept`);
+  const found = yield* collect(view, query);
+  if (found.type === 'problem') return found;
+  const page: Page<Document> = { changes: [], next: from };
+  const meter = new StepMeter();
+  let characters = 0;
+  for (const listed of found.value.changes) {
+    const { version, time, author, isUndoable: undo } = listed;
+    const shown = characters > MAX_PAGE_CHARACTERS ? null : yield* show(view, listed, meter);
+    if (shown === null) return page.next === from ? tooLargeToList(version) : ok(page);
+    const head = { version, time: new Date(time).toISOString(), author, undo };
+    if (shown.list.length > 0) page.changes.push(record({ ...head, ...shown.list.fields('changed') }));
+    page.next = version;
+    characters += shown.characters;
+  }
+  return ok({ ...page, next: found.value.next });
+}
+
+/** Finds the versions of a page. It reads on beyond them, until it knows the successor of each of their changes. */
+function* collect(view: StateView, { scope, from, limit }: ChangeQuery): Steps<Checked<Page<ListedVersion>>> {
+  const page: Page<ListedVersion> = { changes: [], next: from };
+  /** The last change of each path in the page, until its successor is known. */
+  const newest = new Map<string, Edit>();
+  const meter = new StepMeter();
+  for (const entry of entriesAfter(view, from)) {
+    const isFull = page.changes.length >= limit;
+    if (isFull && newest.size === 0) break;
+    if (isRepair(entry) || (entry.changes === null && (yield* mayConcern(view, entry, scope, meter)))) {
+      for (const edit of newest.values()) edit.successor = 'unknown';
+      if (page.changes.length > 0) break;
+      // The damaged node may have sent wrong changes, or versions that the cluster has used for others.
+      return isRepair(entry) ? listAnew('a damaged node was repaired') : tooLargeToList(entry.version);
+    }
+    const edits: Edit[] = [];
+    for (const change of entry.changes ?? []) {
+      if (meter.shouldYieldAfter(1, charactersIn(change))) yield;
+      if (!scope.covers(change)) continue;
+      const key = keyOf(change.kind, change.path);
+      const previous = newest.get(key);
+      if (previous !== undefined) previous.successor = change;
+      newest.delete(key);
+      if (isFull) continue;
+      const edit: Edit = { version: entry.version, change, successor: 'none' };
+      newest.set(key, edit);
+      edits.push(edit);
+    }
+    if (edits.length > 0) page.changes.push({ ...entry, edits });
+    if (!isFull) page.next = entry.version;
+    if (!isFull && page.changes.length === limit) yield* dropKnownResults(view, page, newest, meter);
+    if (meter.shouldYieldAfter(2 * QUERY_COST)) yield;
+  }
+  return ok(page);
+}
+
+/**
+ * Ends the search for the successors of removals, and of changes whose result is still stored. Most of these have none, so each
+ * page would read the whole rest of the history.
+ */
+function* dropKnownResults(
+  view: StateView,
+  page: Page<ListedVersion>,
+  newest: Map<string, Edit>,
+  meter: StepMeter,
+): Steps<void> {
+  for (const { version } of page.changes) {
+    for (const [kind, path, before, mark] of view.effects().listed(version) ?? []) {
+      const key = keyOf(kind, path);
+      const edit = newest.get(key);
+      if (meter.shouldYieldAfter(edit ? costOf(edit.change) : 1, before?.length)) yield;
+      if (edit?.version !== version) continue;
+      const isStored = view.effects().lastWriteOf(kind, path) === version;
+      // The mark 1 means a removal.
+      if (!isStored && mark !== 1) continue;
+      edit.successor = isStored ? 'none' : 'removed';
+      newest.delete(key);
+    }
+  }
+}
+
+/** Whether a version without old values may have changed the scope. Its names, or the data for its undo, can rule that out. */
+function* mayConcern(
+  view: StateView,
+  { version, isUndoable }: HistoryEntry,
+  scope: RequestedScope,
+  meter: StepMeter,
+): Steps<boolean> {
+  const [names, kept] = [view.effects().names(version), view.kept()];
+  if (names === null && (!isUndoable || scope.branches.some((path) => kept.hasAt(version, 'data', path))))
+    return true;
+  for (const [kind, path] of names ?? kept.names(version, [...RECORD_KINDS, 'rules', 'mapping'])) {
+    if (scope.covers({ kind, path, before: null })) return true;
+    if (meter.shouldYieldAfter(QUERY_COST)) yield;
+  }
+  return false;
+}
+
+/** Returns null if the values are too large. */
+function* show(
+  view: StateView,
+  { edits }: ListedVersion,
+  meter: StepMeter,
+): Steps<{ readonly list: ChangeList; readonly characters: number } | null> {
+  const list = new ChangeList();
+  let characters = 0;
+  for (const edit of edits) {
+    const { change } = edit;
+    const [before, after] = [priorDocument(change.kind, change.before), resultOf(view, edit)];
+    if (change.isErased) list.addErased(change, after);
+    else if (after === undefined || !isSameDocument(before, after)) list.add(change, { before, after });
+    const length = change.path.length + lengthOf(before) + lengthOf(after ?? null);
+    characters += length;
+    if (characters > MAX_VERSION_CHARACTERS) return null;
+    if (meter.shouldYieldAfter(costOf(change), length)) yield;
+  }
+  return { list, characters };
+}
+
+function resultOf(view: StateView, { change, successor }: Edit): Document | undefined {
+  if (successor === 'none') return presentDocument(view, change);
+  if (successor === 'removed') return null;
+  return successor === 'unknown' || successor.isErased
+    ? undefined
+    : priorDocument(change.kind, successor.before);
+}
+
+function tooLargeToList(version: Version): Refused {
+  return listAnew(`the changes of version ${version} are too large to list, or were not kept`);
+}
+
+function listAnew(message: string): Refused {
+  const advice = 'ask without "from" for the present version, list anew, and follow from that version';
+  return refuse(advised({ reason: 'noLongerKept', message } as const, advice, 'listAnew'));
+}

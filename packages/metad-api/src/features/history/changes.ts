@@ -1,0 +1,273 @@
+import {
+  type AccessRule,
+  decodeRules,
+  type HistoryChange,
+  type HistoryEntry,
+  type StateView,
+  type Version,
+  version as versionOf,
+} from '@metad/kv-store';
+import { hasLayers, isRecordKind, RECORD_KINDS, REPAIR_AUTHOR, targetsOf } from '@metad/kv-store/internal';
+import { z } from 'zod';
+import type { Change, RecordChange } from '../../client/documents.ts';
+import type { Problem } from '../../core/http/problem.ts';
+import { type Document, isScalar, record } from '../../core/render/document.ts';
+import { writeJson } from '../../core/render/json-writer.ts';
+import type { WideShapeOf } from '../../core/routing/client-types.ts';
+import { MAX_STEP_LEAVES, QUERY_COST, StepMeter, type Steps } from '../../core/steps.ts';
+import { recordDocument } from './records.ts';
+
+// The common parts of history pages, diffs and reads of earlier versions. The history stores only the values that each
+// version replaced. So an earlier state is the present one with all later changes undone, read in one transaction.
+//
+// A change concerns a value of the data or of a mapping, the rules of a client, or a record: a host, boot file, session
+// mode, range, network or profile.
+
+/** Selects changes by their paths. */
+export interface HistoryScope {
+  covers(change: HistoryChange): boolean;
+}
+
+/** Visits all changes after a version, newest first. Returns a problem if some of them are no longer kept, else null. */
+export function* visitChangesAfter(
+  view: StateView,
+  since: Version,
+  visit: (changedAt: Version, change: HistoryChange) => void,
+): Steps<Problem | null> {
+  const start = view.historyStart();
+  if (start > since) return noLongerKept(since, start);
+  const meter = new StepMeter();
+  for (const { version, changes } of entriesOf(view)) {
+    if (version <= since) return null;
+    // Without this change, the state before it can't be reconstructed.
+    if (changes === null) return tooLargeToKeep(version, since);
+    if (meter.shouldYieldAfter(QUERY_COST)) yield;
+    for (const change of changes) {
+      visit(version, change);
+      if (meter.shouldYieldAfter(1, charactersIn(change))) yield;
+    }
+  }
+  return null;
+}
+
+function tooLargeToKeep(tooLarge: Version, version: Version): Problem {
+  return {
+    reason: 'noLongerKept',
+    message:
+      `version ${version} is not available: the change of version ${tooLarge} was too large to be kept; ` +
+      `the oldest available version is ${tooLarge}`,
+  };
+}
+
+function noLongerKept(version: Version, oldest: Version): Problem {
+  return {
+    reason: 'noLongerKept',
+    message: `version ${version} is no longer kept; the oldest available version is ${oldest}`,
+  };
+}
+
+/** The history in a view, newest first. Reads one entry at a time, as a single one may be very large. */
+export function* entriesOf(view: StateView): Generator<HistoryEntry, void, undefined> {
+  let before: Version | null = null;
+  for (;;) {
+    const [entry]: HistoryEntry[] = view.history({ before, limit: 1 });
+    if (entry === undefined) return;
+    yield entry;
+    before = versionOf(entry.version - 1);
+  }
+}
+
+/** The history after a version, oldest first. */
+export function* entriesAfter(view: StateView, from: Version): Generator<HistoryEntry, void, undefined> {
+  for (let at = view.effects().after(from); at !== null; at = view.effects().after(at))
+    yield* view.history({ before: at, limit: 1 });
+}
+
+/** The history, then the older versions that can still be undone although the history no longer has them. */
+export function* entriesWithUndoable(view: StateView): Generator<HistoryEntry, void, undefined> {
+  yield* entriesOf(view);
+  let before: Version | null = null;
+  for (;;) {
+    const [entry]: HistoryEntry[] = view.undoableBeforeHistory({ before, limit: 1 });
+    if (entry === undefined) return;
+    yield entry;
+    before = versionOf(entry.version - 1);
+  }
+}
+
+/**
+ * Whether this is the version that follows a repair of damaged data. It names no changed path, so only the history of
+ * the root lists it.
+ */
+export function isRepair({ author, changes }: Pick<HistoryEntry, 'author' | 'changes'>): boolean {
+  return author === REPAIR_AUTHOR && changes?.length === 0;
+}
+
+/** The length of the texts in a change. */
+export function charactersIn({ path, before }: HistoryChange): number {
+  return path.length + (before?.length ?? 0);
+}
+
+type Kind = HistoryChange['kind'];
+
+/** The value of a path before it changed. */
+export interface PriorValue {
+  /** The version of the first change after the requested version. */
+  readonly changedAt: Version;
+  readonly kind: Kind;
+  readonly path: string;
+  /** The value at the path itself before that change. Null if it had none. */
+  readonly value: string | null;
+  /** If true, the path had a value, but `/v1/erase` has removed it from the history. `value` is then null. */
+  readonly isErased: boolean;
+}
+
+/** The problem of a read of `version` that needs a value that was erased. */
+export function erasedFrom(version: Version, { path, changedAt }: PriorValue): Problem {
+  return {
+    reason: 'noLongerKept',
+    message: `version ${version} is not available here: the value that ${path} had before version ${changedAt} was erased`,
+  };
+}
+
+/**
+ * Collects the values that changed paths had at one version. That is the value before the first change after the version.
+ * Changes can be added in any order.
+ */
+export class PastValues {
+  readonly #version: Version;
+  readonly #priors = new Map<string, PriorValue>();
+
+  constructor(version: Version) {
+    this.#version = version;
+  }
+
+  add(changedAt: HistoryEntry['version'], { kind, path, before, isErased }: HistoryChange): void {
+    if (changedAt <= this.#version) return;
+    const key = keyOf(kind, path);
+    const known = this.#priors.get(key);
+    if (known !== undefined && known.changedAt <= changedAt) return;
+    this.#priors.set(key, { changedAt, kind, path, value: before, isErased: isErased === true });
+  }
+
+  /** Returns undefined if the path has not changed since the version. Its current value is then also its past value. */
+  get(kind: Kind, path: string): PriorValue | undefined {
+    return this.#priors.get(keyOf(kind, path));
+  }
+
+  all(): IterableIterator<PriorValue> {
+    return this.#priors.values();
+  }
+}
+
+export function keyOf(kind: Kind, path: string): string {
+  return `${kind} ${path}`;
+}
+
+type ChangedPath = Pick<HistoryChange, 'kind' | 'path'>;
+
+/**
+ * Returns the present content of a changed path: its value (even if leaves below hide it), its list of rules, or its
+ * record. Null if there is none.
+ */
+export function presentDocument(view: StateView, { kind, path }: ChangedPath): Document {
+  if (kind === 'data' || kind === 'mapping') return view.value(kind, path) ?? null;
+  if (kind !== 'rules') return priorDocument(kind, view.registry().row(kind, path)?.value ?? null);
+  const rules = view.rules(path);
+  return rules === undefined ? null : rulesDocument(rules);
+}
+
+/** Converts a replaced value, as the history stores it, to a document. */
+export function priorDocument(kind: ChangedPath['kind'], before: string | null): Document {
+  if (before === null || kind === 'data' || kind === 'mapping') return before;
+  return kind === 'rules' ? rulesDocument(decodeRules(before)) : recordDocument(kind, before);
+}
+
+/**
+ * The cost of showing a change, in the unit of `StepMeter`. A boot file counts as a whole step, because it must be
+ * hashed and its size is unknown until it is read.
+ */
+export function costOf({ kind }: ChangedPath): number {
+  return kind === 'file' ? MAX_STEP_LEAVES : QUERY_COST;
+}
+
+const LAYERS = z.array(z.string()).optional().describe('The mapping target as a list, if it has layers');
+const VALUES = { path: z.string(), before: z.unknown(), after: z.unknown().optional() } satisfies WideShapeOf<
+  Omit<RecordChange, 'kind'>
+>;
+export const RECORDS = z
+  .array(
+    z
+      .object({ kind: z.enum(RECORD_KINDS), ...VALUES } satisfies WideShapeOf<RecordChange>)
+      .meta({ id: 'RecordChange' }),
+  )
+  .optional();
+export const CHANGE = z
+  .object({
+    kind: z.enum(['data', 'mapping', 'rule']),
+    ...VALUES,
+    beforeLayers: LAYERS,
+    afterLayers: LAYERS,
+  } satisfies WideShapeOf<Change>)
+  .meta({ id: 'Change' });
+
+/**
+ * Collects the changes of a version or a diff for a response. Released clients refuse a whole response for one unknown
+ * kind, or for a mapping target that is not a string. So records and layers (the paths of a target that is a list) have
+ * JSON fields of their own.
+ */
+export class ChangeList {
+  readonly #treeAndRuleChanges: Document[] = [];
+  readonly #records: Document[] = [];
+  readonly #erased: Document[] = [];
+
+  get length(): number {
+    return this.#treeAndRuleChanges.length + this.#records.length + this.#erased.length;
+  }
+
+  /** `after` is undefined if it is unknown, and then missing in the document. */
+  add(
+    { kind, path }: ChangedPath,
+    { before, after }: { readonly before: Document; readonly after: Document | undefined },
+  ): void {
+    const fields: Record<string, Document> = { kind: kind === 'rules' ? 'rule' : kind, path, before };
+    if (after !== undefined) fields.after = after;
+    if (kind === 'mapping' && isLayered(before)) fields.beforeLayers = targetsOf(before);
+    if (kind === 'mapping' && isLayered(after)) fields.afterLayers = targetsOf(after);
+    (isRecordKind(kind) ? this.#records : this.#treeAndRuleChanges).push(record(fields));
+  }
+
+  /** Adds a change whose old value was erased. As an ordinary change it would look like a creation. */
+  addErased({ kind, path }: ChangedPath, after?: Document): void {
+    this.#erased.push(record({ kind, path, ...(after !== undefined && { after }) }));
+  }
+
+  /** Returns the fields of the response. The changes of data, mappings and rules are in the field `name`. */
+  fields(name: string): Record<string, Document> {
+    return {
+      [name]: this.#treeAndRuleChanges,
+      ...(this.#records.length === 0 ? {} : { records: this.#records }),
+      ...(this.#erased.length === 0 ? {} : { erased: this.#erased }),
+    };
+  }
+}
+
+function isLayered(target: Document | undefined): target is string {
+  return typeof target === 'string' && hasLayers(target);
+}
+
+export function isSameDocument(a: Document, b: Document): boolean {
+  if (isScalar(a) || isScalar(b)) return a === b;
+  return writeJson(a, COMPACT) === writeJson(b, COMPACT);
+}
+
+/** The approximate number of characters in an answer. */
+export function lengthOf(document: Document): number {
+  return typeof document === 'string' ? document.length : writeJson(document, COMPACT).length;
+}
+
+const COMPACT = { pretty: false };
+
+function rulesDocument(rules: readonly AccessRule[]): Document {
+  return rules.map(({ path, mode }) => record({ path, mode }));
+}

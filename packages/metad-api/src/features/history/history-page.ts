@@ -1,0 +1,266 @@
+import {
+  type HistoryChange,
+  type HistoryEntry,
+  isAtOrBelow,
+  ROOT,
+  type StateView,
+  type Version,
+  version,
+} from '@metad/kv-store';
+import { clientAt } from '@metad/kv-store/internal';
+import { type Checked, ok } from '../../core/http/problem.ts';
+import { type Document, record } from '../../core/render/document.ts';
+import { QUERY_COST, StepMeter, type Steps } from '../../core/steps.ts';
+import {
+  ChangeList,
+  charactersIn,
+  costOf,
+  entriesWithUndoable,
+  type HistoryScope,
+  isRepair,
+  isSameDocument,
+  PastValues,
+  presentDocument,
+  priorDocument,
+} from './changes.ts';
+
+interface HistoryQuery {
+  readonly scope: HistoryScope;
+  /** Only versions before this one are listed. Null for all. */
+  readonly before: Version | null;
+  readonly limit: number;
+  /**
+   * For a sender whose credential is limited to some paths: the branches of the data that it asks for and may read.
+   * Null for a sender that may read everything. A version with too many changes to list is left out unless it changed
+   * one of these branches, because the sender must not learn of changes elsewhere.
+   */
+  readonly branches: readonly string[] | null;
+  /** The name of that limited credential. `branches` never excludes a version that this credential has made. */
+  readonly name: string | null;
+  /** Only versions whose author contains this text are listed. It is in lower case. */
+  readonly author: string;
+  /** Whether each version names the hosts of the addresses whose mappings or rules it has changed. */
+  readonly namesOwners: boolean;
+}
+
+/** A page ends after the version with which it exceeds this length. */
+const MAX_PAGE_CHARACTERS = 1024 * 1024;
+/** Estimated size of a change besides its texts. */
+const CHANGE_OVERHEAD_CHARACTERS = 64;
+
+/**
+ * Reads a page of the history, newest first, with the values before and after each change. The history stores only the
+ * value before. The value after is the one that the next change of the path replaced, or the current one.
+ */
+export function* readHistoryPage(view: StateView, query: HistoryQuery): Steps<Checked<Document>> {
+  const present = view.version();
+  const { before, scope, limit, branches } = query;
+  const newest = before === null ? present : version(Math.max(0, Math.min(present, before - 1)));
+  const page = new HistoryPage({ newest, scope, limit, branches });
+  const meter = new StepMeter();
+  for (const entry of entriesWithUndoable(view)) {
+    const hasUnknownChanges = entry.changes === null && entry.version <= newest;
+    if (hasUnknownChanges && meter.shouldYieldAfter(QUERY_COST * (2 + (branches?.length ?? 0)), 0)) yield;
+    // Versions of other authors are added without being listed. The values that they replaced are the results of older
+    // changes that are listed.
+    const isByOtherAuthor = !entry.author.toLowerCase().includes(query.author);
+    if (!page.add(entry, isByOtherAuthor || (hasUnknownChanges && isOutsideBranches(view, entry, query))))
+      break;
+    const changes = entry.changes ?? [];
+    const characters = changes.reduce((sum, change) => sum + charactersIn(change), 0);
+    if (meter.shouldYieldAfter(QUERY_COST + changes.length, characters)) yield;
+  }
+  return ok(yield* page.document(view, query.namesOwners));
+}
+
+/** Collects the entries of a page. Entries must be added from the newest to the oldest, from the current version on. */
+class HistoryPage {
+  readonly #newest: Version;
+  readonly #scope: HistoryScope;
+  readonly #limit: number;
+  readonly #branches: HistoryQuery['branches'];
+  readonly #entries: HistoryEntry[] = [];
+  readonly #unlisted = new Set<Version>();
+  #characters = 0;
+  #hasMore = false;
+  /** The values that versions newer than the page replaced. They are the results of changes in the page. */
+  readonly #later: PastValues;
+  /** The oldest version that is newer than the page and whose changes are unknown. Infinity if there is none. */
+  #unknownFrom = Number.POSITIVE_INFINITY;
+
+  constructor(
+    options: Omit<HistoryQuery, 'before' | 'name' | 'author' | 'namesOwners'> & { readonly newest: Version },
+  ) {
+    this.#branches = options.branches;
+    this.#newest = options.newest;
+    this.#scope = options.scope;
+    this.#limit = options.limit;
+    this.#later = new PastValues(options.newest);
+  }
+
+  /** Adds an entry, which is not listed if it `isUnlisted`. Returns false when the page is complete. */
+  add(entry: HistoryEntry, isUnlisted: boolean): boolean {
+    const changes = entry.changes?.filter((change) => this.#scope.covers(change)) ?? null;
+    if (entry.version > this.#newest) {
+      if (changes === null) this.#unknownFrom = Math.min(this.#unknownFrom, entry.version);
+      for (const change of changes ?? []) this.#later.add(entry.version, change);
+      return true;
+    }
+    const isListedRepair = isRepair(entry) && this.#scope.covers({ kind: 'data', path: ROOT, before: null });
+    if (changes?.length === 0 && !isListedRepair) return true;
+    if (this.#entries.length - this.#unlisted.size >= this.#limit || this.#characters > MAX_PAGE_CHARACTERS) {
+      this.#hasMore = true;
+      return false;
+    }
+    if (isUnlisted) this.#unlisted.add(entry.version);
+    this.#entries.push({ ...entry, changes });
+    for (const change of changes ?? []) this.#characters += charactersIn(change) + CHANGE_OVERHEAD_CHARACTERS;
+    return true;
+  }
+
+  *document(view: StateView, namesOwners: boolean): Steps<Document> {
+    const meter = new StepMeter();
+    const after = new AfterValues((change) => this.#valueAfterPage(view, change));
+    const changes: Document[] = [];
+    for (const entry of this.#entries) {
+      const document = yield* entryDocument(entry, {
+        after,
+        view,
+        meter,
+        branches: this.#branches,
+        namesOwners,
+      });
+      if (document !== null && !this.#unlisted.has(entry.version)) changes.push(document);
+    }
+    const next = this.#hasMore ? (this.#entries.at(-1)?.version ?? null) : null;
+    return record({ from: view.historyStart(), changes, next });
+  }
+
+  /** The value after the newest change of a path in this page. Undefined if it is unknown. */
+  #valueAfterPage(view: StateView, change: HistoryChange): Document | undefined {
+    const { kind, path } = change;
+    const later = this.#later.get(kind, path);
+    if (later !== undefined && later.changedAt < this.#unknownFrom)
+      return later.isErased ? undefined : priorDocument(kind, later.value);
+    return this.#unknownFrom === Number.POSITIVE_INFINITY ? presentDocument(view, change) : undefined;
+  }
+}
+
+/** Finds the value after each change. The changes must be visited from the newest to the oldest. */
+class AfterValues {
+  readonly #newest: (change: HistoryChange) => Document | undefined;
+  readonly #replaced = new Map<string, Document | undefined>();
+  #isCutOff = false;
+
+  constructor(newest: (change: HistoryChange) => Document | undefined) {
+    this.#newest = newest;
+  }
+
+  of(change: HistoryChange): Document | undefined {
+    const key = `${change.kind} ${change.path}`;
+    return this.#replaced.has(key) || this.#isCutOff ? this.#replaced.get(key) : this.#newest(change);
+  }
+
+  /** `before` is the value that this change replaced. It is the value after the previous change of the path. */
+  replace({ kind, path }: HistoryChange, before: Document | undefined): void {
+    this.#replaced.set(`${kind} ${path}`, before);
+  }
+
+  /** Call this for a version whose changes are unknown. The values after earlier changes are then unknown, too. */
+  cutOff(): void {
+    this.#replaced.clear();
+    this.#isCutOff = true;
+  }
+}
+
+/** Renders one version of the history. Returns null if all its values are the same before and after. */
+function* entryDocument(
+  { version, time, author, changes, isUndoable }: HistoryEntry,
+  {
+    after: values,
+    view,
+    meter,
+    branches,
+    namesOwners,
+  }: { after: AfterValues; view: StateView; meter: StepMeter } & Pick<
+    HistoryQuery,
+    'branches' | 'namesOwners'
+  >,
+): Steps<Document | null> {
+  const head = { version, time: new Date(time).toISOString(), author, undo: isUndoable };
+  if (changes === null) {
+    values.cutOff();
+    const within = isUndoable ? changedBranches(view, version, branches) : [];
+    if (meter.shouldYieldAfter(QUERY_COST * (2 + (branches?.length ?? 0)), 0)) yield;
+    return record({
+      ...head,
+      changed: null,
+      within: within.map(({ tree, path }) => record({ kind: tree, path })),
+    });
+  }
+  if (isRepair({ author, changes })) return record({ ...head, undo: false, changed: [] });
+  const changed = new ChangeList();
+  for (const change of changes) {
+    if (change.isErased) {
+      values.replace(change, undefined);
+      changed.addErased(change);
+      if (meter.shouldYieldAfter(1, charactersIn(change))) yield;
+      continue;
+    }
+    const after = values.of(change);
+    const before = priorDocument(change.kind, change.before);
+    values.replace(change, before);
+    const isUnchanged = after !== undefined && isSameDocument(before, after);
+    if (!isUnchanged) changed.add(change, { before, after });
+    if (meter.shouldYieldAfter(costOf(change), charactersIn(change))) yield;
+  }
+  if (changed.length === 0) return null;
+  const owners = namesOwners && { owners: yield* readOwners(view, { version, changes }, meter) };
+  return record({ ...head, ...changed.fields('changed'), ...owners });
+}
+
+/** Finds the hosts of the addresses whose mappings or rules a version has changed. A later owner is not named. */
+function* readOwners(
+  view: StateView,
+  { version, changes }: { readonly version: Version; readonly changes: readonly HistoryChange[] },
+  meter: StepMeter,
+): Steps<Document> {
+  const addresses = changes.flatMap(({ kind, path }) => {
+    if (kind === 'mapping') return clientAt(path);
+    return kind === 'rules' ? path : [];
+  });
+  const owners = new Map<string, Document>();
+  for (const address of new Set(addresses)) {
+    const binding = view.registry().binding(address);
+    if (binding !== undefined && binding.since <= version) owners.set(address, binding.host);
+    if (meter.shouldYieldAfter(QUERY_COST, 0)) yield;
+  }
+  return owners;
+}
+
+/** Whether a version with too many changes to list must be left out for this sender. See `HistoryQuery.branches`. */
+function isOutsideBranches(view: StateView, entry: HistoryEntry, { branches, name }: HistoryQuery): boolean {
+  if (branches === null || entry.author.startsWith(`${name} (`)) return false;
+  return !entry.isUndoable || !branches.some((path) => view.kept().hasAt(entry.version, 'data', path));
+}
+
+/**
+ * Returns the branches that contain the changes of a version with too many changes to list, as far as the sender may
+ * know of them. If no such branch is within those that it has `asked` for, returns the asked branches that have
+ * changed.
+ */
+function changedBranches(
+  view: StateView,
+  version: Version,
+  asked: HistoryQuery['branches'],
+): ReturnType<StateView['branchesOf']> {
+  const all = view.branchesOf(version);
+  if (asked === null) return all;
+  const withinAsked = all.filter(
+    ({ tree, path }) => tree === 'data' && asked.some((one) => isAtOrBelow(path, one)),
+  );
+  if (withinAsked.length > 0) return withinAsked;
+  return asked
+    .filter((path) => view.kept().hasAt(version, 'data', path))
+    .map((path) => ({ tree: 'data', path }));
+}

@@ -1,0 +1,137 @@
+import { createRoute } from '@hono/zod-openapi';
+import { canonicalPath, type StateView, type Version, version as versionOf } from '@metad/kv-store';
+import { z } from 'zod';
+import type { ChangePage } from '../../../client/documents.ts';
+import type { Answer } from '../../../core/http/answer.ts';
+import { badRequest, ok } from '../../../core/http/problem.ts';
+import { findIgnoredWait, isWait, readTimeoutMs } from '../../../core/http/query-options.ts';
+import { findPathProblem } from '../../../core/http/target.ts';
+import {
+  documentAnswer,
+  documentContent,
+  type ManageParts,
+  VERSION,
+} from '../../../core/manage/base/common.ts';
+import type { TreeKinds } from '../../../core/manage/commands/tree-commands.ts';
+import type { TreeQuestion } from '../../../core/read/read-scheduler.ts';
+import { record } from '../../../core/render/document.ts';
+import { formKeyOf } from '../../../core/render/render.ts';
+import { addRoute } from '../../../core/routing/add-route.ts';
+import type { WideShapeOf } from '../../../core/routing/client-types.ts';
+import type { PortApp, RequestVariables, Result } from '../../../core/routing/context.ts';
+import { respond } from '../../../core/routing/respond.ts';
+import { needs, queryOf, response } from '../../../core/routing/schemas.ts';
+import { type ChangeQuery, readChangePage } from '../change-page.ts';
+import { CHANGE } from '../changes.ts';
+import { findHistoryLack, readScope } from '../history-scope.ts';
+import type { HistoryWaits } from '../history-waits.ts';
+import { MAX_LIMIT, PARTIAL, QUERY, VERSION_CHANGES } from './history-routes.ts';
+
+type Parts = ManageParts & { readonly historyWaits: HistoryWaits };
+
+const CHANGES_QUERY = QUERY.extend({
+  from: VERSION.optional().describe('List the versions after this one. Default: the present version'),
+  path: z.string().default('/'),
+  partial: PARTIAL,
+});
+const PAGE = z.object({
+  changes: z.array(z.object({ ...VERSION_CHANGES.shape, changed: z.array(CHANGE) })),
+  next: z.int().describe('The next "from". It also advances over the changes of others'),
+} satisfies WideShapeOf<ChangePage>);
+
+/** `/v1/changes`. It is a route of its own, because an older node would ignore a new parameter of `/v1/history`. */
+export function changesRoute(app: PortApp, treeKinds: TreeKinds, parts: Parts): void {
+  const route = createRoute({
+    method: 'get',
+    path: '/v1/changes',
+    operationId: 'getChanges',
+    tags: ['history'],
+    summary: 'List or wait for the changes after a version, oldest first',
+    ...needs(['read', 'rules'], { byPath: true }),
+    request: { query: queryOf(CHANGES_QUERY) },
+    // If these were in the schema, other routes would begin to refuse them.
+    parameters: [
+      { name: 'wait', in: 'query', description: 'Wait for a change', schema: { type: 'boolean' } },
+      {
+        name: 'timeout',
+        in: 'query',
+        description: 'Seconds to wait. Default: 25',
+        schema: { type: 'number' },
+      },
+    ],
+    responses: { 200: response('A page of changes. After status 410, list anew', documentContent(PAGE)) },
+  });
+  addRoute(app, route, async (c) => {
+    const { http, identity, search } = c.var;
+    const { freshness, feed, settings } = parts;
+    const query = c.req.valid('query');
+    const asked = { identity, tree: query.tree, path: canonicalPath(query.path.toWellFormed()) };
+    const refusal =
+      (query.partial === 'true' ? null : findHistoryLack(asked)) ?? findPathProblem(asked.path, settings);
+    if (refusal !== null) return respond(c, refusal);
+    const scope = readScope(asked, treeKinds);
+    if (scope.type === 'problem') return respond(c, scope.problem);
+    // An answer at once would make the follower's loop spin.
+    if (search !== null && findIgnoredWait(search) !== null)
+      return respond(c, badRequest('wait: expected true or false; pass the seconds as timeout'));
+    const waitMs = search !== null && isWait(search) ? readTimeoutMs(search, settings) : ok(0);
+    if (waitMs.type === 'problem') return respond(c, waitMs.problem);
+    // Only a read barrier tells a node that lags from a cluster that lacks the version.
+    const problem =
+      (await freshness.ensure(http, search, 'linearizable')) ??
+      ((query.from ?? 0) > feed.version ? await freshness.passBarrier() : null);
+    if (problem !== null) return respond(c, problem);
+    const [from, limit] = [
+      versionOf(query.from ?? feed.version),
+      Math.min(query.limit ?? MAX_LIMIT, MAX_LIMIT),
+    ];
+    return respond(c, await poll(c.var, { scope: scope.value, from, limit }, waitMs.value, parts));
+  });
+}
+
+/** The `next` of each answer without changes. Concurrent requests may share an answer. */
+const emptyPages = new WeakMap<Answer, Version>();
+
+/** Reads pages until one has changes, or the time is up. */
+async function poll(
+  request: RequestVariables,
+  query: ChangeQuery,
+  waitMs: number,
+  parts: Parts,
+): Promise<Result> {
+  const { clock, freshness, historyWaits } = parts;
+  // The middleware answers a request whose credential is revoked. Its wait must end then, as after a disconnect.
+  const done = new AbortController();
+  request.http.onDone(() => done.abort());
+  const waiter = { claimant: request.http.claimant, signal: done.signal, scope: query.scope };
+  const endsAt = clock.now() + waitMs;
+  for (let answer = await readPage(request, query, parts); ; ) {
+    const [from, timeoutMs] = [emptyPages.get(answer), endsAt - clock.now()];
+    if (from === undefined || timeoutMs <= 0) return answer;
+    const held = await historyWaits.hold({ ...waiter, from, timeoutMs });
+    if (held.type === 'problem') return held.problem;
+    const problem = freshness.findProblem();
+    if (problem !== null) return problem;
+    answer = await readPage(request, { ...query, from: held.value }, parts);
+  }
+}
+
+function readPage(
+  { form, http }: RequestVariables,
+  query: ChangeQuery,
+  { trees }: Parts,
+): Answer | Promise<Answer> {
+  const ask = (view: StateView, version: Version): TreeQuestion => ({
+    key: `${formKeyOf(form)} changes ${query.from} ${query.limit} ${query.scope.key}`,
+    form,
+    version,
+    *read() {
+      const page = yield* readChangePage(view, query);
+      if (page.type === 'problem') return page;
+      const answer = documentAnswer(record(page.value), form, { version });
+      if (page.value.changes.length === 0) emptyPages.set(answer, page.value.next);
+      return { type: 'made', answer };
+    },
+  });
+  return trees.answer(ask, form, http);
+}

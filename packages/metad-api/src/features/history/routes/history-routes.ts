@@ -1,0 +1,245 @@
+import { createRoute } from '@hono/zod-openapi';
+import { canonicalPath, isAtOrBelow, ROOT, version as versionOf } from '@metad/kv-store';
+import { z } from 'zod';
+import type { Diff, HistoryEntry, HistoryPage, UndoBody } from '../../../client/documents.ts';
+import { badRequest } from '../../../core/http/problem.ts';
+import { findPathProblem } from '../../../core/http/target.ts';
+import {
+  answerDocument,
+  documentContent,
+  LIMIT,
+  type ManageParts,
+  READ_QUERY,
+  VERSION,
+  WRITE_QUERY,
+} from '../../../core/manage/base/common.ts';
+import { findReadLack } from '../../../core/manage/base/permissions.ts';
+import type { TreeKinds } from '../../../core/manage/commands/tree-commands.ts';
+import {
+  previewOf,
+  refuseConditions,
+  WRITE_HEADERS,
+  WRITE_RESPONSES,
+  write,
+} from '../../../core/manage/write/write.ts';
+import { addRoute } from '../../../core/routing/add-route.ts';
+import type { WideShapeOf } from '../../../core/routing/client-types.ts';
+import type { PortApp } from '../../../core/routing/context.ts';
+import { FEW_VALUES } from '../../../core/routing/json-shape.ts';
+import { respond } from '../../../core/routing/respond.ts';
+import {
+  jsonBody,
+  needs,
+  queryOf,
+  REST,
+  response,
+  type ShapeOf,
+  SWITCH,
+} from '../../../core/routing/schemas.ts';
+import { CHANGE, RECORDS } from '../changes.ts';
+import { readDiff, readDiffCursor } from '../diff.ts';
+import { readHistoryPage } from '../history-page.ts';
+import { findHistoryLack, HISTORY_TREES, readScope } from '../history-scope.ts';
+
+const STANDARD_PAGE = 100;
+export const MAX_LIMIT = 1000;
+const MAX_AUTHOR_CHARACTERS = 1024;
+
+const TREE = z
+  .enum(HISTORY_TREES, 'expected "data", "mapping", "rule", "host", "range", "network" or "profile"')
+  .optional();
+export const PARTIAL = SWITCH.describe(
+  'List the changes that the credential may read, even if it may not read the whole path',
+);
+export const QUERY = z.object({ limit: LIMIT.optional(), tree: TREE, ...READ_QUERY });
+const AUTHOR = z
+  .string()
+  .max(MAX_AUTHOR_CHARACTERS, `expected at most ${MAX_AUTHOR_CHARACTERS} characters`)
+  .optional()
+  .describe('Only versions whose author contains this text, in any case');
+const OWNERS = SWITCH.describe('Name the hosts whose mappings or rules have changed');
+const HISTORY_QUERY = QUERY.extend({
+  before: VERSION.optional(),
+  partial: PARTIAL,
+  author: AUTHOR,
+  owners: OWNERS,
+});
+const DIFF_QUERY = QUERY.extend({
+  from: VERSION,
+  to: VERSION.optional(),
+  path: z.string().default('/'),
+  cursor: z.string().optional().describe('The cursor of the page before'),
+});
+
+export const VERSION_CHANGES = z
+  .object({
+    version: z.int(),
+    time: z.iso.datetime(),
+    author: z.string(),
+    undo: z.boolean(),
+    changed: z.array(CHANGE).nullable(),
+    records: RECORDS,
+    erased: z
+      .array(
+        z.object({
+          kind: z.enum(['data', 'file']),
+          path: z.string(),
+          after: z.unknown().optional(),
+        } satisfies WideShapeOf<NonNullable<HistoryEntry['erased']>[number]>),
+      )
+      .optional()
+      .describe('Further changes, whose old values were erased'),
+    within: z
+      .array(
+        z.object({ kind: z.enum(['data', 'mapping']), path: z.string() } satisfies ShapeOf<
+          NonNullable<HistoryEntry['within']>[number]
+        >),
+      )
+      .optional(),
+    owners: z
+      .record(z.string(), z.string())
+      .optional()
+      .describe('For each address in `changed`, the host that has had it from this version until now'),
+  } satisfies WideShapeOf<HistoryEntry>)
+  .meta({ id: 'HistoryEntry' });
+const HISTORY = z.object({
+  from: z.int(),
+  changes: z.array(VERSION_CHANGES),
+  next: z.int().nullable(),
+} satisfies WideShapeOf<HistoryPage>);
+const DIFF = z.object({
+  from: z.int(),
+  to: z.int(),
+  changes: z.array(CHANGE),
+  records: RECORDS,
+  truncated: z.boolean(),
+  cursor: z.string().nullable().optional().describe('Leads to the next page; null on the last one'),
+} satisfies WideShapeOf<Diff>);
+
+/** Routes that list, compare and undo earlier versions. */
+export function historyRoutes(app: PortApp, treeKinds: TreeKinds, parts: ManageParts): void {
+  historyRoute(app, ['/v1/history', 'getHistoryRoot'], treeKinds, parts);
+  historyRoute(app, [`/v1/history/${REST}`, 'getHistory'], treeKinds, parts);
+  diffRoute(app, treeKinds, parts);
+  undoRoute(app, parts);
+}
+
+function historyRoute(
+  app: PortApp,
+  [routePath, operationId]: readonly [string, string],
+  treeKinds: TreeKinds,
+  { freshness, trees }: ManageParts,
+): void {
+  const route = createRoute({
+    method: 'get',
+    path: routePath,
+    operationId,
+    tags: ['history'],
+    summary: 'List changes with their authors and times, newest first',
+    ...needs(['read', 'rules'], { byPath: true }),
+    request: { query: queryOf(HISTORY_QUERY) },
+    responses: { 200: response('A page of the history', documentContent(HISTORY)) },
+  });
+  addRoute(app, route, async (c) => {
+    const { http, identity, path, search } = c.var;
+    const query = c.req.valid('query');
+    const asked = { identity, tree: query.tree, path };
+    const lack = findHistoryLack(asked);
+    if (lack !== null && query.partial !== 'true') return respond(c, lack);
+    const scope = readScope(asked, treeKinds);
+    if (scope.type === 'problem') return respond(c, scope.problem);
+    // A sender that may not read mappings may read only some paths of the data. See `branches` in `history-page.ts`.
+    const isLimitedToPaths = findReadLack(identity, 'mapping', ROOT) !== null;
+    const readable =
+      lack === null ? [path] : (identity.scopes.read ?? []).filter((one) => isAtOrBelow(one, path));
+    const [branches, name] = isLimitedToPaths ? [readable, identity.name] : [null, null];
+    const problem = await freshness.ensure(http, search, 'linearizable');
+    if (problem !== null) return respond(c, problem);
+    const before = query.before === undefined ? null : versionOf(query.before);
+    const limit = Math.min(query.limit ?? STANDARD_PAGE, MAX_LIMIT);
+    const author = query.author?.toLowerCase() ?? '';
+    const namesOwners = query.owners === 'true';
+    const key = `history ${JSON.stringify([name, author, namesOwners])} ${before} ${limit} ${scope.value.key}`;
+    return answerDocument(c, trees, key, (view) =>
+      readHistoryPage(view, { scope: scope.value, before, limit, branches, name, author, namesOwners }),
+    );
+  });
+}
+
+function diffRoute(app: PortApp, treeKinds: TreeKinds, { freshness, settings, trees }: ManageParts): void {
+  const route = createRoute({
+    method: 'get',
+    path: '/v1/diff',
+    operationId: 'diff',
+    tags: ['history'],
+    summary: 'Compare two versions',
+    ...needs(['read', 'rules'], { byPath: true }),
+    request: { query: queryOf(DIFF_QUERY) },
+    responses: { 200: response('Paths that differ', documentContent(DIFF)) },
+  });
+  addRoute(app, route, async (c) => {
+    const { http, identity, search } = c.var;
+    const query = c.req.valid('query');
+    const path = canonicalPath(query.path.toWellFormed());
+    const asked = { identity, tree: query.tree, path };
+    const lack = findHistoryLack(asked);
+    if (lack !== null) return respond(c, lack);
+    const excess = findPathProblem(path, settings);
+    if (excess !== null) return respond(c, excess);
+    const scope = readScope(asked, treeKinds);
+    if (scope.type === 'problem') return respond(c, scope.problem);
+    const from = versionOf(query.from);
+    const page = readDiffCursor(query);
+    if (page.type === 'problem') return respond(c, page.problem);
+    const { to, after } = page.value;
+    if (to !== null && to < from)
+      return respond(c, badRequest(`to: version ${to} is older than "from" (${from})`));
+    const problem =
+      (await freshness.ensure(http, search, 'linearizable')) ??
+      (await freshness.ensureVersion(to ?? from, http, query.consistency ?? 'linearizable'));
+    if (problem !== null) return respond(c, problem);
+    const limit = Math.min(query.limit ?? MAX_LIMIT, MAX_LIMIT);
+    const key = `diff ${from} ${to} ${query.cursor} ${limit} ${scope.value.key}`;
+    return answerDocument(c, trees, key, (view) =>
+      readDiff(view, { scope: scope.value, from, to, after, limit }),
+    );
+  });
+}
+
+const UNDO = z.strictObject(
+  {
+    version: z.int().positive(),
+    overwrite: z.boolean().default(false),
+    expose: z.boolean().default(false),
+  } satisfies ShapeOf<UndoBody>,
+  { error: ({ code }) => (code === 'invalid_type' ? 'expected {"version": VERSION}' : undefined) },
+);
+
+/** `/v1/undo`: restores the content that a version replaced. This creates a new version, which can be undone too. */
+function undoRoute(app: PortApp, parts: ManageParts): void {
+  const route = createRoute({
+    method: 'post',
+    path: '/v1/undo',
+    operationId: 'undo',
+    tags: ['history'],
+    summary: 'Undo a version: restore the content that it removed or replaced',
+    ...needs(['write', 'rules'], { byPath: true }),
+    middleware: refuseConditions,
+    request: { query: WRITE_QUERY, headers: WRITE_HEADERS, body: jsonBody(UNDO) },
+    'x-max-body-values': FEW_VALUES,
+    responses: WRITE_RESPONSES,
+  });
+  const preview = previewOf(route, { path: '/v1/undo-preview', operationId: 'previewUndo' });
+  for (const one of [route, preview]) {
+    addRoute(app, one, async (c) => {
+      const body = c.req.valid('json');
+      const undo = {
+        type: 'undo',
+        version: versionOf(body.version),
+        overwrites: body.overwrite,
+        exposes: body.expose,
+      } as const;
+      return write(c, { operations: [undo], isPreview: one === preview }, parts);
+    });
+  }
+}

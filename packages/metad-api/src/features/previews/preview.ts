@@ -1,0 +1,114 @@
+import type { Preview } from '@metad/kv-store/internal';
+import { z } from 'zod';
+import type { Reach } from '../../client/delivery.ts';
+import type { AccessEffect, ValueList, WritePreviewBody } from '../../client/dry-runs.ts';
+import type { Identity } from '../../core/credentials/credential.ts';
+import { detailsOf, textOf } from '../../core/http/warning-list.ts';
+import { documentContent, FORMAT_QUERY } from '../../core/manage/base/common.ts';
+import { DETAILS } from '../../core/manage/base/details-schema.ts';
+import { type Document, documentOf, record } from '../../core/render/document.ts';
+import type { WideShapeOf } from '../../core/routing/client-types.ts';
+import { queryOf, response, type ShapeOf, SWITCH } from '../../core/routing/schemas.ts';
+import { StepMeter, type Steps } from '../../core/steps.ts';
+import type { ReachReport } from '../delivery/reach/reach.ts';
+import { CHANGE, ChangeList, costOf, isSameDocument, priorDocument, RECORDS } from '../history/changes.ts';
+import { mayReadChange } from '../history/history-scope.ts';
+import type { WriteReview } from '../write-review/write-review.ts';
+
+// The query and the response of a preview, which tries a write and stores nothing. All preview routes share them. The
+// reach of a write is the hosts, addresses and ranges that would see its changes.
+
+export const PREVIEW_QUERY = queryOf(
+  z.object({
+    ...FORMAT_QUERY,
+    reach: SWITCH.describe(
+      'Find whom the write reaches, who would be refused, and what changed mappings and rules show',
+    ),
+    brief: SWITCH.describe(
+      'Without `reach`: the node may leave out the changes of a write that only adds hosts and their data',
+    ),
+  }),
+);
+
+const REACH = z.object({
+  hosts: z.int(),
+  addresses: z.int(),
+  ranges: z.int(),
+  exact: z.boolean(),
+  refused: z.int().describe('The guests that asked in the last 24 hours, and would be refused'),
+  refusedExact: z.boolean().describe('False: requests may be missing, so `refused` may be too low'),
+} satisfies ShapeOf<Reach>);
+const VALUES = z.object({
+  count: z.int(),
+  paths: z.array(z.string()).describe('The first 50'),
+  exact: z.boolean().describe('False: there may be more'),
+} satisfies ShapeOf<ValueList>);
+const NAME = z.string().nullable();
+const EFFECT = z.object({
+  host: NAME,
+  address: NAME,
+  range: NAME,
+  gains: VALUES,
+  losses: VALUES,
+} satisfies ShapeOf<AccessEffect>);
+
+export const PREVIEW_RESPONSES = {
+  200: response(
+    'What the write would do. Nothing is written. If the write would be refused, so is its preview',
+    documentContent(
+      z
+        .object({
+          changes: z.array(CHANGE).describe('As far as the sender may read them'),
+          records: RECORDS,
+          truncated: z.boolean().describe('Whether there are more changes than these'),
+          warnings: z.array(z.string()),
+          warningDetails: z
+            .array(z.union([DETAILS, z.null()]))
+            .optional()
+            .describe('One item for each warning. Absent if none has details'),
+          undo: z.boolean().describe('Whether the write could be undone'),
+          reach: REACH.optional().describe('With `reach=true`, if the sender may read hosts and rules'),
+          effects: z
+            .array(EFFECT)
+            .optional()
+            .describe('With `reach`: the present values that changed mappings and rules would show or hide'),
+          effectsTruncated: z.boolean().optional().describe('Whether more of them change than were compared'),
+          emptyTargets: z
+            .array(z.string())
+            .optional()
+            .describe('With `reach`: up to 20 new targets and layers of mappings that have no data'),
+        } satisfies WideShapeOf<WritePreviewBody>)
+        .meta({ id: 'WritePreview' }),
+    ),
+  ),
+};
+
+/** Builds the response of a preview. It lists only the changes that the identity may read. */
+export function* previewDocument(
+  { result, changes, isTruncated }: Preview,
+  { warnings, isUndoBlocked, reach }: WriteReview & { readonly reach: ReachReport | null },
+  identity: Identity,
+): Steps<{ readonly document: Document }> {
+  const [list, meter] = [new ChangeList(), new StepMeter()];
+  for (const change of changes.filter((one) => mayReadChange(identity, one))) {
+    const [before, after] = [
+      priorDocument(change.kind, change.before),
+      priorDocument(change.kind, change.after),
+    ];
+    if (!isSameDocument(before, after)) list.add(change, { before, after });
+    if (meter.shouldYieldAfter(costOf(change))) yield;
+  }
+  const undo = !isUndoBlocked && !('isFinal' in result);
+  const { warnings: reachWarnings = [], ...reachParts } = reach ?? {};
+  const reachFields = Object.entries(reachParts).map(([name, value]) => [name, documentOf(value)]);
+  const all = [...reachWarnings, ...warnings];
+  const details = detailsOf(all);
+  const more = {
+    truncated: isTruncated,
+    warnings: all.map(textOf),
+    ...(details !== null && { warningDetails: documentOf(details) }),
+    undo,
+    ...Object.fromEntries(reachFields),
+  };
+  return { document: record({ ...list.fields('changes'), ...more }) };
+}

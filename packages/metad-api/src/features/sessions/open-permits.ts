@@ -1,0 +1,146 @@
+import type { Change } from '@metad/kv-store';
+import { networkNameOf } from '@metad/kv-store/internal';
+import { Groups } from '../../core/compact-set.ts';
+import type { ChangeFeed } from '../../core/wait/change-feed.ts';
+import type { Clock } from '../../core/wait/deadlines.ts';
+import type { SessionPolicy } from './policy.ts';
+import type { Permit, PermitHolder, Sessions } from './sessions.ts';
+
+/** How often expiry is polled. It is not scheduled, because tokens expire by the cluster's time, which can jump. */
+const SWEEP_EVERY_MS = 100;
+
+/** Each check may verify a signature and write a response. */
+const MAX_CHECKS_PER_TURN = 64;
+
+interface PermitParts {
+  readonly sessions: Sessions;
+  readonly feed: ChangeFeed;
+  readonly clock: Clock;
+}
+
+/**
+ * The permits (the rights to an answer) of all open requests and streams. It ends a request promptly when its session
+ * token expires, the session policy changes, or its address gets another owner. After a change it checks only the
+ * clients that the change concerns.
+ *
+ * Safety does not depend on this class: each holder checks its permit before it sends anything.
+ */
+export class OpenPermits {
+  readonly #parts: PermitParts;
+  /** By client, so that a change of one client costs the others nothing. */
+  readonly #permits = new Groups<string | null, Permit>();
+  /**
+   * The permits of clients that were identified by an instance id. Any host may get or lose that id, and the change
+   * does not name the client.
+   */
+  readonly #ofInstances = new Set<Permit>();
+  /** The permits that must be checked again. This may take some turns of the event loop. */
+  readonly #toRecheck = new Set<Permit>();
+  /** The policy for which all permits were last marked for a check. */
+  #policy: SessionPolicy | null = null;
+  /** The next sweep is due at this time, in ms since 1970. */
+  #nextExpiry = Number.POSITIVE_INFINITY;
+  #isChecking = false;
+  #stopTimer: (() => void) | null = null;
+
+  constructor(parts: PermitParts) {
+    this.#parts = parts;
+    parts.feed.listen((changes) => {
+      if (!this.#permits.isEmpty) this.#onChanges(changes);
+    });
+  }
+
+  add(permit: Permit, holder: PermitHolder): void {
+    permit.holder = holder;
+    this.#permits.add(permit.caller.client, permit);
+    if (permit.caller.namedBy === 'instance') this.#ofInstances.add(permit);
+    this.#watchExpiry(permit);
+  }
+
+  delete(permit: Permit): void {
+    this.#permits.delete(permit.caller.client, permit);
+    this.#ofInstances.delete(permit);
+    this.#toRecheck.delete(permit);
+  }
+
+  /** Checks all permits again. Call it after a change of trust that is not in the state, such as new Neutron secrets. */
+  recheckAll(): void {
+    this.#parts.sessions.invalidateChecks();
+    for (const client of this.#permits.keys()) this.#markForRecheck(client);
+    if (!this.#isChecking) this.#check();
+  }
+
+  stop(): void {
+    this.#permits.clear();
+    this.#ofInstances.clear();
+    this.#toRecheck.clear();
+    this.#forgetExpiry();
+  }
+
+  /**
+   * Marks the permits that the changes may have ended, and checks them. A new policy or a reset concerns all permits, a
+   * change of a network its clients and the unidentified ones, and any other change the clients that it names.
+   */
+  #onChanges(changes: readonly Change[]): void {
+    // The store reports a write of settings as a change of data without paths.
+    if (changes.every((change) => change.type === 'data' && change.paths.length > 0)) return;
+    const { policy } = this.#parts.sessions;
+    const concernsAll = policy !== this.#policy || changes.some(({ type }) => type === 'reset');
+    this.#policy = policy;
+    const networks = new Set(changes.flatMap((change) => (change.type === 'network' ? change.hosts : [])));
+    for (const client of concernsAll || networks.size > 0 ? this.#permits.keys() : [])
+      if (concernsAll || client === null || networks.has(networkNameOf(client))) this.#markForRecheck(client);
+    for (const change of changes)
+      if ('hosts' in change && change.type !== 'network')
+        for (const client of change.hosts) this.#markForRecheck(client);
+    if (changes.some(({ type }) => type === 'owner'))
+      for (const permit of this.#ofInstances) this.#toRecheck.add(permit);
+    if (!this.#isChecking) this.#check();
+  }
+
+  #markForRecheck(client: string | null): void {
+    for (const permit of this.#permits.get(client)) this.#toRecheck.add(permit);
+  }
+
+  #watchExpiry({ expiresAt }: Permit): void {
+    if (expiresAt >= this.#nextExpiry || !this.#parts.feed.isLive) return;
+    this.#nextExpiry = expiresAt;
+    this.#stopTimer ??= this.#parts.clock.every(SWEEP_EVERY_MS, () => this.#sweepIfDue());
+  }
+
+  #forgetExpiry(): void {
+    this.#nextExpiry = Number.POSITIVE_INFINITY;
+    this.#stopTimer?.();
+    this.#stopTimer = null;
+  }
+
+  #sweepIfDue(): void {
+    const now = this.#parts.sessions.now();
+    if (!this.#permits.isEmpty && now < this.#nextExpiry) return;
+    this.#forgetExpiry();
+    for (const client of this.#permits.keys()) {
+      for (const permit of this.#permits.get(client)) {
+        if (permit.expiresAt <= now) this.#toRecheck.add(permit);
+        else this.#watchExpiry(permit);
+      }
+    }
+    if (!this.#isChecking) this.#check();
+  }
+
+  #check(): void {
+    let checks = 0;
+    for (const permit of this.#toRecheck) {
+      checks += 1;
+      if (checks > MAX_CHECKS_PER_TURN) break;
+      this.#toRecheck.delete(permit);
+      const end = this.#parts.sessions.findEnd(permit);
+      if (end === null) this.#watchExpiry(permit);
+      else {
+        this.delete(permit);
+        permit.holder?.withdraw(end);
+      }
+    }
+    this.#isChecking = this.#toRecheck.size > 0;
+    if (this.#isChecking) setImmediate(() => this.#check());
+  }
+}

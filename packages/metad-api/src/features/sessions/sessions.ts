@@ -1,0 +1,384 @@
+import type { KeyObject } from 'node:crypto';
+import { type Version, version } from '@metad/kv-store';
+import { type Answer, answerOf } from '../../core/http/answer.ts';
+import type { Sender } from '../../core/http/api-request.ts';
+import { badOption, type Checked, ok, type Problem, refuse } from '../../core/http/problem.ts';
+import { isSameMachine, type Owner, type Owners, readOwner } from '../../core/view/owners.ts';
+import { findRange } from '../../core/view/ranges.ts';
+import type { ChangeFeed } from '../../core/wait/change-feed.ts';
+import type { Caller, Callers } from '../callers/callers.ts';
+import type { Networks } from '../networks/networks.ts';
+import {
+  findMode,
+  type Mode,
+  NO_POLICY,
+  type RecordModes,
+  readPolicy,
+  type SessionPolicy,
+  stampOf,
+} from './policy.ts';
+import { expiryOf, isValidToken, keyOf, makeToken, newKey } from './token.ts';
+
+/** `PUT` makes a session token here. `GET` reads data, like everywhere. */
+export const TOKEN_PATH = '/latest/api/token';
+
+/** Each header also has the name that clients of Amazon EC2 send. */
+export const EC2_TOKEN_HEADER = 'x-aws-ec2-metadata-token';
+const TOKEN_HEADER = 'x-metad-token';
+export const TOKEN_HEADERS = [TOKEN_HEADER, EC2_TOKEN_HEADER];
+export const EC2_TTL_HEADER = 'X-aws-ec2-metadata-token-ttl-seconds';
+const TTL_HEADERS = ['X-Metad-Token-TTL-Seconds', EC2_TTL_HEADER] as const;
+const MAX_TTL_SECONDS = 6 * 60 * 60;
+/**
+ * A token with more time left is refused: it was made while the cluster's time was ahead. The margin is for nodes of
+ * older releases, which use their own clocks.
+ */
+const MAX_LEFT_MS = (MAX_TTL_SECONDS + 600) * 1000;
+
+const CHALLENGE = 'Metad-Token realm="metadata"';
+const ADVICE = `get one with PUT ${TOKEN_PATH} and send it as X-Metad-Token`;
+
+export const TOKEN_NEEDED: Problem = {
+  reason: 'unauthorized',
+  message: `the session token is missing, has expired or belongs to another client; ${ADVICE}`,
+  headers: { 'WWW-Authenticate': CHALLENGE },
+};
+/**
+ * For an admitted request whose token is no longer valid. As in Digest authentication, `stale` says that a retry with a
+ * new token will work.
+ */
+export const PERMIT_ENDED: Problem = {
+  reason: 'unauthorized',
+  message: `this request needs a new session token; ${ADVICE}`,
+  headers: { 'WWW-Authenticate': `${CHALLENGE}, stale=true` },
+};
+const INVALID_TTL = badOption(
+  TTL_HEADERS[0],
+  `expected the lifetime of the token, from 1 to ${MAX_TTL_SECONDS} seconds`,
+);
+const FORWARDED: Problem = {
+  reason: 'forbidden',
+  message:
+    'a forwarded request gets no session token; ask without a proxy, or start the nodes with --xff and name the proxy in --trusted_proxies',
+};
+
+/** No setting of the nodes helps here: a gateway trusts no proxy in a guest. */
+const FORWARDED_BY_GUEST: Problem = {
+  reason: 'forbidden',
+  message: 'a forwarded request gets no session token; ask without a proxy',
+};
+
+/** Why a permit has ended. `handover`: the guest has lost the address, or the request now identifies another client. */
+export type PermitEnd = 'tokenNeeded' | 'handover';
+
+/**
+ * The right of an admitted request to its answer. It is checked before each response or event. It ends when a new
+ * request like it would be refused, or would be from another guest.
+ *
+ * An open request keeps the first address lease that it meets, and ends with that lease. A lease lasts while one host
+ * has the address. Lease ids never repeat, so an equal id after the read proves that the data are those of the same
+ * owner.
+ */
+export interface Permit {
+  readonly request: Sender;
+  readonly caller: Caller;
+  /** The first owner of the address that the request has met. Null: none yet. Undefined: the request does not follow owners. */
+  owner: Owner | null | undefined;
+  /**
+   * The text for which the token must be signed: see `subjectOf`. It is set only once, so a long poll with a token from
+   * before the registration of a host goes on.
+   */
+  subject: string | null;
+  /** The key with which the token was verified. */
+  key: KeyObject | null;
+  /** When the token expires, in ms since 1970. `Infinity` if the client needs no token. */
+  expiresAt: number;
+  /** The value of `Sessions.#epoch` at the last check. */
+  checkedEpoch: number;
+  /** The last version at which the permit is known to have been valid. Its end came later. */
+  validAt: Version;
+  end: PermitEnd | null;
+  /** Set by `OpenPermits`, for a request that stays open. */
+  holder: PermitHolder | null;
+}
+
+export interface PermitHolder {
+  /** Called once, when the permit has ended. Must not throw. */
+  withdraw(end: PermitEnd): void;
+}
+
+interface SessionParts {
+  readonly feed: ChangeFeed;
+  readonly callers: Callers;
+  readonly networks: Networks;
+  readonly owners: Owners;
+  /** The cluster's time, so that a node with a wrong clock checks the expiry of tokens like the others. */
+  readonly now: () => number;
+}
+
+const NEVER = Number.POSITIVE_INFINITY;
+
+/** The reads without a valid token, by mode. */
+export type ReadsWithoutToken = Readonly<Record<Exclude<Mode, 'off'>, number>>;
+
+/**
+ * Session tokens of the metadata port, like those of EC2's IMDSv2. A web application that can be tricked into sending a
+ * GET can't get a token, because that takes a PUT with a header. Nothing is stored for a token: any node checks it with
+ * the key in the replicated state.
+ *
+ * `admit` checks each read and gives it a `Permit`. A client's `Mode` says whether it needs a token. The modes are read
+ * from the state once per version, and a client with the mode `off` costs nothing more.
+ */
+export class Sessions {
+  readonly clientsWithoutToken = new RecentClients();
+  readonly #feed: ChangeFeed;
+  readonly #parts: SessionParts;
+  readonly #counts = { reported: 0, required: 0 };
+  readonly #recordModes: RecordModes<string> = {
+    ofHost: (client) => (this.#hasHostModes ? this.#parts.owners.get(client)?.session : undefined),
+    ofNetwork: (name) => this.#parts.networks.get(name)?.session,
+  };
+  #policy = NO_POLICY;
+  #stamp = '';
+  /** While no host has a mode, a plain read needs no look-up of its host. */
+  #hasHostModes = false;
+  /** Grows with each new state. A permit that was checked in an earlier epoch must be checked again. */
+  #epoch = 0;
+  /** The version up to which `#policy` is known to be current. */
+  #readAt = version(0);
+  #mustRead = true;
+
+  constructor(parts: SessionParts) {
+    this.#feed = parts.feed;
+    this.#parts = parts;
+    parts.feed.listen((changes) => {
+      // A replaced state may have another policy at the same version.
+      if (changes.some((change) => change.type === 'reset')) this.#mustRead = true;
+    });
+  }
+
+  /** The time by which tokens expire, in ms since 1970. */
+  now(): number {
+    return this.#parts.now();
+  }
+
+  get policy(): SessionPolicy {
+    this.#refresh();
+    return this.#policy;
+  }
+
+  get readsWithoutToken(): ReadsWithoutToken {
+    return this.#counts;
+  }
+
+  /** Returns the mode that `admit` applies to this client. */
+  modeOf(client: string): Mode {
+    this.#refresh();
+    return this.#modeOf({ client });
+  }
+
+  /** Checks a new read, and counts it if it has no valid token. Returns its permit, or null if it must be refused. */
+  admit(request: Sender, caller: Caller): Permit | null {
+    this.#refresh();
+    const { client, owner, namedAt: validAt = this.#readAt } = caller;
+    // If the caller was identified in an older state, the permit starts as unchecked: every epoch is above 0.
+    const checkedEpoch = validAt === this.#readAt ? this.#epoch : 0;
+    const permit: Permit = {
+      request,
+      caller,
+      owner,
+      subject: null,
+      key: null,
+      expiresAt: NEVER,
+      checkedEpoch,
+      validAt,
+      end: null,
+      holder: null,
+    };
+    const mode = this.#modeOf(caller);
+    if (mode === 'off') return permit;
+    const expiresAt =
+      mode === 'required'
+        ? this.#verify(permit)
+        : this.#tokenExpiry(request, client && subjectOf(client, this.#parts.owners.get(client)));
+    if (expiresAt === 0) {
+      this.#counts[mode] += 1;
+      if (client !== null) this.clientsWithoutToken.add(client);
+    }
+    // 0 means no valid token. Only the mode `required` stores that in the permit, so `reported` lets the read pass.
+    return permit.expiresAt === 0 ? null : permit;
+  }
+
+  /** Ties a permit to the owner of its address or, if it is free, to the next owner. Every request that stays open needs this. */
+  follow(permit: Permit): void {
+    const { client } = permit.caller;
+    if (client !== null) permit.owner ??= this.#parts.owners.get(client);
+  }
+
+  /**
+   * Returns why the permit has ended, or null if the request may still get data. Call it after the data are read: it
+   * then checks against a state that is at least as new as the data.
+   */
+  findEnd(permit: Permit): PermitEnd | null {
+    this.#refresh();
+    if (permit.end === null && permit.checkedEpoch !== this.#epoch) this.#recheck(permit);
+    if (permit.expiresAt !== NEVER && this.now() >= permit.expiresAt) permit.end ??= 'tokenNeeded';
+    return permit.end;
+  }
+
+  /** The present version, if a new request of this sender would certainly see nothing at it. Otherwise null. */
+  findVersionWithoutData(request: Sender): Version | null {
+    const namedAt = this.#feed.version;
+    const { client } = this.#parts.callers.identify(request);
+    return this.#feed.read((view, version) => {
+      const source = client && (readOwner(view, client) ?? findRange(view.registry(), client));
+      return source === null && version === namedAt ? version : null;
+    });
+  }
+
+  /** Makes `findEnd` check each permit again, as a new state does. */
+  invalidateChecks(): void {
+    this.#epoch += 1;
+  }
+
+  /**
+   * Answers a request for a token. Null if the request must be refused like any other PUT: it came through Neutron's
+   * proxy, or sessions were never set up and it is not in EC2's form.
+   */
+  issue(request: Sender, caller: Caller): Checked<Answer> | null {
+    // Neutron's proxy would drop the token.
+    if (caller.via === 'neutron') return null;
+    const name = TTL_HEADERS.find((header) => request.header(header.toLowerCase()) !== undefined);
+    // cloud-init gives up if EC2 refuses it a token. No read needs one before sessions are set up, so any key will do.
+    const key = this.policy.key ?? (name === EC2_TTL_HEADER ? keyOf(newKey()) : null);
+    if (key === null) return null;
+    const ttl = name === undefined ? '' : (request.header(name.toLowerCase()) ?? '');
+    const seconds = /^\d{1,5}$/.test(ttl) ? Number(ttl) : 0;
+    if (name === undefined || seconds < 1 || seconds > MAX_TTL_SECONDS) return refuse(INVALID_TTL);
+    const { client } = caller;
+    if (client === null || !this.#parts.callers.isFromClientItself(request, caller))
+      return refuse(caller.via === 'gateway' ? FORWARDED_BY_GUEST : FORWARDED);
+    const subject = subjectOf(client, this.#parts.owners.get(client));
+    const body = makeToken(key, { client: subject, expiresAt: this.now() + seconds * 1000 });
+    const headers = { [name]: String(seconds), 'Cache-Control': 'no-store' };
+    return ok(answerOf({ form: { format: 'text', pretty: false }, body, version: null, headers }));
+  }
+
+  /**
+   * Checks a permit against a new state: first the owner of its address, then its token if the mode or the key is new.
+   */
+  #recheck(permit: Permit): void {
+    permit.checkedEpoch = this.#epoch;
+    permit.end = this.#findNewOwner(permit);
+    if (permit.end !== null) return;
+    permit.validAt = this.#readAt;
+    if (this.#modeOf(permit.caller) !== 'required') permit.expiresAt = NEVER;
+    else if (permit.expiresAt === NEVER || permit.key !== this.#policy.key) this.#verify(permit);
+  }
+
+  #findNewOwner(permit: Permit): PermitEnd | null {
+    const { client, namedBy } = permit.caller;
+    const { callers, owners } = this.#parts;
+    if (namedBy !== undefined && callers.identify(permit.request).client !== client) return 'handover';
+    if (client === null || permit.owner === undefined) return null;
+    const now = owners.get(client);
+    if (permit.owner !== null && !isSameMachine(permit.owner, now)) return 'handover';
+    // The first owner of a NIC may be the enrolled host of another VM.
+    if (permit.owner === null && now !== null && callers.identify(permit.request).refusal) return 'handover';
+    permit.owner = now ?? permit.owner;
+    return null;
+  }
+
+  /**
+   * Verifies the token of the request, and makes the permit expire with it. Returns that time, or 0 without a valid
+   * token.
+   */
+  #verify(permit: Permit): number {
+    const { client } = permit.caller;
+    this.follow(permit);
+    permit.subject ??= client && subjectOf(client, permit.owner ?? null);
+    permit.key = this.#policy.key;
+    permit.expiresAt = this.#tokenExpiry(permit.request, permit.subject);
+    return permit.expiresAt;
+  }
+
+  /** When the token of the request expires, in ms since 1970; 0 without a valid token. */
+  #tokenExpiry(request: Sender, subject: string | null): number {
+    const { key } = this.#policy;
+    if (subject === null || key === null) return 0;
+    const now = this.now();
+    for (const name of TOKEN_HEADERS) {
+      const token = request.header(name);
+      if (token === undefined || !isValidToken(token, key, { client: subject, now })) continue;
+      const expiresAt = expiryOf(token);
+      if (expiresAt - now <= MAX_LEFT_MS) return expiresAt;
+    }
+    return 0;
+  }
+
+  #modeOf({ client, via }: Pick<Caller, 'client'> & Partial<Caller>): Mode {
+    // An unknown instance sees nothing, and can't send a token.
+    if (client === null) return via === 'neutron' ? 'off' : this.#policy.standard;
+    return findMode(this.#policy, this.#recordModes, client, client);
+  }
+
+  /** Brings the policy up to date. This is in the path of every read, so it reads the state only once per version. */
+  #refresh(): void {
+    if (!this.#mustRead && this.#readAt >= this.#feed.version) return;
+    this.#feed.read((view, version) => {
+      const stamp = stampOf(view);
+      if (stamp !== this.#stamp) this.#policy = readPolicy(view);
+      this.#stamp = stamp;
+      this.#hasHostModes = view.registry().names('session', { limit: 1 }).length > 0;
+      this.#readAt = version;
+      this.#mustRead = false;
+      this.#epoch += 1;
+    });
+  }
+}
+
+/** Whether the request has a session token, valid or not. */
+export function hasToken(request: Sender): boolean {
+  return (request.header(TOKEN_HEADER) ?? request.header(EC2_TOKEN_HEADER)) !== undefined;
+}
+
+/**
+ * Returns the text for which a client's tokens are signed: the client and the id of its address lease. So a token is
+ * useless to the next owner of the address. If the address has no host, or was bound by a mapping (`bindsTokens` is
+ * false), the text is the client alone, as in release 0.2.0. So the tokens of that release stay valid during an
+ * upgrade.
+ */
+function subjectOf(client: string, owner: Owner | null): string {
+  return owner?.bindsTokens ? `${client} ${owner.leaseId}` : client;
+}
+
+const MAX_RECENT_CLIENTS = 10_000;
+
+interface SeenClient {
+  readonly client: string;
+  readonly requests: number;
+  /** In ms since 1970. */
+  readonly lastSeen: number;
+}
+
+/** The clients that this node has seen last. It forgets the others. */
+class RecentClients {
+  /** In the order in which the clients were last seen, oldest first. */
+  readonly #clients = new Map<string, SeenClient>();
+
+  add(client: string): void {
+    const requests = (this.#clients.get(client)?.requests ?? 0) + 1;
+    this.#clients.delete(client);
+    this.#clients.set(client, { client, requests, lastSeen: Date.now() });
+    if (this.#clients.size <= MAX_RECENT_CLIENTS) return;
+    for (const oldest of this.#clients.keys()) {
+      this.#clients.delete(oldest);
+      break;
+    }
+  }
+
+  /** Returns the clients, the most recent first. */
+  list(): SeenClient[] {
+    return [...this.#clients.values()].reverse();
+  }
+}

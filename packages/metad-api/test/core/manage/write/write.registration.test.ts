@@ -1,0 +1,84 @@
+import { MAX_FEATURE_LEVEL } from '@metad/kv-store';
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { isLong } from '../../../../../../test/effort.ts';
+import { WARNING_HEADER } from '../../../../src/core/http/headers.ts';
+import { TenantNode } from '../../../support/tenant-node.ts';
+
+const AS_JSON = { headers: { accept: 'application/json' } };
+/** It changes nothing, but a batch with it is no registration. */
+const FULL_WAY = { delete: '/v1/rule', hosts: ['10.9.9.9'] };
+
+const name = fc.nat(7).map((n) => `h${n}`);
+const path = fc.oneof(
+  name.map((one) => `/nodes/${one}`),
+  fc.constantFrom('/nodes', '/shared'),
+);
+const address = fc.tuple(fc.nat(20), fc.constantFrom('', '@red')).map(([n, at]) => `10.0.0.${n}${at}`);
+const host = fc.record(
+  {
+    addresses: fc.uniqueArray(address, { maxLength: 2 }),
+    mapping: fc.dictionary(fc.constantFrom('node', 'b', 'a'), fc.oneof(path, fc.tuple(path, path))),
+    rules: fc.array(fc.record({ path, mode: fc.constantFrom(0, 1) }), { maxLength: 2 }),
+    tenant: fc.constantFrom('shop', 'bank'),
+    session: fc.constant('required'),
+    data: fc.constant({ secret: 's' }),
+  },
+  { requiredKeys: ['addresses'] },
+);
+const HOLE = [
+  { path: '/shared', mode: 1 },
+  { path: '/shared/secret', mode: 0 },
+];
+
+async function open(): Promise<TenantNode> {
+  const node = new TenantNode();
+  node.replica.applyAll([{ type: 'setFeatureLevel', level: MAX_FEATURE_LEVEL }]);
+  await node.write('PUT', '/v1/ranges/10.0.0.0/29', { mapping: {}, rules: HOLE });
+  return node;
+}
+
+const withoutIds = (text: string) => text.replace(/\b[hi]-[0-9a-f]{17,}/g, 'id');
+
+test('a registration gets the refusals, warnings and response of the full way', async () => {
+  const [quick, full] = [await open(), await open()];
+  const seen = { warned: 0, refused: 0, planned: 0 };
+  const steps = fc.sample(fc.tuple(name, host, name), isLong ? 2000 : 70);
+  for (const [name, value, removed] of steps) {
+    const put = { put: `/v1/hosts/${name}`, value };
+    const previewAt = async (node: TenantNode, ...more: object[]) =>
+      withoutIds(
+        await (await node.manage('POST', '/v1/batch-preview', { do: [put, ...more] }, AS_JSON)).text(),
+      );
+    const preview = await previewAt(full, FULL_WAY);
+    expect(await previewAt(quick)).toBe(preview);
+    const brief = await (
+      await quick.manage('POST', '/v1/batch-preview?brief=true', { do: [put] }, AS_JSON)
+    ).text();
+    if (withoutIds(brief) !== preview) {
+      const { records: _, ...rest } = JSON.parse(preview);
+      expect(JSON.parse(brief)).toEqual({ ...rest, changes: [] });
+      expect(preview).not.toMatch(/"before":(?!null)/);
+      seen.planned += 1;
+    }
+
+    const written = await quick.manage('PUT', put.put, value, AS_JSON);
+    const expected = await full.manage('POST', '/v1/batch', { do: [put, FULL_WAY] }, AS_JSON);
+    const warnings = written.headers.get(WARNING_HEADER);
+    expect([written.status, warnings]).toEqual([expected.status, expected.headers.get(WARNING_HEADER)]);
+    seen.warned += Number(warnings !== null);
+    seen.refused += Number(!written.ok);
+    // Without changes, a write ends at the version of the one before, which may have stated more.
+    const { addresses, mapping, rules } = value;
+    const repeat = () => quick.manage('PUT', put.put, { addresses, mapping, rules }, AS_JSON);
+    for (const response of written.ok ? [written, await repeat()] : []) {
+      const read = await quick.manage('GET', put.put, undefined, AS_JSON);
+      expect([await response.text(), response.headers.get('etag')]).toEqual([
+        await read.text(),
+        read.headers.get('etag'),
+      ]);
+    }
+    for (const node of [quick, full]) await node.write('DELETE', `/v1/hosts/${removed}`);
+  }
+  for (const count of Object.values(seen)) expect(count).toBeGreaterThan(3);
+});
