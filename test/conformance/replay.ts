@@ -17,8 +17,13 @@ interface Waiter {
 
 /** Runs one case, starting without data. Throws an error that names the failed step. */
 export async function replayCase(each: Case, nodes: Nodes): Promise<void> {
-  const replay = new Replay(nodes);
   await nodes.reset();
+  await replaySteps(each, nodes);
+}
+
+/** Like `replayCase`, for nodes that have no data yet. */
+export async function replaySteps(each: Case, nodes: Nodes): Promise<void> {
+  const replay = new Replay(nodes);
   try {
     for (const [index, step] of each.steps.entries()) {
       const problem = await replay.step(step);

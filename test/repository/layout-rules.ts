@@ -2,6 +2,7 @@ import { basename, dirname, relative } from 'node:path';
 import { importedFiles, importsThat, partsInCycles } from './imports.ts';
 import { eachAt, type File, mismatches, type Rule, sourcesIn } from './rule.ts';
 
+const METAD_API = 'packages/metad-api/src';
 const CLUSTER_API = 'packages/cluster-api/src';
 const SERVER = `${CLUSTER_API}/server`;
 const TOOLS = `${CLUSTER_API}/tools`;
@@ -10,9 +11,18 @@ const ENTRY_FOR_TOOLS = `${SERVER}/for-tools.ts`;
 /** The subfolders of each of these folders, the lowest first. A subfolder may import only from those before it. */
 export const LAYERS: Readonly<Record<string, readonly string[]>> = {
   'packages/kv-store/src': ['files', 'commands', 'log', 'apply', 'state', 'snapshots', 'compare'],
-  'packages/metad-api/src': [
-    ...['client', 'http', 'render', 'credentials', 'routing', 'middleware', 'identity', 'hosts', 'boot'],
-    ...['view', 'wait', 'read', 'sessions', 'delivery', 'metadata', 'manage'],
+  [METAD_API]: ['client', 'core', 'features'],
+  [`${METAD_API}/core`]: [
+    'http',
+    'render',
+    'credentials',
+    'routing',
+    'middleware',
+    'view',
+    'wait',
+    'read',
+    'metadata',
+    'manage',
   ],
   [CLUSTER_API]: ['common', 'server', 'tools'],
   [SERVER]: ['process', 'certificates', 'invitations', 'config', 'tls', 'peers', 'node', 'api', 'daemon'],
@@ -20,7 +30,7 @@ export const LAYERS: Readonly<Record<string, readonly string[]>> = {
 };
 
 /** These files stand beside the layers and import the highest ones, so no layer may import them. */
-const ENTRIES = ['index.ts', 'internal.ts', 'deprecated.ts', 'main.ts', 'for-tools.ts'];
+const ENTRIES = ['index.ts', 'internal.ts', 'deprecated.ts', 'main.ts', 'metad-apps.ts', 'for-tools.ts'];
 
 const MAX_FILES_IN_TEST_FOLDER = 30;
 
@@ -59,7 +69,8 @@ export const LAYOUT_RULES: readonly Rule[] = [
       { [`${SERVER}/node/signing/signer.ts`]: "import '../../api/one.ts';" },
       { [`${CLUSTER_API}/common/one.ts`]: "import '../server/for-tools.ts';" },
       { [`${TOOLS}/shared/health.ts`]: "import '../../deprecated.ts';" },
-      { 'packages/metad-api/src/read/one.ts': "import type { Bookmark } from '../delivery/one.ts';" },
+      { [`${METAD_API}/core/read/one.ts`]: "import type { Recorder } from '../../features/one.ts';" },
+      { [`${METAD_API}/core/core-parts.ts`]: "import '../metad-apps.ts';" },
       { [`${CLUSTER_API}/misc/one.ts`]: '' },
       { [`${SERVER}/peers/one.ts`]: null },
     ],

@@ -23,6 +23,7 @@ export {
   EXPECTED_NETWORK,
   NETWORK_NAME,
 } from './core/http/client-name.ts';
+export { gatewayKeyOf } from './core/http/connection-key.ts';
 export { readExpiry } from './core/http/expiry.ts';
 export { isAddressRange } from './core/http/ip-address.ts';
 export { NodeExchange, resetConnection } from './core/http/node-http.ts';
@@ -57,7 +58,6 @@ export {
   EXPECTED_GATEWAY,
   GATEWAY_NAME,
   GATEWAY_PROTOCOL,
-  gatewayKeyOf,
   MULTIPLEXED_PROTOCOL,
   QUERY_HEADER,
   UUID,

@@ -1,63 +1,84 @@
 import type { RequestListener } from 'node:http';
 import type { Socket } from 'node:net';
+import { networkNameOf } from '@metad/kv-store/internal';
 import type { GatewayStatus, NetworkEnrollment } from './client/managed-gateways.ts';
-import { Budget, type BudgetAccount, type BudgetUse } from './core/http/budget.ts';
+import { createCoreParts, createStateParts } from './core/core-parts.ts';
+import type { BudgetAccount, BudgetUse } from './core/http/budget.ts';
 import { NodeExchange } from './core/http/node-http.ts';
 import { type AuditEntry, MALFORMED_ROUTE, Observer, type RequestReport } from './core/http/observer.ts';
 import { type Checked, STATUS_OF } from './core/http/problem.ts';
-import { Transfers, type TransfersInUse } from './core/http/transfers.ts';
-import { createManageApp } from './core/manage/manage-app.ts';
+import type { TransfersInUse } from './core/http/transfers.ts';
+import { createManageApp, type RouteContext } from './core/manage/manage-app.ts';
 import type { MetricsPage } from './core/manage/routes/node-routes.ts';
-import { Admission } from './core/metadata/admission.ts';
 import { type BudgetAccounts, createBudgetAccounts } from './core/metadata/budget-accounts.ts';
-import { EventStreams } from './core/metadata/event-stream.ts';
-import { GuestConsistency } from './core/metadata/guest-consistency.ts';
 import { MetadataApi } from './core/metadata/metadata-api.ts';
-import { RecheckedAnswers } from './core/metadata/rechecked-answers.ts';
-import { StreamOpener } from './core/metadata/stream-opener.ts';
-import { Answers, type CacheUse } from './core/read/cached-reader.ts';
-import { Freshness } from './core/read/freshness.ts';
-import { TreeAnswers } from './core/read/read-scheduler.ts';
-import { SharedBarriers } from './core/read/shared-barriers.ts';
-import { Staleness } from './core/read/staleness.ts';
+import type { CacheUse } from './core/read/cached-reader.ts';
+import type { Staleness } from './core/read/staleness.ts';
 import { clusterTimeOf, type Replica } from './core/replica.ts';
+import type { PortApp } from './core/routing/context.ts';
 import type { Guard, GuardOptions } from './core/routing/guard.ts';
-import { completeSettings, type MetadSettings } from './core/settings.ts';
+import type { MetadSettings } from './core/settings.ts';
 import { inTurns } from './core/steps.ts';
-import { Entitlements } from './core/view/entitlements.ts';
-import { createOwners } from './core/view/owners.ts';
-import { CatchUp } from './core/wait/catch-up.ts';
-import { ChangeFeed } from './core/wait/change-feed.ts';
-import { type Clock, SYSTEM_CLOCK } from './core/wait/deadlines.ts';
-import { Waiters } from './core/wait/waiters.ts';
+import type { Clock } from './core/wait/deadlines.ts';
 import { type CompatibleMembers, compatibleMembers, type Route } from './deprecated.ts';
-import { BootBarriers } from './features/boot-files/requests/boot-barriers.ts';
-import { BootsInProgress } from './features/boot-files/requests/boots-in-progress.ts';
-import { UnregisteredGuests } from './features/boot-files/requests/unregistered-guests.ts';
+import { batchRoute } from './features/batches/batch-route.ts';
+import { BOOT_VIEWS } from './features/boot-files/boot-files.ts';
+import { createBootPolicy } from './features/boot-files/requests/boot-policy.ts';
+import { isBootRequest } from './features/boot-files/requests/unregistered-guests.ts';
 import { Callers } from './features/callers/callers.ts';
+import { adaptForNeutron } from './features/callers/neutron.ts';
+import { credentialRoutes } from './features/credentials/credential-routes.ts';
+import type { DeliveryParts } from './features/delivery/delivery-parts.ts';
 import { type DeliveryOptions, DeliveryTracker } from './features/delivery/peer-queries/delivery-tracker.ts';
 import { type MalformedRequest, UNPARSED } from './features/delivery/request-log/recorder.ts';
+import { activityRoutes } from './features/delivery/routes/activity-routes.ts';
+import { guestRoute } from './features/delivery/routes/guest-route.ts';
+import { readerRoutes } from './features/delivery/routes/reader-routes.ts';
+import { requestRoute } from './features/delivery/routes/request-route.ts';
+import { rolloutRoute } from './features/delivery/routes/rollout-route.ts';
+import { stateRoutes } from './features/delivery/routes/state-routes.ts';
 import { Scans } from './features/delivery/scan/scans.ts';
 import { GuestCounter } from './features/delivery/states/guest-counter.ts';
 import { Enroller } from './features/enrollment/requests/enroller.ts';
+import { enrollmentRoute } from './features/enrollment/routes/enrollment-route.ts';
+import { orphanRoute } from './features/enrollment/routes/orphan-route.ts';
+import { clientRoutes } from './features/explain/client-routes.ts';
 import { Gateways } from './features/gateways/gateways.ts';
 import { GatewayConnections } from './features/gateways/requests/gateway-connections.ts';
 import { GatewayHeartbeats } from './features/gateways/requests/gateway-heartbeats.ts';
 import { GatewayRequests } from './features/gateways/requests/gateway-requests.ts';
 import { type GatewayStream, StreamExchange } from './features/gateways/requests/stream-exchange.ts';
+import { gatewayRoutes } from './features/gateways/routes/gateway-routes.ts';
+import { gatewayStatusRoutes } from './features/gateways/routes/gateway-status-routes.ts';
 import { HeardGateways } from './features/gateways/status/gateway-contacts.ts';
+import type { GatewayParts } from './features/gateways/status/gateway-parts.ts';
 import { GatewayQueries } from './features/gateways/status/gateway-queries.ts';
 import { GatewayWatch } from './features/gateways/status/gateway-watch.ts';
 import { Inventories } from './features/gateways/status/inventories.ts';
 import { readEnrollment } from './features/gateways/status/refused-vms.ts';
 import { HistoryWaits } from './features/history/history-waits.ts';
+import { readPastTree } from './features/history/past-tree.ts';
+import { changesRoute } from './features/history/routes/changes-route.ts';
+import { eraseRoutes } from './features/history/routes/erase-route.ts';
+import { historyRoutes } from './features/history/routes/history-routes.ts';
+import { hostRoutes } from './features/hosts/routes/host-routes.ts';
 import { IdentityTokens } from './features/identity/requests/identity-tokens.ts';
+import { identityRoutes } from './features/identity/routes/identity-routes.ts';
 import type { TokenSigner } from './features/identity/token-claims.ts';
 import { IsolationWarnings } from './features/isolation/isolation-warnings.ts';
 import { Networks } from './features/networks/networks.ts';
+import { networkRoutes } from './features/networks/routes/network-routes.ts';
+import { preview } from './features/previews/preview.ts';
+import { profileRoutes } from './features/profiles/profile-routes.ts';
+import { rangeRoutes } from './features/ranges/range-routes.ts';
 import { GuestReports } from './features/reports/guest-reports.ts';
+import { reportRoutes } from './features/reports/report-routes.ts';
+import { searchRoutes } from './features/search/search-routes.ts';
 import { OpenPermits } from './features/sessions/open-permits.ts';
+import { sessionRoutes } from './features/sessions/routes/session-routes.ts';
+import type { SessionRouteParts } from './features/sessions/session-parts.ts';
 import { type ReadsWithoutToken, Sessions } from './features/sessions/sessions.ts';
+import { reviewWrite } from './features/write-review/write-review.ts';
 
 /** The metadata API and the manage API of one node, and the figures that a daemon needs for its metrics. */
 export interface MetadApps extends CompatibleMembers {
@@ -174,155 +195,81 @@ export interface MetadDependencies extends DeliveryOptions {
 }
 
 /**
- * The caches of address owners and of budget accounts have this many entries for each cached entitlement (a client's
- * compiled rules and mapping). Each read may need an owner, and each connection an account. These entries are far
- * smaller than an entitlement.
- */
-const RECORDS_PER_ENTITLEMENT = 8;
-
-/** Maximum wait for the change feed to publish changes that are already applied. It normally does so at once. */
-const PUBLISH_TIMEOUT_MS = 500;
-
-/**
  * Builds the metadata API and the manage API of one node. It opens no port: the caller serves the listeners. Throws a
  * RangeError for an invalid setting.
  */
 export function createMetadApps(dependencies: MetadDependencies): MetadApps {
-  const { replica, clock = SYSTEM_CLOCK, random = Math.random } = dependencies;
-  const settings = completeSettings(dependencies.settings);
   const observer = new Observer(dependencies);
-  const feed = new ChangeFeed(replica, settings);
-  const entitlements = followEntitlements(feed, settings);
-  const { catchUpTimeoutMs } = settings;
+  const state = createStateParts(dependencies, BOOT_VIEWS);
+  const { replica, feed, entitlements, clock } = state;
+  const now = (): number => clusterTimeOf(replica);
+
+  // These features must see each change before the core wakes its long polls.
   const networks = new Networks(feed);
-  const maxRecords = RECORDS_PER_ENTITLEMENT * settings.maxCachedClients;
-  const owners = createOwners(feed, maxRecords);
-  const gateways = new Gateways(feed, () => clusterTimeOf(replica), maxRecords);
+  const gateways = new Gateways(feed, now, state.maxRecords);
   const gatewayConnections = new GatewayConnections({ gateways, feed, clock });
-  const callers = new Callers({ ...dependencies, settings, feed, networks, gateways });
-  const claimants = createBudgetAccounts({ feed, entitlements, callers, maxRecords });
-  const common = { feed, clock };
+  const callers = new Callers({ ...dependencies, ...state, networks, gateways });
+  const claimants = createBudgetAccounts({ ...state, callers });
   const heardGateways = new HeardGateways(clock);
   const inventories = new Inventories(heardGateways, clock, feed);
-  const heard = { ...common, replica, gateways, heardGateways };
-  const gatewayQueries = new GatewayQueries(heard);
-  const deliveryTracker = new DeliveryTracker({
+  const gatewayQueries = new GatewayQueries({ ...state, gateways, heardGateways });
+  const deliveryTracker = new DeliveryTracker({ ...dependencies, ...state, callers, gatewayQueries });
+  const guestCounter = new GuestCounter({ feed, clock, deliveryTracker });
+
+  const core = createCoreParts(state, {
     ...dependencies,
-    ...common,
-    entitlements,
-    callers,
-    gatewayQueries,
+    maxLagOf: (client) => networks.get(networkNameOf(client))?.maxLag,
+    isBootRequest,
   });
-  const guestCounter = new GuestCounter({ ...common, deliveryTracker });
-  const catchUp = new CatchUp({
-    ...common,
-    budget: waitBudget(settings),
-    catchUpTimeoutMs,
-    present: () => feed.version,
-  });
-  const feedCatchUp = new CatchUp({
-    ...common,
-    budget: waitBudget(settings),
-    catchUpTimeoutMs: PUBLISH_TIMEOUT_MS,
-    present: () => feed.publishedVersion,
-  });
-  const waiters = new Waiters({ feed, entitlements, clock, random });
-  const streams = new EventStreams({ feed, waiters, clock, random });
-  const staleness = new Staleness(replica, clock, dependencies.staleAfterMs);
-  const freshness = new Freshness({ replica, feed, catchUp, clock, staleness, networks });
-  const barriers = new SharedBarriers({ ...dependencies, freshness, staleness, clock });
-  const gatewayWatch = new GatewayWatch({ ...dependencies, ...heard, freshness, queries: gatewayQueries });
-  const waits = waitBudget(settings);
-  const trees = new TreeAnswers({ state: replica.state, feed, clock });
-  const answers = new Answers({ feed, entitlements, trees, settings });
-  const transfers = new Transfers({ maxReceivedBytes: settings.maxBodiesBytes });
-  const sessions = new Sessions({ feed, callers, networks, owners, now: () => clusterTimeOf(replica) });
+  const { freshness, staleness, waits, waiters, streams, catchUp, feedCatchUp, reader, transfers } = core;
+  const sessions = new Sessions({ ...core, callers, networks, now });
   const permits = new OpenPermits({ sessions, feed, clock });
-  const rechecked = new RecheckedAnswers({ answers, feed, entitlements });
-  const parts = {
-    feed,
-    answers: rechecked,
-    permits,
-    freshness,
-    consistency: new GuestConsistency({ feed, freshness, barriers, catchUp, owners }),
-    waits,
-    transfers,
-    sessions,
-    settings,
-  };
-  const opener = new StreamOpener({ ...parts, streams });
-  const reports = new GuestReports({ ...parts, replica, callers, networks, clock });
-  const enroller = new Enroller({ ...parts, ...heard, barriers, callers, networks, owners });
-  const metadata = new MetadataApi({
-    ...parts,
-    reports,
-    unregistered: new UnregisteredGuests({ networks, owners }),
-    admission: new Admission({
-      ...parts,
-      callers,
-      enroller,
-      clock,
-      boots: new BootsInProgress(clock),
-      bootBarriers: settings.sharesBootBarriers
-        ? new BootBarriers({ callers, owners, barriers, clock })
-        : null,
-    }),
-    tokens: new IdentityTokens({ ...parts, callers, clock, signer: dependencies.signer }),
-    feedCatchUp,
-    waiters,
-    streams: opener,
-    observer,
-    recorder: deliveryTracker.recorder,
-    onIgnoredVersion: dependencies.onIgnoredVersion,
-    onIgnoredWait: dependencies.onIgnoredWait,
-  });
+  const parts = { ...core, observer, networks, callers, sessions, gateways, heardGateways, inventories };
+  const gatewayWatch = new GatewayWatch({ ...dependencies, ...parts, queries: gatewayQueries });
+
+  // The metadata API.
   const { recorder } = deliveryTracker;
-  const { describeNode } = dependencies;
-  const heartbeats = new GatewayHeartbeats({ ...heard, freshness, inventories, describeNode });
-  const relayed = new GatewayRequests({
+  const reports = new GuestReports(parts);
+  const identityTokens = new IdentityTokens({ ...parts, signer: dependencies.signer });
+  const metadata = new MetadataApi({
+    ...dependencies,
     ...parts,
-    replica,
-    metadata,
-    gateways,
-    callers,
-    observer,
+    permits,
     recorder,
-    heardGateways,
-    inventories,
-    heartbeats,
+    boots: createBootPolicy(parts),
+    enroller: new Enroller(parts),
+    onIdentified: (request, caller) => callers.logProxyProblems(request, caller),
+    adaptForProxy: adaptForNeutron,
+    route: (response, caller) =>
+      reports.route(response, caller) ??
+      identityTokens.route(response, caller) ??
+      sessions.route(response, caller),
   });
-  const historyWaits = new HistoryWaits({ ...common, freshness });
-  const manage = createManageApp({
+  const heartbeats = new GatewayHeartbeats({ ...parts, describeNode: dependencies.describeNode });
+  const relayed = new GatewayRequests({ ...parts, metadata, recorder, heartbeats });
+
+  // The manage API.
+  const historyWaits = new HistoryWaits(core);
+  const routeParts: RouteParts = {
+    ...parts,
+    deliveryTracker,
+    guestCounter,
+    gatewayWatch,
     historyWaits,
-    parts: {
-      replica,
-      feed,
-      freshness,
-      barriers,
-      catchUp,
-      entitlements,
-      answers,
-      trees,
-      networks,
-      callers,
-      sessions,
-      isolationWarnings: new IsolationWarnings(feed),
-      deliveryTracker,
-      guestCounter,
-      heardGateways,
-      inventories,
-      gateways,
-      gatewayWatch,
-      scans: new Scans(replica.state, feed),
-      settings,
-      clock,
-    },
+    isolationWarnings: new IsolationWarnings(feed),
+    scans: new Scans(replica.state, feed),
+    reviewWrite: (write) => reviewWrite(write, routeParts),
+    preview: (write) => preview(write, routeParts),
+    readPastTree,
+  };
+  const manage = createManageApp({
+    ...dependencies,
+    parts: routeParts,
     transfers,
     observer,
-    metrics: dependencies.metrics,
-    certificateOf: dependencies.certificateOf,
-    guard: dependencies.guard,
+    addRoutes: (app, context) => addFeatureRoutes(app, context, routeParts),
   });
+
   const held = () => waits.used + catchUp.count + feedCatchUp.count + historyWaits.budget.used;
   return {
     ...compatibleMembers(
@@ -365,10 +312,10 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     gatewayStatus: () =>
       freshness.findProblem() ? null : feed.read((view) => gatewayWatch.list(view).gateways),
     staleness,
-    budgets: () => ({ waits: { used: held(), limit: waits.limit }, transfers, queue: trees.budget }),
-    cache: () => answers.cacheUse,
+    budgets: () => ({ waits: { used: held(), limit: waits.limit }, transfers, queue: core.scheduler.budget }),
+    cache: () => reader.cacheUse,
     sweepCaches() {
-      answers.sweep();
+      reader.sweep();
       entitlements.sweep((version) => feed.covers(version));
     },
     readsWithoutToken: () => sessions.readsWithoutToken,
@@ -389,12 +336,36 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   };
 }
 
-function followEntitlements(feed: ChangeFeed, settings: MetadSettings): Entitlements {
-  const entitlements = new Entitlements(settings);
-  feed.listenFirst((changes) => {
-    for (const change of changes) entitlements.follow(change);
-  });
-  return entitlements;
+interface RouteParts extends DeliveryParts, GatewayParts, SessionRouteParts {
+  readonly isolationWarnings: IsolationWarnings;
+  readonly historyWaits: HistoryWaits;
+}
+
+function addFeatureRoutes(app: PortApp, { treeKinds, hasOwnTokens }: RouteContext, parts: RouteParts): void {
+  searchRoutes(app, parts);
+  profileRoutes(app, parts);
+  rangeRoutes(app, parts);
+  hostRoutes(app, parts);
+  orphanRoute(app, parts);
+  enrollmentRoute(app, parts);
+  activityRoutes(app, parts);
+  stateRoutes(app, parts);
+  reportRoutes(app, parts);
+  batchRoute(app, treeKinds, parts);
+  clientRoutes(app, parts);
+  readerRoutes(app, parts);
+  requestRoute(app, parts);
+  guestRoute(app, parts);
+  rolloutRoute(app, parts);
+  historyRoutes(app, treeKinds, parts);
+  changesRoute(app, treeKinds, parts);
+  eraseRoutes(app, parts);
+  networkRoutes(app, parts);
+  gatewayRoutes(app, parts);
+  gatewayStatusRoutes(app, parts);
+  sessionRoutes(app, parts);
+  identityRoutes(app, parts);
+  credentialRoutes(app, parts, hasOwnTokens);
 }
 
 function listenerOf(
@@ -419,13 +390,4 @@ function noteMalformed(request: MalformedRequest, observer: Observer, { recorder
   } catch (error) {
     exchange.fail(error);
   }
-}
-
-function waitBudget({ maxWaiters, maxWaitersPerAddress, maxWaitingConnections }: MetadSettings): Budget {
-  return new Budget({
-    things: 'waiting requests',
-    limit: maxWaiters,
-    maxShare: maxWaitersPerAddress,
-    limitWithConnections: maxWaitingConnections,
-  });
 }

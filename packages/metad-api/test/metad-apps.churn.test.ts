@@ -6,6 +6,7 @@ import { EntitlementHistory } from '../src/core/view/entitlement-history.ts';
 import { Entitlements } from '../src/core/view/entitlements.ts';
 import { RecordCache } from '../src/core/view/record-cache.ts';
 import { ChangeFeed } from '../src/core/wait/change-feed.ts';
+import { BOOT_VIEWS } from '../src/features/boot-files/boot-files.ts';
 import { ClientRecord, PathEntry } from '../src/features/delivery/request-log/client-record.ts';
 import { FormerRecords } from '../src/features/delivery/request-log/former-records.ts';
 import { EndedHosts } from '../src/features/isolation/ended-hosts.ts';
@@ -20,7 +21,7 @@ function start() {
 
 test('an entitlement is released once no client and no long poll can need it', async () => {
   const { node, feed } = start();
-  const entitlements = new Entitlements({ maxCachedClients: 32 });
+  const entitlements = new Entitlements({ maxCachedClients: 32 }, BOOT_VIEWS);
   feed.listen((changes) => {
     for (const change of changes) entitlements.follow(change);
   });

@@ -4,14 +4,10 @@ import { Duplex } from 'node:stream';
 import { MAX_FEATURE_LEVEL } from '@metad/kv-store';
 import { onTestFinished } from 'vitest';
 import type { GatewayDetails, GatewayStatusList } from '../../src/client/managed-gateways.ts';
+import { markAsGateway } from '../../src/core/http/connection-key.ts';
 import type { Replica } from '../../src/core/replica.ts';
 import { DEFAULT_METAD_SETTINGS } from '../../src/core/settings.ts';
-import {
-  markAsGateway,
-  NIC_HEADER,
-  QUERY_HEADER,
-  REPORT_HEADER,
-} from '../../src/features/gateways/gateway-protocol.ts';
+import { NIC_HEADER, QUERY_HEADER, REPORT_HEADER } from '../../src/features/gateways/gateway-protocol.ts';
 import type { GatewayStream } from '../../src/features/gateways/requests/stream-exchange.ts';
 import { createMetadApps, type MetadApps, type MetadDependencies } from '../../src/metad-apps.ts';
 import { newGatewayKey } from './gateway-node.ts';

@@ -9,7 +9,7 @@ import { readMetadata } from '../../src/core/view/metadata-read.ts';
 
 /** Reads what a client sees at a path, in one turn. */
 export function readWhole(view: StateView, entitlement: Entitlement, path: string): ReadResult {
-  return finish(readMetadata(new LeafReader(view, METADATA_LIMITS), entitlement, path));
+  return finish(readMetadata(new LeafReader(view, METADATA_LIMITS), entitlement, path, null));
 }
 
 /** Renders a result, in one turn. */

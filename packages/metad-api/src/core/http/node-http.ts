@@ -1,10 +1,10 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
 import type { Writable } from 'node:stream';
-import { gatewayKeyOf } from '../../features/gateways/gateway-protocol.ts';
 import { type Answer, type Body, CONNECTION_RESET, wireFormOf } from './answer.ts';
 import type { ApiRequest, BodySource, BudgetAccountOf, EventSink, ResponseWriter } from './api-request.ts';
 import type { BudgetAccount } from './budget.ts';
+import { gatewayKeyOf } from './connection-key.ts';
 import { REQUEST_ID_HEADER } from './headers.ts';
 import { dropRest, headerOf, nodeBody, onSocketClose } from './node-request.ts';
 import { FREE_BYTES } from './transfers.ts';

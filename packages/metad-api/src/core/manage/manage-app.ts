@@ -1,30 +1,5 @@
 import type { RequestListener } from 'node:http';
 import { z } from 'zod';
-import { batchRoute } from '../../features/batches/batch-route.ts';
-import { credentialRoutes } from '../../features/credentials/credential-routes.ts';
-import { activityRoutes } from '../../features/delivery/routes/activity-routes.ts';
-import { guestRoute } from '../../features/delivery/routes/guest-route.ts';
-import { readerRoutes } from '../../features/delivery/routes/reader-routes.ts';
-import { requestRoute } from '../../features/delivery/routes/request-route.ts';
-import { rolloutRoute } from '../../features/delivery/routes/rollout-route.ts';
-import { stateRoutes } from '../../features/delivery/routes/state-routes.ts';
-import { enrollmentRoute } from '../../features/enrollment/routes/enrollment-route.ts';
-import { orphanRoute } from '../../features/enrollment/routes/orphan-route.ts';
-import { clientRoutes } from '../../features/explain/client-routes.ts';
-import { gatewayRoutes } from '../../features/gateways/routes/gateway-routes.ts';
-import { gatewayStatusRoutes } from '../../features/gateways/routes/gateway-status-routes.ts';
-import type { HistoryWaits } from '../../features/history/history-waits.ts';
-import { changesRoute } from '../../features/history/routes/changes-route.ts';
-import { eraseRoutes } from '../../features/history/routes/erase-route.ts';
-import { historyRoutes } from '../../features/history/routes/history-routes.ts';
-import { hostRoutes } from '../../features/hosts/routes/host-routes.ts';
-import { identityRoutes } from '../../features/identity/routes/identity-routes.ts';
-import { networkRoutes } from '../../features/networks/routes/network-routes.ts';
-import { profileRoutes } from '../../features/profiles/profile-routes.ts';
-import { rangeRoutes } from '../../features/ranges/range-routes.ts';
-import { reportRoutes } from '../../features/reports/report-routes.ts';
-import { searchRoutes } from '../../features/search/search-routes.ts';
-import { sessionRoutes } from '../../features/sessions/routes/session-routes.ts';
 import { storedCredentials } from '../credentials/stored-credentials.ts';
 import type { Observer } from '../http/observer.ts';
 import type { Transfers } from '../http/transfers.ts';
@@ -37,6 +12,7 @@ import { nodeListener } from '../routing/node-listener.ts';
 import { type ManageParts, manageErrorFormat } from './base/common.ts';
 import { dataTree } from './commands/data-tree.ts';
 import { MAPPING_SCHEMAS, mappingTree } from './commands/mapping-tree.ts';
+import type { TreeKinds } from './commands/tree-commands.ts';
 import { type MetricsPage, nodeRoutes } from './routes/node-routes.ts';
 import { ruleRoutes } from './routes/rule-routes.ts';
 import { treeRoutes } from './routes/tree-routes.ts';
@@ -46,6 +22,12 @@ const DATA_SCHEMAS = {
   root: z.union([z.record(z.string(), z.unknown()), z.array(z.unknown())]),
   below: z.unknown(),
 };
+
+export interface RouteContext {
+  readonly treeKinds: TreeKinds;
+  /** Whether the port has bearer tokens from its configuration. */
+  readonly hasOwnTokens: () => boolean;
+}
 
 export interface ManageApp {
   /** Takes more routes until its first request. As always in Hono, middleware applies to the routes that follow it. */
@@ -65,11 +47,12 @@ export interface ManageApp {
  */
 export function createManageApp(options: {
   readonly parts: ManageParts;
-  readonly historyWaits: HistoryWaits;
+  /** Adds the routes of features. */
+  readonly addRoutes?: (app: PortApp, port: RouteContext) => void;
   readonly transfers: Transfers;
   readonly observer: Observer;
-  readonly metrics: MetricsPage | undefined;
-  readonly certificateOf: GuardOptions['certificateOf'];
+  readonly metrics?: MetricsPage | undefined;
+  readonly certificateOf?: GuardOptions['certificateOf'];
   readonly guard?: Guard | undefined;
 }): ManageApp {
   const { parts, transfers, observer, metrics, certificateOf } = options;
@@ -108,31 +91,8 @@ export function createManageApp(options: {
   });
   treeRoutes(app, treeKinds.data, DATA_SCHEMAS, parts);
   treeRoutes(app, treeKinds.mapping, MAPPING_SCHEMAS, parts);
-  searchRoutes(app, parts);
   ruleRoutes(app, parts);
-  profileRoutes(app, parts);
-  rangeRoutes(app, parts);
-  hostRoutes(app, parts);
-  orphanRoute(app, parts);
-  enrollmentRoute(app, parts);
-  activityRoutes(app, parts);
-  stateRoutes(app, parts);
-  reportRoutes(app, parts);
-  batchRoute(app, treeKinds, parts);
-  clientRoutes(app, parts);
-  readerRoutes(app, parts);
-  requestRoute(app, parts);
-  guestRoute(app, parts);
-  rolloutRoute(app, parts);
-  historyRoutes(app, treeKinds, parts);
-  changesRoute(app, treeKinds, { ...parts, historyWaits: options.historyWaits });
-  eraseRoutes(app, parts);
-  networkRoutes(app, parts);
-  gatewayRoutes(app, parts);
-  gatewayStatusRoutes(app, parts);
-  sessionRoutes(app, parts);
-  identityRoutes(app, parts);
-  credentialRoutes(app, parts, () => tokens.length > 0);
+  options.addRoutes?.(app, { treeKinds, hasOwnTokens: () => tokens.length > 0 });
   nodeRoutes(app, parts, metrics);
   return {
     app,

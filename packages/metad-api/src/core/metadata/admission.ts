@@ -1,24 +1,44 @@
-import type { BootBarriers } from '../../features/boot-files/requests/boot-barriers.ts';
-import type { BootsInProgress } from '../../features/boot-files/requests/boots-in-progress.ts';
-import type { Caller, Callers } from '../../features/callers/callers.ts';
-import type { Enroller } from '../../features/enrollment/requests/enroller.ts';
+import type { Answer } from '../http/answer.ts';
+import type { ApiRequest } from '../http/api-request.ts';
 import { type Checked, ok, refuse } from '../http/problem.ts';
 import type { Freshness, FreshnessResult } from '../read/freshness.ts';
+import { PLAIN_TEXT } from '../render/error-answer.ts';
+import type { AddressCallers, Caller } from '../view/caller.ts';
 import { FAVICON } from '../view/mapping.ts';
 import type { Clock } from '../wait/deadlines.ts';
 import type { GuestConsistency } from './guest-consistency.ts';
-import type { Reply } from './pending-response.ts';
-import { PLAIN_TEXT } from './request-kinds.ts';
+import type { PendingResponse } from './pending-response.ts';
 
-interface AdmissionParts {
-  readonly callers: Callers;
+/** The special treatment of requests for boot files. Implemented by `features/boot-files`. */
+export interface BootPolicy {
+  /** Returns true if the request may use an earlier read barrier instead of passing its own. */
+  tryShareBarrier(response: PendingResponse): boolean;
+  noteBarrier(arrival: Arrival): void;
+  /** May delay or replace the result of the freshness check that follows a barrier. */
+  guard(arrival: Arrival, check: FreshnessResult): FreshnessResult;
+  /** Returns a response that tells a guest to wait for its registration, or null. */
+  holdUnregistered(response: PendingResponse, caller: Caller): Checked<Answer> | null;
+  /** Returns a response that replaces the data at `/`, or null. */
+  listVersions(request: ApiRequest): Answer | null;
+}
+
+export interface Arrival {
+  readonly response: PendingResponse;
+  readonly caller: Caller;
+  readonly arrivedAt: number;
+}
+
+/** The optional parts come from features. */
+export interface AdmissionParts {
+  readonly callers: AddressCallers;
   readonly consistency: GuestConsistency;
-  readonly enroller: Enroller;
   readonly freshness: Freshness;
-  readonly boots: BootsInProgress;
-  /** Null unless `share_boot_barriers` is set. */
-  readonly bootBarriers: BootBarriers | null;
   readonly clock: Clock;
+  readonly boots?: BootPolicy;
+  /** Called for each request, before its freshness check. */
+  readonly onIdentified?: (request: ApiRequest, caller: Caller) => void;
+  /** May register an unknown caller first. A result other than null replaces the freshness check. */
+  readonly enroller?: { admit(response: PendingResponse, caller: Caller): FreshnessResult };
 }
 
 /**
@@ -34,38 +54,44 @@ export class Admission {
   }
 
   /** Returns the caller at once, unless the request must wait or is refused. This is in the path of every read. */
-  admit(reply: Reply): Caller | Promise<Checked<Caller>> {
-    const { callers, consistency, bootBarriers } = this.#parts;
-    if (consistency.isBootAtAdmission(reply) && !bootBarriers?.tryShare(reply))
-      return this.#admitAfterBarrier(reply);
-    const caller = callers.identify(reply.request);
-    if (consistency.needsBarrierAtAdmission(reply, caller)) return this.#admitAfterBarrier(reply);
-    const check = this.#check(reply, caller);
-    return check === null ? caller : this.#admitAfter(check, reply, caller);
+  admit(response: PendingResponse): Caller | Promise<Checked<Caller>> {
+    const { callers, consistency, boots } = this.#parts;
+    if (consistency.isBootAtAdmission(response) && !boots?.tryShareBarrier(response))
+      return this.#admitAfterBarrier(response);
+    const caller = callers.identify(response.request);
+    if (consistency.needsBarrierAtAdmission(response, caller)) return this.#admitAfterBarrier(response);
+    const check = this.#check(response, caller);
+    return check === null ? caller : this.#admitAfter(check, response, caller);
   }
 
-  async #admitAfterBarrier(reply: Reply): Promise<Checked<Caller>> {
-    const { callers, consistency, boots, bootBarriers, clock } = this.#parts;
+  async #admitAfterBarrier(response: PendingResponse): Promise<Checked<Caller>> {
+    const { callers, consistency, boots, clock } = this.#parts;
     const arrivedAt = clock.now();
-    const problem = await consistency.passBarrier(reply);
-    const caller = callers.identify(reply.request);
-    bootBarriers?.note(reply, caller, arrivedAt);
-    const check = problem ?? boots.guard({ reply, caller, arrivedAt }, this.#check(reply, caller));
-    return check === null ? ok(caller) : await this.#admitAfter(check, reply, caller);
+    const problem = await consistency.passBarrier(response);
+    const caller = callers.identify(response.request);
+    const arrival = { response, caller, arrivedAt };
+    boots?.noteBarrier(arrival);
+    let check = problem ?? this.#check(response, caller);
+    if (problem === null && boots !== undefined) check = boots.guard(arrival, check);
+    return check === null ? ok(caller) : await this.#admitAfter(check, response, caller);
   }
 
-  #check(reply: Reply, caller: Caller): FreshnessResult {
-    const { callers, enroller, freshness } = this.#parts;
-    const { request } = reply;
-    callers.logProxyProblems(request, caller);
+  #check(response: PendingResponse, caller: Caller): FreshnessResult {
+    const { onIdentified, enroller, freshness } = this.#parts;
+    const { request } = response;
+    onIdentified?.(request, caller);
     // Proxies use the favicon for their health checks, so it needs no check of freshness.
     if (request.target === FAVICON) return null;
-    return enroller.admit(reply, caller) ?? freshness.admit(request, caller.client);
+    return enroller?.admit(response, caller) ?? freshness.admit(request, caller.client);
   }
 
-  async #admitAfter(check: FreshnessResult, reply: Reply, caller: Caller): Promise<Checked<Caller>> {
-    reply.addressTo(caller, PLAIN_TEXT);
+  async #admitAfter(
+    check: FreshnessResult,
+    response: PendingResponse,
+    caller: Caller,
+  ): Promise<Checked<Caller>> {
+    response.addressTo(caller, PLAIN_TEXT);
     const problem = await check;
-    return problem === null ? ok(this.#parts.callers.identify(reply.request)) : refuse(problem);
+    return problem === null ? ok(this.#parts.callers.identify(response.request)) : refuse(problem);
   }
 }

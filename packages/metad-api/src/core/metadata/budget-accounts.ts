@@ -1,10 +1,10 @@
 import type { StateView } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
-import type { Callers } from '../../features/callers/callers.ts';
 import type { BudgetAccountOf } from '../http/api-request.ts';
 import type { BudgetAccount } from '../http/budget.ts';
 import { addressOf, inNetwork } from '../http/client-name.ts';
 import { subnetOf } from '../http/ip-address.ts';
+import type { AddressCallers } from '../view/caller.ts';
 import { type Entitlement, type Entitlements, entitlementAt } from '../view/entitlements.ts';
 import { RecordCache } from '../view/record-cache.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
@@ -27,7 +27,7 @@ const UNIDENTIFIED: BudgetAccount = { name: '', rank: 'stranger' };
 export function createBudgetAccounts(parts: {
   readonly feed: ChangeFeed;
   readonly entitlements: Entitlements;
-  readonly callers: Callers;
+  readonly callers: AddressCallers;
   readonly maxRecords: number;
 }): BudgetAccounts {
   const { feed, entitlements, callers } = parts;

@@ -1,32 +1,8 @@
 import { ROOT } from '@metad/kv-store';
-import type { ReportPart } from '@metad/kv-store/internal';
-import {
-  type UnregisteredGuests,
-  waitAnswer,
-} from '../../features/boot-files/requests/unregistered-guests.ts';
-import type { Caller } from '../../features/callers/callers.ts';
-import { readClaim } from '../../features/delivery/request-log/claims.ts';
-import type { Recorder } from '../../features/delivery/request-log/recorder.ts';
-import type { IdentityTokens } from '../../features/identity/requests/identity-tokens.ts';
-import { IDENTITY_PATH } from '../../features/identity/token-claims.ts';
-import { type GuestReports, REPORTS_OFF, reportPartAt } from '../../features/reports/guest-reports.ts';
-import type { OpenPermits } from '../../features/sessions/open-permits.ts';
-import {
-  EC2_TOKEN_HEADER,
-  type Sessions,
-  TOKEN_NEEDED,
-  TOKEN_PATH,
-} from '../../features/sessions/sessions.ts';
-import { type Answer, answerOf, CONNECTION_RESET } from '../http/answer.ts';
+import { type Answer, CONNECTION_RESET } from '../http/answer.ts';
 import type { ApiRequest, ResponseWriter } from '../http/api-request.ts';
 import type { Budget, Share } from '../http/budget.ts';
-import {
-  type CrossOrigin,
-  createCrossOrigin,
-  LAST_STATE_HEADER,
-  NO_STORE,
-  STALE_HEADER,
-} from '../http/headers.ts';
+import { createCrossOrigin } from '../http/headers.ts';
 import { type Form, negotiate, prefersEvents } from '../http/negotiate.ts';
 import type { Observer } from '../http/observer.ts';
 import {
@@ -51,26 +27,26 @@ import {
   wantsPresentState,
 } from '../http/query-options.ts';
 import { parseTarget, type Target } from '../http/target.ts';
-import type { Transfers } from '../http/transfers.ts';
-import type { Question } from '../read/cached-reader.ts';
+import type { MetadataQuery } from '../read/answer-keys.ts';
+import type { CachedReader } from '../read/cached-reader.ts';
 import { conditionalAnswer, heldVersion } from '../read/conditional.ts';
-import { type Freshness, type FreshnessResult, refusesStale } from '../read/freshness.ts';
+import { type Freshness, refusesStale } from '../read/freshness.ts';
+import { errorAnswer, PLAIN_TEXT } from '../render/error-answer.ts';
 import { problemAnswer } from '../render/render.ts';
 import type { MetadSettings } from '../settings.ts';
+import type { Caller } from '../view/caller.ts';
 import { FAVICON } from '../view/mapping.ts';
 import type { CatchUp } from '../wait/catch-up.ts';
-import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { WaitEnd, WaitListener, WaitOptions, WaitQuery } from '../wait/waiter.ts';
 import type { Waiters } from '../wait/waiters.ts';
-import type { Admission } from './admission.ts';
+import { Admission, type AdmissionParts } from './admission.ts';
 import { readEnvelope } from './envelope.ts';
-import type { GuestConsistency } from './guest-consistency.ts';
+import type { EventStreams } from './event-stream.ts';
 import { IGNORED_VERSION, WRONG_PORT } from './mistake-fields.ts';
 import { OpenWait } from './open-wait.ts';
-import { errorAnswer, Reply, type ReplyContext } from './pending-response.ts';
-import type { RecheckedAnswers } from './rechecked-answers.ts';
-import { EC2_VERSIONS, hasConditions, isLongPollOrStream, PLAIN_TEXT, PREFLIGHT } from './request-kinds.ts';
-import type { StreamOpener } from './stream-opener.ts';
+import { PendingResponse, type ResponseParts } from './pending-response.ts';
+import { hasConditions, isLongPollOrStream, PREFLIGHT, type RouteResult } from './request-kinds.ts';
+import { StreamOpener } from './stream-opener.ts';
 
 /**
  * Duration of a long poll with `prev_version=0`, which asks for the present state. It is not zero, so that a client
@@ -78,40 +54,32 @@ import type { StreamOpener } from './stream-opener.ts';
  */
 const PRESENT_STATE_WAIT_MS = 1000;
 
-interface MetadataParts {
-  readonly feed: ChangeFeed;
-  readonly answers: RecheckedAnswers;
-  readonly freshness: Freshness;
-  readonly consistency: GuestConsistency;
+/** The optional parts come from features, and `metad-apps.ts` connects them. */
+interface MetadataParts extends AdmissionParts, Omit<ResponseParts, 'crossOrigin'> {
+  readonly reader: CachedReader;
   /** Waits until the feed has published all changes up to a version. */
   readonly feedCatchUp: CatchUp;
   readonly waiters: Waiters;
   /** Limits the number of long polls and streams. */
   readonly waits: Budget;
-  readonly streams: StreamOpener;
-  readonly admission: Admission;
-  readonly unregistered: UnregisteredGuests;
-  readonly reports: GuestReports;
-  readonly tokens: IdentityTokens;
-  readonly sessions: Sessions;
-  readonly permits: OpenPermits;
-  readonly transfers: Transfers;
+  readonly streams: EventStreams;
   readonly observer: Observer;
-  readonly recorder: Recorder;
   readonly settings: MetadSettings;
-  readonly onIgnoredVersion: ((client: string | null, value: string) => void) | undefined;
-  readonly onIgnoredWait: ((client: string | null, value: string) => void) | undefined;
+  /** Serves the routes that features add, such as requests for tokens. */
+  readonly route?: (response: PendingResponse, caller: Caller) => RouteResult;
+  readonly onIgnoredVersion?: (client: string | null, value: string) => void;
+  readonly onIgnoredWait?: (client: string | null, value: string) => void;
 }
 
 /** A read with options or conditions. */
-interface Read extends Question, WaitQuery {
-  readonly reply: Reply;
+interface Read extends MetadataQuery, WaitQuery {
+  readonly response: PendingResponse;
   readonly hasEnvelope: boolean;
   /** The version that the client already has, from `If-None-Match`. `any` for `*`; null for none. */
   readonly etagVersion: ReturnType<typeof heldVersion>;
 }
 
-/** A long poll. This, its reply and its waiter are all that is kept until it ends. */
+/** A long poll. This, its response and its waiter are all that is kept until it ends. */
 interface HeldRead extends Read {
   /** The client's share of the budget `waits`, which this long poll is charged to. */
   readonly share: Share;
@@ -124,217 +92,174 @@ interface HeldRead extends Read {
 }
 
 /**
- * The metadata API: answers reads, holds long polls and opens streams.
+ * The metadata API: serves reads, holds long polls and opens streams. The methods are in the order of a request:
  *
- * For each request it identifies the client in a state that is fresh enough (`Admission`), checks
- * the session token (`Sessions`), and sends the answer (`Answers`) through a `Reply`.
+ * 1. `handle` parses the target, and identifies the caller in a state that is fresh enough.
+ * 2. `#route` chooses the format, and handles every request that is not a read of the tree.
+ * 3. `#serveRead` checks the caller's permit, and chooses between a plain read, a read with options and a stream.
+ * 4. `#read` gets the body from the cache or from the state, and `handle` sends it.
  *
- * A long poll first waits until this node has the client's version (`GuestConsistency`). Then `Waiters` holds it, and
- * calls `onWaitEnd` after a change or a time-out. The state is then read again, like for any request.
+ * A long poll first waits until this node has the client's version (`#wait`). `Waiters` then holds it, and calls
+ * `onWaitEnd` after a change or a timeout, which continues with step 4.
  */
 export class MetadataApi implements WaitListener<HeldRead> {
   readonly #parts: MetadataParts;
   readonly #freshness: Freshness;
-  readonly #answers: RecheckedAnswers;
-  readonly #crossOrigin: CrossOrigin;
-  readonly #replyContext: ReplyContext;
+  readonly #reader: CachedReader;
+  readonly #admission: Admission;
+  readonly #streamOpener: StreamOpener;
+  readonly #responseParts: ResponseParts;
 
   constructor(parts: MetadataParts) {
     this.#parts = parts;
     this.#freshness = parts.freshness;
-    this.#answers = parts.answers;
-    this.#crossOrigin = createCrossOrigin(parts.settings.allowedOrigins);
-    this.#replyContext = {
-      transfers: parts.transfers,
-      feed: parts.feed,
-      sessions: parts.sessions,
-      permits: parts.permits,
-      recorder: parts.recorder,
-      fieldsFor: (reply) => this.#fieldsFor(reply),
-    };
+    this.#reader = parts.reader;
+    this.#admission = new Admission(parts);
+    this.#streamOpener = new StreamOpener(parts);
+    const origins = parts.settings.allowedOrigins;
+    this.#responseParts = { ...parts, crossOrigin: origins.length > 0 ? createCrossOrigin(origins) : null };
   }
 
-  /** Answers one request, in the same turn unless it has to wait for something. Never throws. */
+  /** Responds to one request, in the same turn of the event loop unless it has to wait. Never throws. */
   handle(request: ApiRequest, writer: ResponseWriter): void {
     const exchange = this.#parts.observer.begin('metadata', request.method);
-    const reply = new Reply(request, { writer, exchange }, this.#replyContext);
-    reply.send(() => this.#admit(reply));
-  }
-
-  #admit(reply: Reply): Answer | Promise<Answer | null> {
-    const target = parseTarget(reply.request.target, this.#parts.settings);
-    if (target.type === 'ok') {
-      reply.path = target.value.path;
-      reply.query = target.value.query;
-      if (reply.path.startsWith('/v1/')) reply.mistakeFields = WRONG_PORT;
+    const response = new PendingResponse(request, { writer, exchange }, this.#responseParts);
+    try {
+      const target = parseTarget(request.target, this.#parts.settings);
+      if (target.type === 'ok') {
+        response.path = target.value.path;
+        response.query = target.value.query;
+        if (response.path.startsWith('/v1/')) response.mistakeFields = WRONG_PORT;
+      }
+      const caller = this.#admission.admit(response);
+      if (caller instanceof Promise)
+        this.#routeLater(response, caller, target).catch((error) => response.fail(error));
+      else response.send(this.#route(response, caller, target));
+    } catch (error) {
+      response.fail(error);
     }
-    const admitted = this.#parts.admission.admit(reply);
-    if (!(admitted instanceof Promise)) return this.#answer(reply, admitted, target);
-    return admitted.then((caller) => {
-      if (caller.type === 'problem') return this.#problem(caller.problem, PLAIN_TEXT);
-      reply.send(() => this.#answer(reply, caller.value, target));
-      return null;
-    });
   }
 
-  async #sendAfter(
-    check: FreshnessResult,
-    reply: Reply,
-    make: () => Answer | Promise<Answer | null>,
-  ): Promise<null> {
-    const problem = await check;
-    reply.send(() => (problem === null ? make() : this.#problem(problem, PLAIN_TEXT)));
-    return null;
+  async #routeLater(
+    response: PendingResponse,
+    admission: Promise<Checked<Caller>>,
+    target: Checked<Target>,
+  ): Promise<void> {
+    const caller = await admission;
+    if (caller.type === 'ok') response.send(this.#route(response, caller.value, target));
+    else response.send(this.#problem(caller.problem, PLAIN_TEXT));
   }
 
-  /**
-   * Routes a request and returns its answer. The promise gives null if a long poll or a stream sends the reply later.
-   */
-  #answer(reply: Reply, caller: Caller, target: Checked<Target>): Answer | Promise<Answer | null> {
-    const { request, query } = reply;
+  /** The promise gives null if a long poll or a stream responds later. */
+  #route(
+    response: PendingResponse,
+    caller: Caller,
+    target: Checked<Target>,
+  ): Answer | Promise<Answer | null> {
+    const { request, query } = response;
+    const { method } = request;
     const accept = request.header('accept');
-    const isRead = request.method === 'GET' || request.method === 'HEAD';
-    const envelope = readEnvelope(query !== null && isRead && !prefersEvents(accept) ? query : null);
-    const hasEnvelope = envelope.type === 'ok' && envelope.value;
-    const format = hasEnvelope ? 'json' : negotiate(accept);
-    const form = { format, pretty: isPretty(query) };
-    reply.hasEnvelope = hasEnvelope;
-    if (caller.refusal) reply.access = 'none';
-    reply.addressTo(caller, form);
-    const mustWait = reply.path !== null && this.#parts.unregistered.mustWait(request, caller, reply.path);
-    if (mustWait && !isLongPollOrStream(request, query)) return this.#answerUnregistered(reply, form);
-    // `NOT_FOUND` means that Neutron's proxy has named an unknown instance. Its long poll or stream may stay open until
-    // the instance is registered.
+    const isRead = method === 'GET' || method === 'HEAD';
+    const isStream = prefersEvents(accept);
+    const envelope = readEnvelope(isRead && !isStream ? query : null);
+    response.hasEnvelope = envelope.type === 'ok' && envelope.value;
+    const form: Form = { format: response.hasEnvelope ? 'json' : negotiate(accept), pretty: isPretty(query) };
+    if (caller.refusal) response.access = 'none';
+    response.addressTo(caller, form);
+
+    const held = this.#parts.boots?.holdUnregistered(response, caller);
+    if (held) return this.#unwrap(held, form);
+    // `NOT_FOUND` means that a proxy has specified an unknown instance. A long poll or a stream may stay open until
+    // that instance is registered.
     if (caller.refusal && !(caller.refusal === NOT_FOUND && isLongPollOrStream(request, query)))
       return this.#problem(this.#freshness.findProblem() ?? caller.refusal, form);
-    const part = target.type === 'ok' ? reportPartAt(request.method, target.value.path) : null;
-    const reported = part && this.#answerReport(reply, caller, part, form);
-    if (reported) return reported;
-    if (!isRead) return this.#answerOther(reply, caller, target, form);
+    const routed = this.#parts.route?.(response, caller) ?? null;
+    if (routed instanceof Promise) return routed.then((result) => this.#unwrap(result, form));
+    if (routed !== null) return this.#unwrap(routed, form);
+
+    if (method === 'OPTIONS' && response.crossOriginFields.length > 0) return PREFLIGHT;
+    if (!isRead) return this.#problem(methodNotAllowed('GET, HEAD'), form);
     if (target.type === 'problem') return this.#problem(target.problem, form);
     if (envelope.type === 'problem') return this.#problem(envelope.problem, form);
     const { path } = target.value;
     if (path === FAVICON) return this.#problem(NOT_FOUND, form);
-    const { client, namedBy, guestAddress } = caller;
-    reply.isLinearizable = query !== null && isLinearizable(query);
-    reply.permit = this.#parts.sessions.admit(request, caller);
-    if (reply.permit === null) return this.#problem(this.#freshness.findProblem() ?? TOKEN_NEEDED, form);
-    if (path === ROOT && query === null && this.#wantsEc2Versions(request)) return EC2_VERSIONS;
-    if (prefersEvents(accept)) return this.#openStream({ client, path, namedBy, form, guestAddress }, reply);
+    const { client, guestAddress } = caller;
+    return this.#serveRead({ client, path, form, guestAddress, response }, caller, isStream);
+  }
+
+  #serveRead(
+    read: MetadataQuery & Pick<Read, 'response'>,
+    caller: Caller,
+    isStream: boolean,
+  ): Answer | Promise<Answer | null> {
+    const { sessions, boots } = this.#parts;
+    const { client, path, form, guestAddress, response } = read;
+    const { request, query } = response;
+    response.isLinearizable = query !== null && isLinearizable(query);
+    if (sessions !== undefined) {
+      response.permit = sessions.admit(request, caller);
+      if (response.permit === null)
+        return this.#problem(this.#freshness.findProblem() ?? sessions.problems.refused, form);
+    }
+    const versions = path === ROOT && query === null && boots?.listVersions(request);
+    if (versions) return versions;
+    const { namedBy } = caller;
+    if (isStream) return this.#openStream({ client, path, namedBy, form, guestAddress }, response);
     if (query !== null || hasConditions(request)) {
-      const etagVersion = heldVersion(request, format);
-      const read = { client, path, namedBy, form, guestAddress, hasEnvelope, reply, etagVersion };
-      return this.#answerWithOptions(read, query);
+      const { hasEnvelope } = response;
+      const etagVersion = heldVersion(request, form.format);
+      return this.#answerWithOptions(
+        { client, path, namedBy, form, guestAddress, hasEnvelope, response, etagVersion },
+        query,
+      );
     }
     const problem = this.#freshness.findProblem();
-    return problem === null
-      ? this.#read({ client, path, form, guestAddress, reply }, reply)
-      : this.#problem(problem, form);
+    return problem === null ? this.#read(read, response) : this.#problem(problem, form);
   }
 
   /** Reads the present state. An unknown client gets its 404 only after a read barrier. */
-  #read(question: Question, reply: Reply): Answer | Promise<Answer> {
+  #read(question: MetadataQuery, response: PendingResponse): Answer | Promise<Answer> {
     const { consistency } = this.#parts;
-    const answer = this.#answers.answer(question, reply.request);
+    const answer = this.#reader.readForGuest(question, response.request);
     if (answer instanceof Promise || answer.status !== STATUS_OF.notFound) return answer;
-    if (!consistency.isUnknown(reply, question.client)) {
+    if (!consistency.isUnknown(response, question.client)) {
       // That lookup may have seen a newer state, in which the client has just been registered.
       const isOutdated = answer.version !== this.#parts.feed.version;
-      return isOutdated ? this.#answers.answer(question, reply.request) : answer;
+      return isOutdated ? this.#reader.readForGuest(question, response.request) : answer;
     }
-    return consistency.passBarrier(reply).then((refusal) => {
+    return consistency.passBarrier(response).then((refusal) => {
       const problem = this.#freshness.findProblem() ?? refusal;
-      return problem === null ? this.#read(question, reply) : this.#problem(problem, question.form);
+      return problem === null ? this.#read(question, response) : this.#problem(problem, question.form);
     });
   }
 
-  #answerUnregistered(reply: Reply, form: Form): Answer {
-    const problem = this.#freshness.findProblem();
-    if (problem !== null) return this.#problem(problem, form);
-    reply.countAsUnregistered();
-    return waitAnswer(reply.request, { version: this.#parts.feed.version, isStale: this.#isStale(reply) });
-  }
-
-  #wantsEc2Versions(request: ApiRequest): boolean {
-    return this.#parts.settings.listsEc2Versions === true && request.header(EC2_TOKEN_HEADER) !== undefined;
-  }
-
-  /**
-   * Answers a request at the path of a guest report: the SSH host keys or the password that a guest posts after its
-   * boot. Returns null if it must be handled as an ordinary request instead.
-   */
-  #answerReport(reply: Reply, caller: Caller, part: ReportPart, form: Form): Answer | Promise<Answer> | null {
-    const { request } = reply;
-    const { reports, sessions } = this.#parts;
-    const isPost = request.method === 'POST';
-    if (!isPost && request.method !== 'GET' && request.method !== 'HEAD') return null;
-    const reporter = reports.findReporter(caller);
-    if (reporter === null)
-      return isPost ? this.#problem(this.#freshness.findProblem() ?? REPORTS_OFF, form) : null;
-    // Only the password needs a session token. `phone_home` can't send one, and must know the instance id instead.
-    if (part === 'password') {
-      reply.permit = sessions.admit(request, caller);
-      if (reply.permit === null) return this.#problem(this.#freshness.findProblem() ?? TOKEN_NEEDED, form);
-    }
-    const result = isPost
-      ? reports.take(request, { caller, reporter, part, query: reply.query })
-      : reports.password(request, reporter);
-    return this.#answerSecret(result, form);
-  }
-
-  async #answerSecret(result: Promise<Checked<string>>, form: Form): Promise<Answer> {
-    const done = await result;
-    return done.type === 'ok'
-      ? answerOf({ form: PLAIN_TEXT, body: done.value, version: null, headers: NO_STORE })
-      : this.#problem(done.problem, form);
-  }
-
-  /** Answers methods other than GET and HEAD: requests for identity and session tokens, and CORS preflights. */
-  #answerOther(reply: Reply, caller: Caller, target: Checked<Target>, form: Form): Answer | Promise<Answer> {
-    const { request } = reply;
-    const { method } = request;
-    if (method === 'POST' && target.type === 'ok' && target.value.path === IDENTITY_PATH) {
-      reply.countAsIdentityRequest();
-      return this.#answerSecret(this.#parts.tokens.issue(request, caller), form);
-    }
-    if (method === 'OPTIONS' && this.#crossOriginFields(request).length > 0) return PREFLIGHT;
-    const isForToken = method === 'PUT' && target.type === 'ok' && target.value.path === TOKEN_PATH;
-    // A node without the newest state may not know yet that there are tokens.
-    const problem = isForToken ? this.#freshness.findProblem() : null;
-    if (problem !== null) return this.#problem(problem, form);
-    const issued = isForToken ? this.#parts.sessions.issue(request, caller) : null;
-    if (issued === null) return this.#problem(methodNotAllowed('GET, HEAD'), form);
-    return issued.type === 'ok' ? issued.value : this.#problem(issued.problem, form);
-  }
-
-  async #openStream(question: Question & WaitQuery, reply: Reply): Promise<Answer | null> {
-    const opened = await this.#parts.streams.open(question, reply);
-    return opened.type === 'ok' ? opened.value : this.#problem(opened.problem, question.form);
+  async #openStream(question: MetadataQuery & WaitQuery, response: PendingResponse): Promise<Answer | null> {
+    return this.#unwrap(await this.#streamOpener.open(question, response), question.form);
   }
 
   async #answerWithOptions(read: Read, query: URLSearchParams | null): Promise<Answer | null> {
     // A claim is a guest's statement that it has applied a version, or has failed to. The request log keeps it.
-    const claim = readClaim(query);
-    if (claim.type === 'problem') return this.#problem(claim.problem, read.form);
-    read.reply.claim = claim.value;
+    const claim = this.#parts.recorder?.readClaim(query);
+    if (claim?.type === 'problem') return this.#problem(claim.problem, read.form);
+    read.response.claim = claim?.value ?? null;
     if (query !== null && isWait(query)) return this.#wait(read, query);
     const ignored = query && findIgnoredWait(query);
     if (ignored !== null) this.#parts.onIgnoredWait?.(read.client, ignored);
-    const refusal = await this.#parts.consistency.ensure(read.reply);
+    const refusal = await this.#parts.consistency.ensure(read.response);
     return refusal === null ? this.#answerIfNew(read) : this.#problem(refusal, read.form);
   }
 
   /** Answers with the present state, or with 304 when the client already has it. */
   #answerIfNew(read: Read): Answer | Promise<Answer> {
     const { form, etagVersion } = read;
-    const { request } = read.reply;
-    if (etagVersion === null) return this.#read(read, read.reply);
+    const { request } = read.response;
+    if (etagVersion === null) return this.#read(read, read.response);
     const ifNew = (answer: Answer): Answer =>
       conditionalAnswer(answer, form.format, etagVersion, (since) =>
         this.#parts.waiters.mayHaveChanged(read, since),
       );
     const answer = (): Answer | Promise<Answer> => {
-      const made = this.#read(read, read.reply);
+      const made = this.#read(read, read.response);
       return made instanceof Promise ? made.then(ifNew) : ifNew(made);
     };
     const isEtagOlder = typeof etagVersion === 'number' && etagVersion < this.#parts.feed.version;
@@ -344,24 +269,24 @@ export class MetadataApi implements WaitListener<HeldRead> {
   /** Holds the read until its answer may have changed. Returns an answer only when the read can't be held. */
   async #wait(read: Read, query: URLSearchParams): Promise<Answer | null> {
     const { settings, feed, waits } = this.#parts;
-    const { client, path, namedBy, form, hasEnvelope, reply, etagVersion } = read;
-    const { request } = reply;
+    const { client, path, namedBy, form, hasEnvelope, response, etagVersion } = read;
+    const { request } = response;
     const timeoutMs = readTimeoutMs(query, settings);
     if (timeoutMs.type === 'problem') return this.#problem(timeoutMs.problem, form);
     const jitterMs = readJitterMs(query, settings);
     if (jitterMs.type === 'problem') return this.#problem(jitterMs.problem, form);
     const ignored = findIgnoredVersion(query);
     if (ignored !== null) {
-      reply.mistakeFields = IGNORED_VERSION;
+      response.mistakeFields = IGNORED_VERSION;
       this.#parts.onIgnoredVersion?.(client, ignored);
     }
     const since = readPreviousVersion(query) ?? (etagVersion === 'any' ? null : etagVersion);
-    const problem = await this.#parts.consistency.ensure(reply, timeoutMs.value);
+    const problem = await this.#parts.consistency.ensure(response, timeoutMs.value);
     if (problem !== null) return this.#problem(problem, form);
     // The check also advances `permit.validAt`, so the 404 of a later handover (a new owner of the address) is not
     // older than the client's version.
-    reply.checkPermit();
-    if (reply.hasBegun) return null;
+    response.checkPermit();
+    if (response.hasBegun) return null;
     // The cluster has no such version, so the client has seen none of its states.
     if (since !== null && since > feed.version) return this.#answerIfNew(read);
     const share = waits.take(request.claimant);
@@ -378,7 +303,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
         guestAddress: read.guestAddress,
         gatewayKey: request.gatewayKey,
         hasEnvelope,
-        reply,
+        response,
         etagVersion,
         share: share.value,
         freshness,
@@ -396,12 +321,12 @@ export class MetadataApi implements WaitListener<HeldRead> {
       const waiter = waiters.hold(read, options, this);
       if (waiter === null) return;
       const drop = (): void => waiters.end(waiter, 'gone');
-      read.reply.onWithdrawn = drop;
-      read.reply.noteOpen('wait', new OpenWait(waiter, options.since));
-      read.stopWatchingClient = read.reply.request.onGone(drop);
+      read.response.onWithdrawn = drop;
+      read.response.noteOpen('wait', new OpenWait(waiter, options.since));
+      read.stopWatchingClient = read.response.request.onGone(drop);
       // End the long poll when this node is stale, but only for clients that then get 304 or 503. Other clients would
       // get 200 with the old data, and take that for a change.
-      if (read.etagVersion !== null || refusesStale(read.reply.request))
+      if (read.etagVersion !== null || refusesStale(read.response.request))
         read.stopWatchingStaleness = this.#freshness.watchStaleness(() => waiters.end(waiter, 'timedOut'));
     } catch (error) {
       waits.giveBack(read.share);
@@ -409,7 +334,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
     }
     // Cache the answer now. One change may end thousands of long polls, and each then needs only the fragments that
     // changed.
-    this.#answers.prepare(read);
+    this.#reader.prepare(read);
   }
 
   /** Called by `Waiters` when the long poll has ended. */
@@ -417,13 +342,24 @@ export class MetadataApi implements WaitListener<HeldRead> {
     read.stopWatchingClient?.();
     read.stopWatchingStaleness?.();
     this.#parts.waits.giveBack(read.share);
-    const { freshness, reply, client } = read;
-    const answer = () =>
-      freshness === null ? this.#answerAfter(end, read) : this.#answerFresh(end, read, freshness);
-    reply.send(() => {
-      const check = end === 'gone' ? null : this.#freshness.admit(reply.request, client);
-      return check === null ? answer() : this.#sendAfter(check, reply, answer);
-    });
+    const { response, client } = read;
+    try {
+      const check = end === 'gone' ? null : this.#freshness.admit(response.request, client);
+      if (check === null) this.#finishWait(read, end, null);
+      else
+        Promise.resolve(check)
+          .then((problem) => this.#finishWait(read, end, problem))
+          .catch((error) => response.fail(error));
+    } catch (error) {
+      response.fail(error);
+    }
+  }
+
+  #finishWait(read: HeldRead, end: WaitEnd, problem: Problem | null): void {
+    const { response, freshness } = read;
+    if (problem !== null) response.send(this.#problem(problem, PLAIN_TEXT));
+    else if (freshness === null) response.send(this.#answerAfter(end, read));
+    else response.send(this.#answerFresh(end, read, freshness));
   }
 
   async #answerFresh(end: WaitEnd, read: Read, query: URLSearchParams): Promise<Answer> {
@@ -440,9 +376,9 @@ export class MetadataApi implements WaitListener<HeldRead> {
     const problem = end === 'gone' ? CLIENT_GONE : this.#freshness.findProblem();
     if (problem !== null) return this.#problemAfterWait(problem, read.form);
     const { consistency } = this.#parts;
-    if (!consistency.isBoot(read.reply)) return this.#answerIfNew(read);
+    if (!consistency.isBoot(read.response)) return this.#answerIfNew(read);
     return consistency
-      .passBarrier(read.reply)
+      .passBarrier(read.response)
       .then((refusal) =>
         refusal ? this.#problemAfterWait(refusal, read.form) : this.#answerAfter(end, read),
       );
@@ -462,28 +398,8 @@ export class MetadataApi implements WaitListener<HeldRead> {
     await this.#parts.feedCatchUp.reaches(this.#parts.feed.version, request);
   }
 
-  #isStale(reply: Reply): boolean {
-    return reply.barrier === 'failed' || this.#freshness.isStale;
-  }
-
-  #fieldsFor(reply: Reply): readonly string[] {
-    const fields = this.#crossOriginFields(reply.request);
-    const isStale = this.#isStale(reply);
-    const { isStopping } = this.#freshness;
-    if (!isStale && !isStopping && reply.mistakeFields === null) return fields;
-    return [
-      ...fields,
-      ...(reply.mistakeFields ?? []),
-      ...(isStale ? [STALE_HEADER, 'true'] : []),
-      ...(this.#freshness.isLastState ? [LAST_STATE_HEADER, 'true'] : []),
-      ...(isStopping ? ['Connection', 'close'] : []),
-    ];
-  }
-
-  /** Most nodes allow no web pages, so most reads skip the header lookup. */
-  #crossOriginFields(request: ApiRequest): readonly string[] {
-    const allowsAny = this.#parts.settings.allowedOrigins.length > 0;
-    return allowsAny ? this.#crossOrigin(request.header('origin')) : NO_FIELDS;
+  #unwrap<T>(result: Checked<T>, form: Form): T | Answer {
+    return result.type === 'ok' ? result.value : this.#problem(result.problem, form);
   }
 
   #problem(problem: Problem, form: Form): Answer {
@@ -493,5 +409,3 @@ export class MetadataApi implements WaitListener<HeldRead> {
     return reason === 'notFound' ? problemAnswer(problem, form, version) : errorAnswer(problem, version);
   }
 }
-
-const NO_FIELDS: readonly string[] = [];

@@ -1,6 +1,6 @@
 import type { Version } from '@metad/kv-store';
-import type { OpenRequest } from '../../features/delivery/request-log/client-record.ts';
 import type { Waiter } from '../wait/waiter.ts';
+import type { OpenRequest } from './request-recorder.ts';
 
 /** Tells the request log how far the client of an open long poll is up to date. */
 export class OpenWait implements OpenRequest {

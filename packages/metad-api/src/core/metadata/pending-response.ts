@@ -1,23 +1,11 @@
 import { isAtOrBelow, type Version } from '@metad/kv-store';
 import { assert } from '@metad/raft-core';
-import { describeRefusal, type EnrollmentRefusal } from '../../client/not-enrolled.ts';
-import type { Caller } from '../../features/callers/callers.ts';
-import type { OpenRequest } from '../../features/delivery/request-log/client-record.ts';
-import type { Recorder, TrackedRequest } from '../../features/delivery/request-log/recorder.ts';
-import { REASON_HEADER } from '../../features/gateways/gateway-protocol.ts';
-import { IDENTITY_PATH } from '../../features/identity/token-claims.ts';
-import type { OpenPermits } from '../../features/sessions/open-permits.ts';
-import {
-  PERMIT_ENDED,
-  type Permit,
-  type PermitEnd,
-  type Sessions,
-} from '../../features/sessions/sessions.ts';
+import type { EnrollmentRefusal } from '../../client/not-enrolled.ts';
 import { type Answer, CONNECTION_RESET, withFields } from '../http/answer.ts';
 import type { ApiRequest, ResponseWriter } from '../http/api-request.ts';
-import { CACHE_HEADERS, ERROR_HEADER, STALE_HEADER } from '../http/headers.ts';
+import { CACHE_HEADERS, type CrossOrigin, LAST_STATE_HEADER, STALE_HEADER } from '../http/headers.ts';
 import type { Form } from '../http/negotiate.ts';
-import { type Exchange, isHeldRoute, STREAM_ROUTE, UNREGISTERED_ROUTE, waitRoute } from '../http/observer.ts';
+import { type Exchange, isHeldRoute, STREAM_ROUTE, waitRoute } from '../http/observer.ts';
 import {
   INTERNAL_ERROR,
   NOT_FOUND,
@@ -25,39 +13,45 @@ import {
   type Problem,
   REASSIGNED,
   STATUS_OF,
-  unavailable,
 } from '../http/problem.ts';
 import type { Transfers } from '../http/transfers.ts';
 import type { EnvelopeNotes } from '../read/cache-notes.ts';
+import type { Freshness } from '../read/freshness.ts';
+import { errorAnswer, PLAIN_TEXT } from '../render/error-answer.ts';
 import { problemAnswer } from '../render/render.ts';
+import type { Caller } from '../view/caller.ts';
 import { FAVICON, SELF } from '../view/mapping.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import { inEnvelope } from './envelope.ts';
 import type { EventStream } from './event-stream.ts';
 import { readNamedVersions } from './named-versions.ts';
-import { PLAIN_TEXT } from './request-kinds.ts';
+import type { PermitEnd, PermitIssuer, PermitWatch, ReadPermit } from './permits.ts';
+import type { ObservedRequest, OpenRequest, RequestRecorder } from './request-recorder.ts';
 import { handoverEvent, STOPPING } from './state-event.ts';
 
-/** Shared by all replies of a node. */
-export interface ReplyContext {
+/** What all responses of a node share. The optional parts come from features. */
+export interface ResponseParts {
   readonly transfers: Transfers;
   readonly feed: ChangeFeed;
-  readonly sessions: Sessions;
-  readonly permits: OpenPermits;
-  readonly recorder: Recorder;
-  /** Header fields for any answer to this request: alternating names and values. */
-  fieldsFor(reply: Reply): readonly string[];
+  readonly freshness: Freshness;
+  /** Null if no web page may read from this node. Most reads then skip the lookup of `Origin`. */
+  readonly crossOrigin: CrossOrigin | null;
+  readonly sessions?: PermitIssuer;
+  readonly permits?: PermitWatch;
+  readonly recorder?: RequestRecorder;
+  /** Changes a response that the caller's proxy could not forward. */
+  readonly adaptForProxy?: (answer: Answer, caller: Caller) => Answer;
 }
 
 /**
  * The response to one request of the metadata port. It sends one answer or one stream, and reports the result to the
  * observer and the request log.
  *
- * It checks the request's `Permit` after the data are read and before they are sent. A permit ends when the request
+ * It checks the request's `ReadPermit` after the data are read and before they are sent. A permit ends when the request
  * needs a new session token, or at a handover: when its address gets another owner. The request is then withdrawn: it
  * gets a refusal instead.
  */
-export class Reply implements TrackedRequest, EnvelopeNotes {
+export class PendingResponse implements ObservedRequest, EnvelopeNotes {
   readonly request: ApiRequest;
   caller: Caller | null = null;
   path: string | null = null;
@@ -65,13 +59,13 @@ export class Reply implements TrackedRequest, EnvelopeNotes {
   /** The outcome of a read barrier that began after the request. After a failed one, the response is marked as stale. */
   barrier: 'passed' | 'failed' | null = null;
   /** The guest's statement, in the query, that it has applied a version or has failed to. */
-  claim: TrackedRequest['claim'] = null;
+  claim: ObservedRequest['claim'] = null;
   /** Set by the request log. The answer cache sets the next two fields: see `CacheNotes`. */
-  entry: TrackedRequest['entry'];
-  bookmark: TrackedRequest['bookmark'] = null;
-  sameSince: TrackedRequest['sameSince'] = null;
+  entry: ObservedRequest['entry'];
+  bookmark: ObservedRequest['bookmark'] = null;
+  sameSince: ObservedRequest['sameSince'] = null;
   /** Set when a read is admitted. No data are sent after the permit has ended. */
-  permit: Permit | null = null;
+  permit: ReadPermit | null = null;
   /** Ends the long poll or the stream of this request, when its permit ends. */
   onWithdrawn: ((end: PermitEnd) => void) | null = null;
   /**
@@ -82,12 +76,13 @@ export class Reply implements TrackedRequest, EnvelopeNotes {
   hasEnvelope = false;
   /** Additional header fields: see mistake-fields.ts. */
   mistakeFields: readonly string[] | null = null;
-  /** Set by the `Enroller`, for the request log and the gateway. */
+  /** Why the caller has no host: for the request log, and as header fields for its gateway. */
   notEnrolled: EnrollmentRefusal | null = null;
+  reasonFields: readonly string[] | null = null;
   /** The field `access` of the envelope. The code that makes the answer sets it, so that both are from one version. */
   access: EnvelopeNotes['access'] = null;
   #form: Form = PLAIN_TEXT;
-  #isForNeutron = false;
+  #auditsDenial = false;
   #hasBegun = false;
   #isPermitWatched = false;
   #isWithdrawn = false;
@@ -95,23 +90,31 @@ export class Reply implements TrackedRequest, EnvelopeNotes {
   readonly #writer: ResponseWriter;
   readonly #exchange: Exchange;
   #route: string;
-  readonly #context: ReplyContext;
+  readonly #parts: ResponseParts;
 
   constructor(
     request: ApiRequest,
     to: { readonly writer: ResponseWriter; readonly exchange: Exchange },
-    context: ReplyContext,
+    parts: ResponseParts,
   ) {
     this.request = request;
     this.#writer = to.writer;
     this.#exchange = to.exchange;
     this.#route = metadataRoute(request.target);
-    this.#context = context;
+    this.#parts = parts;
   }
 
   /** Whether the response has begun. A withdrawn request is answered before its work ends. */
   get hasBegun(): boolean {
     return this.#hasBegun;
+  }
+
+  get isStale(): boolean {
+    return this.barrier === 'failed' || this.#parts.freshness.isStale;
+  }
+
+  get crossOriginFields(): readonly string[] {
+    return this.#parts.crossOrigin?.(this.request.header('origin')) ?? NO_FIELDS;
   }
 
   get requestId(): string {
@@ -133,36 +136,30 @@ export class Reply implements TrackedRequest, EnvelopeNotes {
   /** Tells the request log that the request stays open. */
   noteOpen(kind: 'wait' | 'stream', open: OpenRequest): void {
     this.#openRequest = open;
-    if (!this.#hasBegun) this.#context.recorder.hold(this, kind);
+    if (!this.#hasBegun) this.#parts.recorder?.hold(this, kind);
   }
 
   /** Tells the request log what a stream has sent so far. */
   noteProgress(): void {
-    this.#context.recorder.noteProgress(this);
+    this.#parts.recorder?.noteProgress(this);
   }
 
   /** Sets the client that gets the response, and the format that it accepts. */
   addressTo(caller: Caller, form: Form): void {
-    const { client, via } = caller;
     this.caller = caller;
-    this.#exchange.client = client ?? undefined;
-    this.#isForNeutron = via === 'neutron';
+    this.#exchange.client = caller.client ?? undefined;
     this.#form = form;
   }
 
-  /** Counts the request as one for an identity token. Refusals of these are audited. */
-  countAsIdentityRequest(): void {
-    this.#route = IDENTITY_PATH;
-  }
-
-  /** Counts the request as one of a guest that must wait for its registration. */
-  countAsUnregistered(): void {
-    this.#route = UNREGISTERED_ROUTE;
+  /** Sets the route under which the metrics count the request. With `auditsDenial`, a 401 or 403 is audited. */
+  countAs(route: string, { auditsDenial = false } = {}): void {
+    this.#route = route;
+    this.#auditsDenial = auditsDenial;
   }
 
   /** From now on, the request ends when its address gets another owner. */
   followOwner(): void {
-    if (this.permit !== null) this.#context.sessions.follow(this.permit);
+    if (this.permit !== null) this.#parts.sessions?.follow(this.permit);
   }
 
   /** Withdraws the request if the client may get no more data. */
@@ -174,29 +171,31 @@ export class Reply implements TrackedRequest, EnvelopeNotes {
   /** Refuses the request now, whatever it waits for. */
   withdraw(end: PermitEnd): void {
     this.#isWithdrawn = true;
-    this.send(() => this.#refusal(end));
+    try {
+      this.#send(this.#refusal(end));
+    } catch (error) {
+      this.fail(error);
+    }
     this.onWithdrawn?.(end);
   }
 
-  /**
-   * Sends the answer that `make` returns. Null means that the reply comes later, from a long poll or a stream. Never
-   * throws.
-   */
-  send(make: () => Answer | Promise<Answer | null>): void {
-    try {
-      const made = make();
-      if (made instanceof Promise) {
-        made.then((answer) => this.#send(answer)).catch((error) => this.#fail(error));
-        this.#watchPermit();
-      } else this.#send(made);
-    } catch (error) {
-      this.#fail(error);
-    }
+  /** Sends the response. A promise gives null if a long poll or a stream responds later. */
+  send(answer: Answer | Promise<Answer | null>): void {
+    if (answer instanceof Promise) {
+      answer.then((ready) => this.#send(ready)).catch((error) => this.fail(error));
+      this.#watchPermit();
+    } else this.#send(answer);
+  }
+
+  /** Logs an unexpected error, and sends 500. */
+  fail(error: unknown): void {
+    this.#exchange.fail(error);
+    this.#send(FAILURE);
   }
 
   /** Sends the events of `stream` until it ends. */
   stream(stream: EventStream): void {
-    const fields = [...stream.fields, ...this.#context.fieldsFor(this)];
+    const fields = [...stream.fields, ...this.#commonFields()];
     this.noteOpen('stream', stream);
     const sink = this.#writer.open(fields, this.#exchange.requestId);
     this.#hasBegun = true;
@@ -206,7 +205,7 @@ export class Reply implements TrackedRequest, EnvelopeNotes {
       .run(sink)
       .finally(() => {
         this.#releasePermit();
-        this.#context.recorder.release(this);
+        this.#parts.recorder?.release(this);
       })
       .then(
         () => this.#exchange.end(STREAM_ROUTE, 200),
@@ -222,15 +221,15 @@ export class Reply implements TrackedRequest, EnvelopeNotes {
     if (this.permit === null || this.#hasBegun) return;
     this.#isPermitWatched = true;
     if (!this.isLinearizable) this.followOwner();
-    this.#context.permits.add(this.permit, this);
+    this.#parts.permits?.add(this.permit, this);
   }
 
   #releasePermit(): void {
-    if (this.#isPermitWatched && this.permit !== null) this.#context.permits.delete(this.permit);
+    if (this.#isPermitWatched && this.permit !== null) this.#parts.permits?.delete(this.permit);
   }
 
   #findEnd(): PermitEnd | null {
-    return this.permit && this.#context.sessions.findEnd(this.permit);
+    return this.permit && (this.#parts.sessions?.findEnd(this.permit) ?? null);
   }
 
   /**
@@ -238,14 +237,16 @@ export class Reply implements TrackedRequest, EnvelopeNotes {
    * and any other read 404 or 503.
    */
   #refusal(end: PermitEnd): Answer {
-    const { version } = this.#context.feed;
-    if (end === 'tokenNeeded') return errorAnswer(PERMIT_ENDED, version);
+    const { feed, sessions } = this.#parts;
+    const { version } = feed;
+    assert(sessions !== undefined, 'only a request with a permit is withdrawn');
+    if (end === 'tokenNeeded') return errorAnswer(sessions.problems.ended, version);
     const isHeld = isHeldRoute(this.#route);
     this.access = isHeld ? 'changed' : 'none';
     if (isHeld) return problemAnswer(MISSING, this.#form, this.#versionBeforeHandover);
     // The response to any other read must be true at its version. So it is a 404 only if the sender certainly sees
     // nothing at that version. Otherwise the client must repeat the request.
-    const emptyAt = this.#context.sessions.findVersionWithoutData(this.request);
+    const emptyAt = sessions.findVersionWithoutData(this.request);
     return emptyAt === null ? errorAnswer(REASSIGNED, version) : problemAnswer(MISSING, this.#form, emptyAt);
   }
 
@@ -265,30 +266,26 @@ export class Reply implements TrackedRequest, EnvelopeNotes {
     // unreadable.
     const end = ready.status >= STATUS_OF.clientGone ? null : this.#findEnd();
     const made = end === null ? ready : this.#refusal(end);
-    const { transfers, fieldsFor } = this.#context;
+    const { transfers, adaptForProxy } = this.#parts;
     const problem = transfers.admit(made, this.request);
     const admitted = problem === null ? made : errorAnswer(problem, made.version);
     const versioned = admitted.status < STATUS_OF.badRequest ? admitted : this.#keepingVersion(admitted);
-    const answer = this.#isForNeutron ? forNeutron(versioned) : versioned;
+    const answer = adaptForProxy && this.caller ? adaptForProxy(versioned, this.caller) : versioned;
     this.#exchange.end(this.#route, answer.status);
-    if (this.#route === IDENTITY_PATH && isDenial(answer))
+    if (this.#auditsDenial && isDenial(answer))
       this.#exchange.audit({
         name: null,
         address: this.#exchange.client ?? null,
-        path: IDENTITY_PATH,
+        path: this.#route,
         status: answer.status,
       });
-    const fields = fieldsFor(this);
+    const fields = this.#commonFields();
     const sent = this.hasEnvelope ? inEnvelope(answer, fields.includes(STALE_HEADER), this.access) : answer;
-    const reason = this.notEnrolled && [
-      ...fields,
-      REASON_HEADER,
-      encodeURIComponent(describeRefusal(this.notEnrolled)),
-    ];
-    this.#writer.answer(withFields(sent, reason || fields), this.#exchange.requestId);
+    const allFields = this.reasonFields === null ? fields : [...fields, ...this.reasonFields];
+    this.#writer.answer(withFields(sent, allFields), this.#exchange.requestId);
     this.#hasBegun = true;
     const logged = versioned.status === admitted.status ? admitted : versioned;
-    this.#context.recorder.noteAnswer(this, logged, end !== null || this.#isWithdrawn);
+    this.#parts.recorder?.noteAnswer(this, logged, end !== null || this.#isWithdrawn);
   }
 
   /**
@@ -301,7 +298,7 @@ export class Reply implements TrackedRequest, EnvelopeNotes {
     const query = this.path === null ? new URLSearchParams(request.target.replace(/^[^?]*/, '')) : this.query;
     const { seen, newest } = readNamedVersions(request, query);
     if (error === CONNECTION_RESET || (seen === null && newest === 0)) return error;
-    const isBehind = newest > this.#context.feed.version;
+    const isBehind = newest > this.#parts.feed.version;
     const isFromOtherCluster = isBehind && this.barrier === 'passed';
     // These two show a state. It can be too old if the address has changed hands while this node was catching up.
     if (error.status === STATUS_OF.notFound || error.status === STATUS_OF.tooLarge) {
@@ -314,48 +311,27 @@ export class Reply implements TrackedRequest, EnvelopeNotes {
     return { ...unprepared, version: seen ?? newest };
   }
 
-  #fail(error: unknown): void {
-    this.#exchange.fail(error);
-    this.#send(FAILURE);
+  /** Returns the header fields of any response to this request: alternating names and values. */
+  #commonFields(): readonly string[] {
+    const { freshness } = this.#parts;
+    const { isStale, crossOriginFields, mistakeFields } = this;
+    const { isStopping } = freshness;
+    if (!isStale && !isStopping && mistakeFields === null) return crossOriginFields;
+    return [
+      ...crossOriginFields,
+      ...(mistakeFields ?? []),
+      ...(isStale ? [STALE_HEADER, 'true'] : []),
+      ...(freshness.isLastState ? [LAST_STATE_HEADER, 'true'] : []),
+      ...(isStopping ? ['Connection', 'close'] : []),
+    ];
   }
 }
 
+const NO_FIELDS: readonly string[] = [];
 const MISSING: Problem = { ...NOT_FOUND, headers: CACHE_HEADERS };
-
-/** The problems to send instead of statuses for which Neutron's proxy raises an exception. */
-const NEUTRON_SUBSTITUTES = new Map<number, Problem>([
-  [
-    STATUS_OF.unauthorized,
-    { reason: 'forbidden', message: "this client needs a session token, which Neutron's proxy drops" },
-  ],
-  [STATUS_OF.methodNotAllowed, NOT_FOUND],
-  [STATUS_OF.tooLarge, { reason: 'badRequest', message: 'the answer is too large' }],
-  [STATUS_OF.pathTooLong, { reason: 'badRequest', message: 'the path is too long' }],
-  [STATUS_OF.tooManyRequests, unavailable('this client has too many requests')],
-]);
 
 function isDenial({ status }: Answer): boolean {
   return status === STATUS_OF.unauthorized || status === STATUS_OF.forbidden;
-}
-
-/** Adapts an answer to the statuses and content types that Neutron's proxy can pass on. */
-function forNeutron(answer: Answer): Answer {
-  const substitute = NEUTRON_SUBSTITUTES.get(answer.status);
-  if (substitute !== undefined) return errorAnswer(substitute, answer.version);
-  if (answer.contentType !== 'application/octet-stream') return answer;
-  // The proxy decodes each body and encodes it again, and fails without a charset. ISO-8859-1 preserves all bytes.
-  const { wire: _, ...binary } = answer;
-  return { ...binary, contentType: `${answer.contentType}; charset=iso-8859-1` };
-}
-
-/**
- * Makes the answer for any error of the metadata API except 404, which has a format of its own. It is plain text,
- * because clients that ignore the status would take JSON for data.
- */
-export function errorAnswer(problem: Problem, version: Version | null): Answer {
-  const headers = { ...problem.headers, [ERROR_HEADER]: problem.reason };
-  const answer = problemAnswer({ ...problem, headers }, PLAIN_TEXT, version);
-  return problem.summary === undefined ? answer : { ...answer, summary: problem.summary };
 }
 
 /** The answer to a request that hit a bug or a fault. */

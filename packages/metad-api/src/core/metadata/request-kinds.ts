@@ -1,19 +1,13 @@
-import { answerOf } from '../http/answer.ts';
+import { type Answer, answerOf } from '../http/answer.ts';
 import type { ApiRequest } from '../http/api-request.ts';
 import { NO_STORE, PREFLIGHT_HEADERS } from '../http/headers.ts';
-import { type Form, prefersEvents } from '../http/negotiate.ts';
+import { prefersEvents } from '../http/negotiate.ts';
+import { type Checked, ok } from '../http/problem.ts';
 import { isWait } from '../http/query-options.ts';
+import { PLAIN_TEXT } from '../render/error-answer.ts';
 
 // Tells the kinds of requests to the metadata port apart, and has the answers to those that need no state.
 
-export const PLAIN_TEXT: Form = { format: 'text', pretty: false };
-/** The EC2 versions at `/`. Chef's Ohai takes the latest date that it knows. Every date has the same files. */
-export const EC2_VERSIONS = answerOf({
-  form: PLAIN_TEXT,
-  body: '2009-04-04\n2016-09-02\nlatest',
-  version: null,
-  headers: NO_STORE,
-});
 export const PREFLIGHT = answerOf({
   form: PLAIN_TEXT,
   body: '',
@@ -34,4 +28,14 @@ export function hasConditions(request: ApiRequest): boolean {
     request.header('if-none-match') !== undefined ||
     request.header('last-event-id') !== undefined
   );
+}
+
+/** The response of a route that a feature adds to the metadata port. Null if the request is not for that route. */
+export type RouteResult = Checked<Answer> | Promise<Checked<Answer>> | null;
+
+/** Converts a text into a response that no cache may store. */
+export async function asSecret(result: Promise<Checked<string>>): Promise<Checked<Answer>> {
+  const text = await result;
+  if (text.type === 'problem') return text;
+  return ok(answerOf({ form: PLAIN_TEXT, body: text.value, version: null, headers: NO_STORE }));
 }

@@ -5,15 +5,15 @@ import { CACHE_HEADERS, VERSION_HEADER } from '../http/headers.ts';
 import { type Checked, ok, refuse, unavailable } from '../http/problem.ts';
 import { readJitterMs, readLastEventId, readMaxLagMs } from '../http/query-options.ts';
 import type { Transfers } from '../http/transfers.ts';
-import type { Question } from '../read/answer-keys.ts';
+import type { MetadataQuery } from '../read/answer-keys.ts';
+import type { CachedReader } from '../read/cached-reader.ts';
 import type { Freshness } from '../read/freshness.ts';
 import type { MetadSettings } from '../settings.ts';
 import type { ChangeFeed } from '../wait/change-feed.ts';
 import type { WaitQuery } from '../wait/waiter.ts';
 import { EventStream, type EventStreams } from './event-stream.ts';
 import type { GuestConsistency } from './guest-consistency.ts';
-import type { Reply } from './pending-response.ts';
-import type { RecheckedAnswers } from './rechecked-answers.ts';
+import type { PendingResponse } from './pending-response.ts';
 
 const EVENT_STREAM = 'text/event-stream';
 
@@ -29,7 +29,7 @@ const EVENT_FORM = { format: 'json', pretty: false } as const;
 
 interface OpenerParts {
   readonly feed: ChangeFeed;
-  readonly answers: RecheckedAnswers;
+  readonly reader: CachedReader;
   readonly freshness: Freshness;
   readonly consistency: GuestConsistency;
   readonly waits: Budget;
@@ -48,24 +48,24 @@ export class StreamOpener {
 
   /** Starts a stream and returns null. A HEAD request gets an answer without events. */
   async open(
-    { client, path, namedBy, guestAddress }: WaitQuery & Pick<Question, 'guestAddress'>,
-    reply: Reply,
+    { client, path, namedBy, guestAddress }: WaitQuery & Pick<MetadataQuery, 'guestAddress'>,
+    response: PendingResponse,
   ): Promise<Checked<Answer | null>> {
-    const { feed, answers, freshness, consistency, waits, streams, transfers, settings } = this.#parts;
-    const { request, query } = reply;
+    const { feed, reader, freshness, consistency, waits, streams, transfers, settings } = this.#parts;
+    const { request, query } = response;
     const jitterMs = readJitterMs(query, settings);
     if (jitterMs.type === 'problem') return jitterMs;
     const maxLagMs = readMaxLagMs(query);
     if (maxLagMs.type === 'problem') return maxLagMs;
-    let problem = await consistency.ensure(reply);
-    if (consistency.isUnknown(reply, client)) problem ??= await consistency.passBarrier(reply);
+    let problem = await consistency.ensure(response);
+    if (consistency.isUnknown(response, client)) problem ??= await consistency.passBarrier(response);
     if (problem !== null) return refuse(problem);
     if (streams.waiters.isStopped) return refuse(unavailable('this node is stopping'));
     const lastId = readLastEventId(query, request.header('last-event-id'));
     // The cluster has no such version, so the client has seen none of its states.
     const since = lastId !== null && lastId > feed.version ? null : lastId;
-    reply.checkPermit();
-    if (reply.hasBegun) return ok(null);
+    response.checkPermit();
+    if (response.hasBegun) return ok(null);
     const fields = [...FIELDS, VERSION_HEADER, String(feed.version)];
     if (request.method === 'HEAD') return ok(headersOnly(fields, feed.version));
     const share = waits.take(request.claimant);
@@ -80,8 +80,11 @@ export class StreamOpener {
         jitterMs: jitterMs.value,
         fields,
         read: () => {
-          reply.noteProgress();
-          return answers.answer({ client, path, form: EVENT_FORM, guestAddress, isEvent: true }, request);
+          response.noteProgress();
+          return reader.readForGuest(
+            { client, path, form: EVENT_FORM, guestAddress, isEvent: true },
+            request,
+          );
         },
         admit: (answer) => {
           let release = (): void => undefined;
@@ -90,14 +93,14 @@ export class StreamOpener {
           };
           return transfers.admit(answer, { claimant, onDone }) === null ? release : null;
         },
-        checkPermit: () => reply.checkPermit(),
+        checkPermit: () => response.checkPermit(),
         findProblem: freshness.streamCheck(client, maxLagMs.value),
         onGone: (listener) => request.onGone(listener),
         onClosed: () => waits.giveBack(share.value),
       },
       streams,
     );
-    reply.stream(stream);
+    response.stream(stream);
     return ok(null);
   }
 }

@@ -1,6 +1,5 @@
 import { randomInt } from 'node:crypto';
 import type { Version } from '@metad/kv-store';
-import { RecentSeeds } from '../../features/boot-files/boot-files.ts';
 import type { Answer, Body } from '../http/answer.ts';
 import { STATUS_OF } from '../http/problem.ts';
 import { type Cached, SecondChanceCache, takeIsIdle } from '../second-chance-cache.ts';
@@ -138,7 +137,6 @@ const OVERHEAD_BYTES = 200;
  */
 export class AnswerCache {
   readonly maxBytes: number;
-  readonly seeds = new RecentSeeds();
   readonly #feed: Pick<ChangeFeed, 'publishedVersion'>;
   readonly #stamps: ChangeStamps;
   readonly #entries: SecondChanceCache<string | number, Fragment | CachedAnswer>;
@@ -176,10 +174,10 @@ export class AnswerCache {
     return found?.fragments;
   }
 
-  #noteInReply({ reply }: RequestedResource, cached: CachedAnswer | null, version: Version): void {
-    if (reply === undefined) return;
-    reply.bookmark = cached;
-    reply.sameSince = cached && this.#lastChange(cached, version);
+  #noteInReply({ response }: RequestedResource, cached: CachedAnswer | null, version: Version): void {
+    if (response === undefined) return;
+    response.bookmark = cached;
+    response.sameSince = cached && this.#lastChange(cached, version);
   }
 
   /**

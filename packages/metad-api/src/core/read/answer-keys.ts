@@ -1,9 +1,9 @@
 import { isAtOrBelow, ROOT } from '@metad/kv-store';
-import { decidingFilesOf } from '../../features/boot-files/views/find.ts';
 import type { Form } from '../http/negotiate.ts';
 import { formKeyOf } from '../render/render.ts';
 import { compareUtf8 } from '../sort.ts';
 import type { Access } from '../view/access.ts';
+import type { BootViews } from '../view/boot-views.ts';
 import { bootAt } from '../view/cloud-init.ts';
 import type { Entitlement } from '../view/entitlements.ts';
 import { belowSelf, findMapped, type MappedKey, type MappedSource, SELF } from '../view/mapping.ts';
@@ -11,7 +11,7 @@ import { onlySourceOf } from '../view/scope.ts';
 import type { CacheNotes, EnvelopeNotes } from './cache-notes.ts';
 
 /** A read of the metadata API. */
-export interface Question {
+export interface MetadataQuery {
   /** The client, `ADDRESS` or `ADDRESS@NETWORK`; null for a client that can't be identified. */
   readonly client: string | null;
   readonly path: string;
@@ -21,15 +21,15 @@ export interface Question {
   /** Whether the answer goes into an event of a stream. */
   readonly isEvent?: boolean;
   /** The read writes its notes for the request log and the envelope into this object. */
-  readonly reply?: CacheNotes & EnvelopeNotes;
+  readonly response?: CacheNotes & EnvelopeNotes;
 }
 
 /** A question without its client: the path and the form of the answer. */
-export type RequestedResource = Pick<Question, 'path' | 'form' | 'isEvent' | 'reply'>;
+export type RequestedResource = Pick<MetadataQuery, 'path' | 'form' | 'isEvent' | 'response'>;
 
 /** Whether the answer goes into an event or into an envelope. It is JSON then, even for a boot file. */
-export function isEmbedded({ isEvent, reply }: RequestedResource): boolean {
-  return isEvent === true || reply?.hasEnvelope === true;
+export function isEmbedded({ isEvent, response }: RequestedResource): boolean {
+  return isEvent === true || response?.hasEnvelope === true;
 }
 
 /**
@@ -38,14 +38,18 @@ export function isEmbedded({ isEvent, reply }: RequestedResource): boolean {
  * paths and the rules below them. So thousands of clients that map one branch at `/self/cluster` share its answer,
  * whatever their other rules are. Likewise, all hosts of a profile share the answer with its `user-data`.
  */
-export function answerKey(entitlement: Entitlement, resource: RequestedResource): string {
+export function answerKey(
+  entitlement: Entitlement,
+  resource: RequestedResource,
+  bootViews: BootViews | null,
+): string {
   const { path, form } = resource;
   const source = onlySourceOf(entitlement, path);
   const content = source && entitlement.access && describe(source, entitlement.access);
   if (content) return JSON.stringify([formKeyOf(form), ...content]);
   const boot = bootAt(entitlement, path);
   if (boot === null) return JSON.stringify([entitlement.id, formKeyOf(form), path]);
-  const files = decidingFilesOf(path);
+  const files = bootViews?.decidingFilesOf(path) ?? null;
   // A file's owner, name and version identify its content.
   const origin = files === null ? entitlement.id : boot.files.filter(({ name }) => files.includes(name));
   return JSON.stringify([origin, formKeyOf(form), path, isEmbedded(resource)]);

@@ -1,16 +1,17 @@
 import { isUtf8 } from 'node:buffer';
 import { isIPv4 } from 'node:net';
 import { isAtOrBelow, type StateView, type Version } from '@metad/kv-store';
-import { fileDocument, readBootFile } from '../../features/boot-files/boot-files.ts';
-import { mayShowIpv4 } from '../../features/boot-files/views/ec2.ts';
 import { type Answer, answerOf, shareable } from '../http/answer.ts';
 import type { Requester } from '../http/api-request.ts';
 import { CACHE_HEADERS, NO_STORE, tagHeaders } from '../http/headers.ts';
 import { CONTENT_TYPE, type Form } from '../http/negotiate.ts';
-import { NOT_FOUND, type Problem, refuse, tooLarge } from '../http/problem.ts';
+import { NOT_FOUND, type Problem, refuse, tooLarge, unavailable } from '../http/problem.ts';
+import { fileDocument } from '../render/document.ts';
+import { errorAnswer } from '../render/error-answer.ts';
 import { problemAnswer, renderDocument, renderFields } from '../render/render.ts';
 import type { MetadSettings } from '../settings.ts';
 import type { Steps } from '../steps.ts';
+import type { BootFileReader, BootViews } from '../view/boot-views.ts';
 import { bootAt } from '../view/cloud-init.ts';
 import { type Entitlement, type Entitlements, entitlementAt } from '../view/entitlements.ts';
 import { guestAccessOf } from '../view/guest-access.ts';
@@ -25,14 +26,12 @@ import {
   answerKey,
   isEmbedded,
   MAX_TOP_LEVEL_FIELDS,
-  type Question,
+  type MetadataQuery,
   type TopLevelField,
   topLevelFieldsOf,
 } from './answer-keys.ts';
 import { ChangeStamps } from './change-stamps.ts';
-import type { TreeAnswers, TreeQuestion, TreeReadOutcome } from './read-scheduler.ts';
-
-export type { Question };
+import type { ReadScheduler, ScheduledRead, TreeReadOutcome } from './read-scheduler.ts';
 
 const MISSING: Problem = { ...NOT_FOUND, headers: CACHE_HEADERS };
 const TOO_LARGE: Problem = {
@@ -60,6 +59,9 @@ const SKIPPED_AFTER_LARGE = 100;
 /** The number of cache entries that one `sweep` checks. It bounds the pause for requests. */
 const ENTRIES_PER_SWEEP = 5000;
 
+const MAX_READS = 4;
+const UNSETTLED = unavailable('the rules or the mapping of this client keep changing; try again');
+
 export interface CacheUse {
   readonly bytes: number;
   readonly limitBytes: number;
@@ -75,12 +77,13 @@ export interface CacheUse {
  * rendered text that many clients share. On a miss it takes the client's entitlement (its rules and mapping), and reads and
  * renders only the fragments that are missing.
  */
-export class Answers {
+export class CachedReader {
   readonly #feed: ChangeFeed;
   readonly #entitlements: Entitlements;
-  readonly #trees: TreeAnswers;
+  readonly #scheduler: ReadScheduler;
   readonly #assembler = new AnswerAssembler();
   #cache: AnswerCache;
+  #readBootFile: BootFileReader | undefined;
   /** The number of calls that `prepare` will skip. */
   #preparesToSkip = 0;
   #hits = 0;
@@ -89,20 +92,23 @@ export class Answers {
   constructor(parts: {
     readonly feed: ChangeFeed;
     readonly entitlements: Entitlements;
-    readonly trees: TreeAnswers;
+    readonly scheduler: ReadScheduler;
     readonly settings: MetadSettings;
   }) {
     const { feed, settings } = parts;
     this.#feed = feed;
     this.#entitlements = parts.entitlements;
-    this.#trees = parts.trees;
+    this.#scheduler = parts.scheduler;
     const stamps = new ChangeStamps();
     const newCache = (): AnswerCache => new AnswerCache(feed, stamps, settings.maxAnswerCacheBytes);
     this.#cache = newCache();
+    this.#readBootFile = parts.entitlements.bootViews?.createFileReader();
     feed.listenFirst((changes) => {
       for (const change of changes) {
         stamps.follow(change);
-        if (change.type === 'reset') this.#cache = newCache();
+        if (change.type !== 'reset') continue;
+        this.#cache = newCache();
+        this.#readBootFile = parts.entitlements.bootViews?.createFileReader();
       }
     });
   }
@@ -121,8 +127,29 @@ export class Answers {
     this.#cache.sweep(ENTRIES_PER_SWEEP);
   }
 
+  /**
+   * Like `read`, but never returns data that the client may no longer see. A large response takes many turns of the
+   * event loop, so it is read again if the client's rules or mapping change before it is complete. After `MAX_READS`
+   * attempts, the client gets 503.
+   */
+  readForGuest(
+    question: MetadataQuery,
+    requester: Requester,
+    readsLeft = MAX_READS,
+  ): Answer | Promise<Answer> {
+    const result = this.read(question, requester);
+    const { client } = question;
+    if (!(result instanceof Promise) || client === null) return result;
+    const entitlement = this.#entitlementOf(client);
+    return result.then((answer) => {
+      if (this.#isStillAllowed(answer, client, entitlement)) return answer;
+      if (readsLeft === 1) return errorAnswer(UNSETTLED, this.#feed.version);
+      return this.readForGuest(question, requester, readsLeft - 1);
+    });
+  }
+
   /** The body shows the state at the version of the answer. Returns a promise only for a large answer. */
-  answer(question: Question, requester: Requester): Answer | Promise<Answer> {
+  read(question: MetadataQuery, requester: Requester): Answer | Promise<Answer> {
     const own =
       question.guestAddress === undefined
         ? null
@@ -132,10 +159,10 @@ export class Answers {
     const fragments = this.#cachedFragments(question, version);
     if (
       fragments === undefined ||
-      (question.reply?.hasEnvelope && !this.#noteKnownAccess(question, version))
+      (question.response?.hasEnvelope && !this.#noteKnownAccess(question, version))
     ) {
       this.#misses += 1;
-      return this.#trees.answer(
+      return this.#scheduler.run(
         (view, newest) => this.#ask(question, view, newest),
         question.form,
         requester,
@@ -151,9 +178,9 @@ export class Answers {
    * Answers for a host without an IPv4 address, whose `local-ipv4` is the address that the guest used. Null for any other
    * question. That address changes without a new version, so the answer is not cached and has no ETag.
    */
-  #answerWithGuestAddress(question: Question, ipv4: string): Answer | null {
+  #answerWithGuestAddress(question: MetadataQuery, ipv4: string): Answer | null {
     const { client, path, form } = question;
-    if (!mayShowIpv4(path) || !isIPv4(ipv4)) return null;
+    if (!this.#entitlements.bootViews?.mayShowIpv4(path) || !isIPv4(ipv4)) return null;
     return this.#feed.read((view, version) => {
       const entitlement = entitlementAt(this.#entitlements, client, {
         view,
@@ -164,7 +191,7 @@ export class Answers {
       if (boot?.ipv4 !== '') return null;
       this.#misses += 1;
       noteAccess(question, entitlement);
-      const bytes = readBootFile(view.registry(), boot, path, this.#cache.seeds, ipv4);
+      const bytes = this.#readBootFile?.(view.registry(), boot, path, ipv4) ?? null;
       return bytes === null
         ? problemAnswer(MISSING, form, version)
         : bootFileAnswer(bytes, question, { version, headers: NO_STORE });
@@ -172,14 +199,14 @@ export class Answers {
   }
 
   /** Caches a small answer that will be needed later, perhaps together with thousands of others. */
-  prepare(question: Question): void {
+  prepare(question: MetadataQuery): void {
     if (this.#cachedFragments(question, this.#feed.version) !== undefined) return;
     if (this.#preparesToSkip > 0) this.#preparesToSkip -= 1;
-    else if (!this.#trees.tryAtOnce((view, version) => this.#ask(question, view, version)))
+    else if (!this.#scheduler.tryAtOnce((view, version) => this.#ask(question, view, version)))
       this.#preparesToSkip = SKIPPED_AFTER_LARGE;
   }
 
-  #cachedFragments(question: Question, version: Version): CachedAnswer['fragments'] | undefined {
+  #cachedFragments(question: MetadataQuery, version: Version): CachedAnswer['fragments'] | undefined {
     // A stopped feed publishes no changes, so nothing would invalidate a cached answer.
     if (!this.#feed.isLive || question.client === null) return undefined;
     return this.#cache.fragmentsOf(question.client, question, version);
@@ -189,7 +216,7 @@ export class Answers {
    * Notes the access for the envelope of a cached answer. Returns false if the entitlement is not cached. Both must then be
    * read in one transaction, because the state may already be newer than `version`.
    */
-  #noteKnownAccess(question: Question, version: Version): boolean {
+  #noteKnownAccess(question: MetadataQuery, version: Version): boolean {
     const { client, path } = question;
     if (client === null) return false;
     const at = { version, changesKnownTo: this.#feed.publishedVersion };
@@ -200,7 +227,24 @@ export class Answers {
     return entitlement !== null;
   }
 
-  #ask(question: Question, view: StateView, version: Version): TreeQuestion {
+  #isStillAllowed({ status, version }: Answer, client: string, before: Entitlement): boolean {
+    const feed = this.#feed;
+    if (status !== 200 || version === null || version === feed.version) return true;
+    // Comparing the client's entitlements (rules and mapping) before and after the read is not enough: a queued read may
+    // have begun under a third entitlement.
+    if (feed.covers(version) && feed.latest.concernsClient(client, before, version)) return false;
+    return this.#entitlementOf(client) === before;
+  }
+
+  #entitlementOf(client: string): Entitlement {
+    const [feed, entitlements] = [this.#feed, this.#entitlements];
+    const changesKnownTo = feed.publishedVersion;
+    return feed.read((view, version) =>
+      entitlementAt(entitlements, client, { view, version, changesKnownTo }),
+    );
+  }
+
+  #ask(question: MetadataQuery, view: StateView, version: Version): ScheduledRead {
     const { client, path } = question;
     const at = { view, version, changesKnownTo: this.#feed.publishedVersion };
     const entitlement =
@@ -214,6 +258,8 @@ export class Answers {
       version,
       entitlement,
       cache: this.#cache,
+      bootViews: this.#entitlements.bootViews,
+      readBootFile: this.#readBootFile,
       assembler: this.#assembler,
     });
   }
@@ -223,11 +269,11 @@ export class Answers {
  * One read of the metadata API that has missed the cache, within one read transaction. It is a class, because V8 makes
  * a prototype for each object literal with a generator.
  */
-class UncachedRead implements TreeQuestion {
+class UncachedRead implements ScheduledRead {
   readonly key: string;
   readonly form: Form;
   readonly known: Answer | undefined;
-  readonly question: Question;
+  readonly question: MetadataQuery;
   readonly view: StateView;
   readonly version: Version;
   readonly entitlement: Entitlement;
@@ -236,13 +282,17 @@ class UncachedRead implements TreeQuestion {
    * reads.
    */
   readonly cache: AnswerCache;
+  readonly bootViews: BootViews | null;
+  readonly readBootFile: BootFileReader | undefined;
   readonly #assembler: AnswerAssembler;
   /** The answer, if it was joined from fields. `readFields` has already cached it. */
   #joined: Answer | null = null;
 
   constructor(
-    question: Question,
-    parts: Pick<UncachedRead, 'view' | 'version' | 'entitlement' | 'cache'> & { assembler: AnswerAssembler },
+    question: MetadataQuery,
+    parts: Pick<UncachedRead, 'view' | 'version' | 'entitlement' | 'cache' | 'bootViews' | 'readBootFile'> & {
+      assembler: AnswerAssembler;
+    },
   ) {
     this.question = question;
     this.form = question.form;
@@ -250,8 +300,10 @@ class UncachedRead implements TreeQuestion {
     this.version = parts.version;
     this.entitlement = parts.entitlement;
     this.cache = parts.cache;
+    this.bootViews = parts.bootViews;
+    this.readBootFile = parts.readBootFile;
     this.#assembler = parts.assembler;
-    this.key = answerKey(this.entitlement, question);
+    this.key = answerKey(this.entitlement, question, this.bootViews);
     const fragment = this.cache.fragment(this.key, this.version);
     if (fragment !== undefined) cacheAnswer(this, fragment);
     this.known = fragment && this.#assembler.whole(fragment, this.form, this.version);
@@ -277,8 +329,8 @@ class UncachedRead implements TreeQuestion {
   }
 }
 
-function noteAccess({ reply, path }: Question, entitlement: Entitlement): void {
-  if (reply?.hasEnvelope) reply.access = guestAccessOf(entitlement, path);
+function noteAccess({ response, path }: MetadataQuery, entitlement: Entitlement): void {
+  if (response?.hasEnvelope) response.access = guestAccessOf(entitlement, path);
 }
 
 function cacheAnswer(
@@ -336,17 +388,18 @@ function* contentOf(pieces: Iterable<string>, form: Form): Steps<Content> {
   return { ...made, body: shareable(made) };
 }
 
-function* readWhole({ question, view, version, entitlement, cache }: UncachedRead): Steps<TreeReadOutcome> {
+function* readWhole(read: UncachedRead): Steps<TreeReadOutcome> {
+  const { question, view, version, entitlement, bootViews } = read;
   const { path } = question;
   const boot = bootAt(entitlement, path);
   if (boot !== null) {
-    const bytes = readBootFile(view.registry(), boot, path, cache.seeds);
+    const bytes = read.readBootFile?.(view.registry(), boot, path) ?? null;
     if (bytes === null) return refuse(MISSING);
     const headers = tagHeaders(version, question.form.format);
     return { type: 'made', answer: bootFileAnswer(bytes, question, { version, headers }) };
   }
   const reader = new LeafReader(view, METADATA_LIMITS);
-  const found = yield* readMetadata(reader, entitlement, path);
+  const found = yield* readMetadata(reader, entitlement, path, bootViews);
   if (reader.isOverLimit) return refuse(TOO_LARGE);
   return found.type === 'missing' ? refuse(MISSING) : found;
 }
@@ -354,7 +407,7 @@ function* readWhole({ question, view, version, entitlement, cache }: UncachedRea
 /** A boot file is sent as it is, whatever format the client accepts. */
 function bootFileAnswer(
   bytes: Buffer,
-  question: Question,
+  question: MetadataQuery,
   { version, headers }: { readonly version: Version; readonly headers: Readonly<Record<string, string>> },
 ): Answer {
   const { form } = question;

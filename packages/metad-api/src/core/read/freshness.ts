@@ -1,6 +1,4 @@
 import type { Version } from '@metad/kv-store';
-import { networkNameOf } from '@metad/kv-store/internal';
-import type { Networks } from '../../features/networks/networks.ts';
 import type { ApiRequest } from '../http/api-request.ts';
 import { notReached, type Problem, unavailable } from '../http/problem.ts';
 import { type Consistency, readConsistency, readMaxLagMs, readMinVersion } from '../http/query-options.ts';
@@ -19,6 +17,9 @@ interface Barrier {
 
 /** The result of a freshness check: a problem, or null on success. It is a promise only if a read barrier is needed. */
 export type FreshnessResult = Problem | null | Promise<Problem | null>;
+
+/** Returns how many seconds the responses to a client may lag behind the leader, if the operator has set a limit. */
+export type MaxLagOf = (client: string) => number | null | undefined;
 
 export const STALE = unavailable('this node is stale: ask another one');
 
@@ -65,7 +66,7 @@ export class Freshness {
   readonly #catchUp: CatchUp;
   readonly #clock: Clock;
   readonly #staleness: Staleness;
-  readonly #networks: Networks;
+  readonly #maxLagOf: MaxLagOf | undefined;
   #barrier: Barrier | null = null;
 
   constructor(parts: {
@@ -74,14 +75,14 @@ export class Freshness {
     readonly catchUp: CatchUp;
     readonly clock: Clock;
     readonly staleness: Staleness;
-    readonly networks: Networks;
+    readonly maxLagOf?: MaxLagOf | undefined;
   }) {
     this.#replica = parts.replica;
     this.#feed = parts.feed;
     this.#catchUp = parts.catchUp;
     this.#clock = parts.clock;
     this.#staleness = parts.staleness;
-    this.#networks = parts.networks;
+    this.#maxLagOf = parts.maxLagOf;
   }
 
   /** See {@link findServingProblem}. */
@@ -217,7 +218,7 @@ export class Freshness {
 
   /** Returns the lower of the request's `max_lag` and the `maxLag` of the client's network; null if neither is set. */
   #lagLimitMs(client: string | null, requestedMs: number | null): number | null {
-    const seconds = client === null ? null : (this.#networks.get(networkNameOf(client))?.maxLag ?? null);
+    const seconds = client === null ? null : (this.#maxLagOf?.(client) ?? null);
     return seconds === null ? requestedMs : Math.min(seconds * 1000, requestedMs ?? Number.POSITIVE_INFINITY);
   }
 

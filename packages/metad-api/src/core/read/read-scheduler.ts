@@ -21,7 +21,7 @@ export type TreeReadOutcome =
   | (Refused & { readonly version?: Version });
 
 /** A read of the state at one version. */
-export interface TreeQuestion {
+export interface ScheduledRead {
   /** Questions with equal keys at one version have the same answer. */
   readonly key: string;
   readonly form: Form;
@@ -38,7 +38,7 @@ export interface TreeQuestion {
 }
 
 /** Makes the question for a view of the state. It is called again if the read restarts as a long answer. */
-type Ask = (view: StateView, version: Version) => TreeQuestion;
+type Ask = (view: StateView, version: Version) => ScheduledRead;
 
 /** Maximum number of requests in the queue for large answers. Each costs no more than its connection. */
 const MAX_QUEUED = 4096;
@@ -50,7 +50,7 @@ const MAX_QUEUED = 4096;
  * restarts as a `LongAnswer`. That reads through a cursor, a transaction that stays open over many turns of the event
  * loop. When too many long answers are running, further requests wait in a `FairQueue`.
  */
-export class TreeAnswers {
+export class ReadScheduler {
   readonly #state: StateSource;
   readonly #feed: ChangeFeed;
   readonly #longAnswers: LongAnswers;
@@ -68,7 +68,7 @@ export class TreeAnswers {
   }
 
   /** Answers in the same turn unless the answer is large. `form` is the format of a problem. */
-  answer(ask: Ask, form: Form, requester: Requester): Answer | Promise<Answer> {
+  run(ask: Ask, form: Form, requester: Requester): Answer | Promise<Answer> {
     const first = this.#feed.read((view, version) => this.#answerAtOnce(view, version, ask));
     if (first !== null && !(first instanceof LongAnswer)) return first;
     if (first === null && this.#longAnswers.isFull) return this.#answerQueued(ask, form, requester);
@@ -87,7 +87,7 @@ export class TreeAnswers {
     const turn = await this.#queue.join(requester);
     if (turn.type !== 'ok') return problemAnswer(turn.problem, form, this.#feed.version);
     // By now another request may have made the same answer, or may be making it.
-    const answer = this.answer(ask, form, requester);
+    const answer = this.run(ask, form, requester);
     if (!this.#longAnswers.isFull) this.#queue.next();
     return answer;
   }
@@ -135,7 +135,7 @@ export class TreeAnswers {
 }
 
 /** Reads and renders in steps. Calls `close` between the two, because rendering does not need the read transaction. */
-function* longAnswer(question: TreeQuestion, close: () => void): Steps<Answer> {
+function* longAnswer(question: ScheduledRead, close: () => void): Steps<Answer> {
   const result = yield* question.read();
   close();
   if (result.type === 'made' || result.type === 'problem')
@@ -150,16 +150,16 @@ function* longAnswer(question: TreeQuestion, close: () => void): Steps<Answer> {
 
 function finishedAnswerOf(
   result: Extract<TreeReadOutcome, { type: 'made' | 'problem' }>,
-  { form, version }: TreeQuestion,
+  { form, version }: ScheduledRead,
 ): Answer {
   if (result.type === 'made') return result.answer;
   return problemAnswer(result.problem, form, result.version ?? version);
 }
 
-function answerShowing(body: Body, { form, version }: TreeQuestion): Answer {
+function answerShowing(body: Body, { form, version }: ScheduledRead): Answer {
   return answerOf({ form, body, version, headers: tagHeaders(version, form.format) });
 }
 
-function kept(answer: Answer, question: TreeQuestion): Answer {
+function kept(answer: Answer, question: ScheduledRead): Answer {
   return question.keep?.(answer) ?? answer;
 }

@@ -1,3 +1,4 @@
+import { isUtf8 } from 'node:buffer';
 /**
  * A value that can be written as JSON or YAML. Objects are Maps, because a plain object would reorder names that look like
  * numbers, and `__proto__` would not be an ordinary name.
@@ -69,4 +70,11 @@ export function writePart(document: Document, writer: DocumentWriter): void {
     }
     writer.endArray();
   }
+}
+
+/**
+ * Returns a file as a JSON value, for an event, an envelope or an explanation: its text, or `{base64}` if it is binary.
+ */
+export function fileDocument(bytes: Buffer): Document {
+  return isUtf8(bytes) ? bytes.toString() : record({ base64: bytes.toString('base64') });
 }

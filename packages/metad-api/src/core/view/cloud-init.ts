@@ -1,13 +1,10 @@
-import type { Boot } from '../../features/boot-files/boot-files.ts';
-import { EMPTY_MAP, isYamlMap, type Value } from '../../features/boot-files/files/value.ts';
-import { findInSeed } from '../../features/boot-files/views/find.ts';
-import { documentOf, MISSING, type ReadResult } from '../render/read-result.ts';
+import type { Boot } from './boot-views.ts';
 import type { Entitlement } from './entitlements.ts';
 import { belowSelf, findMapped, SELF } from './mapping.ts';
 
 // Decides whether a request gets documents for cloud-init or ordinary data. A "source path" is a path that one of
 // cloud-init's data sources requests, such as `/latest/meta-data/`. A "seed" is the input of these documents: the boot
-// files of a host, or the branch of the data that a client maps as `cloud-init`. `boot/views` makes the documents.
+// files of a host, or the branch of the data that a client maps as `cloud-init`. `BootViews` creates the documents.
 
 /** A client with a seed at this path gets the documents of cloud-init. The others read ordinary data at source paths. */
 const SEED = `${SELF}/cloud-init`;
@@ -33,18 +30,4 @@ export function seedPath({ mapping, range }: Entitlement, path: string): string 
   // A guest that boots before its registration must not set itself up from the seed of a range.
   if (!isSourcePath(path) || range !== undefined) return path;
   return findMapped(mapping, belowSelf(SEED)).type === 'unmapped' ? path : SEED;
-}
-
-/** Returns the file at a source path, made from `seed`: the data that the client sees at `/self/cloud-init`. */
-export function findSourceFile(seed: ReadResult, path: string): ReadResult {
-  if (seed.type !== 'tree') return MISSING;
-  // The data tree has only texts and branches.
-  const branch = documentOf(seed) as ReadonlyMap<string, Value>;
-  const metaData = branch.get('meta-data');
-  const file = (name: string): Buffer | undefined => {
-    const text = branch.get(name);
-    return typeof text === 'string' ? Buffer.from(text) : undefined;
-  };
-  const found = findInSeed({ metaData: isYamlMap(metaData) ? metaData : EMPTY_MAP, file, host: null }, path);
-  return found === null ? MISSING : { type: 'leaf', value: found.toString() };
 }

@@ -1,8 +1,8 @@
 import { type AccessRule, type Change, type StateView, type Version, version } from '@metad/kv-store';
 import { type Grant, networkNameOf, PROFILES, profilePathOf } from '@metad/kv-store/internal';
-import { type Boot, bootOf } from '../../features/boot-files/boot-files.ts';
 import { BoundedCache } from '../bounded-cache.ts';
 import { Access } from './access.ts';
+import type { Boot, BootViews } from './boot-views.ts';
 import { EntitlementHistory } from './entitlement-history.ts';
 import { type Mapping, readMapping, withProfiles } from './mapping.ts';
 import { findRange, type StoredRange } from './ranges.ts';
@@ -108,6 +108,8 @@ const MAX_NETWORKS = 100_000;
  * invalidates nothing of other clients.
  */
 export class Entitlements {
+  /** Null if this node serves no boot files. */
+  readonly bootViews: BootViews | null;
   readonly #byClient: BoundedCache<CachedEntitlement>;
   /** Equal entitlements are one object. The key is their content. */
   readonly #byContent: BoundedCache<Entitlement>;
@@ -125,7 +127,8 @@ export class Entitlements {
   /** Whether any host had a profile at the version that was read last. */
   #profileUse: { readonly at: Version; readonly isUsed: boolean } | null = null;
 
-  constructor(options: { readonly maxCachedClients: number }) {
+  constructor(options: { readonly maxCachedClients: number }, bootViews: BootViews | null) {
+    this.bootViews = bootViews;
     this.#byClient = new BoundedCache({ maxWeight: options.maxCachedClients });
     this.#byContent = new BoundedCache({ maxWeight: options.maxCachedClients });
     this.#byRules = new BoundedCache({ maxWeight: options.maxCachedClients });
@@ -194,7 +197,9 @@ export class Entitlements {
     const host = owner === undefined ? undefined : registry.host(owner);
     const isUnregistered = rules === undefined && mapping === null && owner === undefined;
     const boot =
-      owner === undefined || host === undefined ? null : bootOf(registry, { name: owner, host }, client);
+      owner === undefined || host === undefined
+        ? null
+        : (this.bootViews?.bootOf(registry, { name: owner, host }, client) ?? null);
     // Only a client without rules, mapping and host gets the grant (the mapping and the rules) of a range.
     const entitlement = isUnregistered
       ? this.#ofRange(findRange(registry, client))

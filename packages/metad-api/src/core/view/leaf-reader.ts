@@ -1,4 +1,4 @@
-import { type Leaf, ROOT, type StateView, type TreeName } from '@metad/kv-store';
+import { isAtOrBelow, type Leaf, ROOT, type StateView, type TreeName } from '@metad/kv-store';
 import { MAX_STEP_CHARACTERS, QUERY_COST, StepMeter, type Steps } from '../steps.ts';
 
 /** The maximum size of one answer, or of one page of it. */
@@ -113,4 +113,30 @@ export class LeafReader {
 /** The number of leaves that fit into one step if the next values are as long as those of the last page. */
 function pageLimit(averageCharacters: number): number {
   return Math.min(Math.max(1, Math.floor(MAX_STEP_CHARACTERS / averageCharacters)), MAX_PAGE_LEAVES);
+}
+
+/** The leaves at and below a stored path of a tree. */
+export interface Branch {
+  readonly tree: TreeName;
+  readonly path: string;
+  /** Selects leaves; null for all. */
+  readonly takes: ((leaf: string) => boolean) | null;
+}
+
+export function describeLimits({ maxLeaves, maxBytes }: ReadLimits): string {
+  return `${maxLeaves} values or ${maxBytes / 1024 / 1024} MiB`;
+}
+
+/** Wraps a view, so that its pages of leaves contain the hidden values too. */
+export function withHidden(view: Pick<StateView, 'value' | 'values'>): LeafPages {
+  return {
+    leavesPage(tree, path, { after, limit }) {
+      const valueAtPath = after === null ? view.value(tree, path) : undefined;
+      const start = path === ROOT ? ROOT : `${path}/`;
+      const below = view
+        .values(tree, { after: after === null || after === path ? start : after, limit })
+        .filter(([leaf]) => isAtOrBelow(leaf, path));
+      return valueAtPath === undefined ? below : [[path, valueAtPath] as const, ...below].slice(0, limit);
+    },
+  };
 }

@@ -3,7 +3,8 @@ import { MISSING, type ReadResult, resultOfLeaves, type Tree } from '../render/r
 import { compareUtf8 } from '../sort.ts';
 import { finishWithin, MAX_STEPS_AT_ONCE, type Steps } from '../steps.ts';
 import type { Access } from './access.ts';
-import { findSourceFile, INSTANCE_ID, seedPath } from './cloud-init.ts';
+import type { BootViews } from './boot-views.ts';
+import { INSTANCE_ID, seedPath } from './cloud-init.ts';
 import type { Entitlement } from './entitlements.ts';
 import { Layers } from './layers.ts';
 import type { LeafReader } from './leaf-reader.ts';
@@ -18,10 +19,16 @@ import { concatenated, type DataSource, readableLeaves } from './readable-leaves
  *
  * `scope.ts` decides for long polls and streams which changes alter this result. The two files must agree.
  */
-export function readMetadata(reader: LeafReader, entitlement: Entitlement, path: string): Steps<ReadResult> {
+export function readMetadata(
+  reader: LeafReader,
+  entitlement: Entitlement,
+  path: string,
+  bootViews: BootViews | null,
+): Steps<ReadResult> {
   if (path === ROOT) return readRoot(reader, entitlement);
   const seed = seedPath(entitlement, path);
-  if (seed !== path) return readSourceFile(reader, entitlement, { seed, path });
+  if (seed !== path && bootViews !== null)
+    return readSourceFile(reader, entitlement, { seed, path }, bootViews);
   if (!isAtOrBelow(path, SELF)) return readData(reader, entitlement.access, { path, as: '' });
   return readSelf(reader, entitlement, { below: belowSelf(path), as: '' });
 }
@@ -34,11 +41,15 @@ function* readSourceFile(
   reader: LeafReader,
   entitlement: Entitlement,
   { seed, path }: { readonly seed: string; readonly path: string },
+  bootViews: BootViews,
 ): Steps<ReadResult> {
   // Read the instance id alone first, because a branch that is not a seed may be too large to read.
   const id = yield* readSelf(reader, entitlement, { below: belowSelf(INSTANCE_ID), as: '' });
   if (id.type === 'missing') return yield* readData(reader, entitlement.access, { path, as: '' });
-  return findSourceFile(yield* readSelf(reader, entitlement, { below: belowSelf(seed), as: '' }), path);
+  return bootViews.findSourceFile(
+    yield* readSelf(reader, entitlement, { below: belowSelf(seed), as: '' }),
+    path,
+  );
 }
 
 /** Like `readMetadata`, within this turn of the event loop. Returns null when the result is too large for that. */
@@ -46,8 +57,9 @@ export function readMetadataAtOnce(
   reader: LeafReader,
   entitlement: Entitlement,
   path: string,
+  bootViews: BootViews | null,
 ): ReadResult | null {
-  const found = finishWithin(readMetadata(reader, entitlement, path), MAX_STEPS_AT_ONCE);
+  const found = finishWithin(readMetadata(reader, entitlement, path, bootViews), MAX_STEPS_AT_ONCE);
   return reader.isOverLimit ? null : found;
 }
 

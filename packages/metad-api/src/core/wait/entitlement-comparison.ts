@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { Version } from '@metad/kv-store';
 import { isSameResult, type ReadResult } from '../render/read-result.ts';
 import { finishWithin, MAX_STEP_LEAVES, MAX_STEPS_AT_ONCE } from '../steps.ts';
+import type { BootViews } from '../view/boot-views.ts';
 import { bootAt } from '../view/cloud-init.ts';
 import { withEarlierLeaves } from '../view/earlier-data.ts';
 import type { Entitlement } from '../view/entitlements.ts';
@@ -69,12 +70,14 @@ export function publishedChanges(feed: ChangeFeed, version: Version): DataChange
 export class EntitlementComparison {
   readonly #view: LeafPages;
   readonly #changes: DataChanges;
+  readonly #bootViews: BootViews | null;
   /** Results by entitlements, version and path. Many clients may wait for one path and get the same new rules. */
   readonly #results = new Map<string, ComparisonResult>();
   #steps = 0;
 
   /** The view must not be ahead of the changes, unless both entitlements of each comparison are the same. */
-  constructor(view: LeafPages, changes: DataChanges) {
+  constructor(view: LeafPages, changes: DataChanges, bootViews: BootViews | null) {
+    this.#bootViews = bootViews;
     this.#view = view;
     this.#changes = changes;
   }
@@ -169,7 +172,7 @@ export class EntitlementComparison {
   }
 
   #read(reader: LeafReader, entitlement: Entitlement, path: string): ReadResult | null {
-    const found = readMetadataAtOnce(reader, entitlement, path);
+    const found = readMetadataAtOnce(reader, entitlement, path, this.#bootViews);
     this.#steps += reader.steps;
     return found;
   }

@@ -1,5 +1,5 @@
 import type { Version } from '@metad/kv-store';
-import type { Caller } from '../../features/callers/callers.ts';
+import type { Caller } from '../view/caller.ts';
 import type { Entitlement } from '../view/entitlements.ts';
 import type { Timed } from './deadlines.ts';
 import type { Indexed, WaiterGroup } from './waiter-index.ts';

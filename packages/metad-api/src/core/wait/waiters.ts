@@ -178,7 +178,11 @@ export class Waiters {
     if (mayFollowHandover(query, since, { view, feed: this.#feed })) return 'changed';
     const before = this.#mayHaveNewEntitlement(query, since) ? this.#entitlementBefore(query) : entitlement;
     if (before === null || hasOtherAccess(query, { before, after: entitlement })) return 'changed';
-    const comparison = new EntitlementComparison(view, publishedChanges(this.#feed, version));
+    const comparison = new EntitlementComparison(
+      view,
+      publishedChanges(this.#feed, version),
+      this.#entitlements.bootViews,
+    );
     const result = comparison.compare({ path, since, before, after: entitlement });
     // An unpublished change may have given the sender another client name. That change need not list the new name, so
     // `#onChanges` would not find the waiter. An undecided waiter is checked again after the change is published.
@@ -277,7 +281,11 @@ export class Waiters {
     this.#feed.read((view, version) => {
       // A change that is not published yet can't be told from a difference between the entitlements.
       if (version > this.#feed.publishedVersion) return this.#giveUpIfLate();
-      const comparison = new EntitlementComparison(view, publishedChanges(this.#feed, version));
+      const comparison = new EntitlementComparison(
+        view,
+        publishedChanges(this.#feed, version),
+        this.#entitlements.bootViews,
+      );
       this.#decidedAt = this.#clock.now();
       for (const [waiter, since] of this.#undecided) {
         const entitlement = entitlementAt(this.#entitlements, waiter.client, {

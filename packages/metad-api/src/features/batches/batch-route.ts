@@ -30,13 +30,8 @@ import {
   writeTree,
 } from '../../core/manage/commands/tree-commands.ts';
 import { WriteSize } from '../../core/manage/commands/write-size.ts';
-import {
-  previewOf,
-  refuseConditions,
-  WRITE_HEADERS,
-  WRITE_RESPONSES,
-  write,
-} from '../../core/manage/write/write.ts';
+import { refuseConditions } from '../../core/manage/write/conditions.ts';
+import { WRITE_HEADERS, WRITE_RESPONSES, write } from '../../core/manage/write/write.ts';
 import { addRoute } from '../../core/routing/add-route.ts';
 import type { Merged, Untyped, WideShapeOf } from '../../core/routing/client-types.ts';
 import type { PortApp } from '../../core/routing/context.ts';
@@ -46,6 +41,7 @@ import { respond } from '../../core/routing/respond.ts';
 import { jsonBody, jsonDescribedBy, needs, type ShapeOf } from '../../core/routing/schemas.ts';
 import { inTurns, type Steps } from '../../core/steps.ts';
 import { addressCommand, putHost, readClient } from '../hosts/routes/host-commands.ts';
+import { previewOf } from '../previews/preview.ts';
 import { putProfile } from '../profiles/profile-commands.ts';
 import { rangeOperation } from '../ranges/range-routes.ts';
 

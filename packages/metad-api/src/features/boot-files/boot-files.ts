@@ -1,6 +1,4 @@
-import { isUtf8 } from 'node:buffer';
 import {
-  type BootFileRow,
   fileOwnersOf,
   type HostRecord,
   isMacClient,
@@ -11,23 +9,26 @@ import {
   winningFiles,
 } from '@metad/kv-store/internal';
 import { addressOf } from '../../core/http/client-name.ts';
-import { type Document, record } from '../../core/render/document.ts';
+import { documentOf, MISSING, type ReadResult } from '../../core/render/read-result.ts';
+import type { Boot, BootViews, HostFacts } from '../../core/view/boot-views.ts';
 import { guestNameOf } from '../enrollment/enrollment.ts';
 import { readMetaData, VALUE_WEIGHT, weigh } from './files/meta-data.ts';
-import { EMPTY_MAP, type YamlMap } from './files/value.ts';
+import { EMPTY_MAP, isYamlMap, type Value, type YamlMap } from './files/value.ts';
 import { joinFiles } from './user-data/join.ts';
-import { findInSeed } from './views/find.ts';
-import type { HostFacts, Seed } from './views/seed.ts';
+import { mayShowIpv4 } from './views/ec2.ts';
+import { decidingFilesOf, findInSeed } from './views/find.ts';
+import type { Seed } from './views/seed.ts';
 
-/**
- * Everything that decides which documents a guest agent, such as cloud-init, gets: the versions of its boot files
- * (`user-data` and the like), and facts from its host, the record of the VM. A `Boot` is part of the `Entitlement`,
- * and decides the cache keys of these answers: see `answerKey`.
- */
-export interface Boot extends HostFacts {
-  /** See `winningFiles`. */
-  readonly files: readonly BootFileRow[];
-}
+export const BOOT_VIEWS: BootViews = {
+  bootOf,
+  findSourceFile,
+  decidingFilesOf,
+  mayShowIpv4,
+  createFileReader() {
+    const recent = new RecentSeeds();
+    return (registry, boot, path, ipv4) => readBootFile(registry, boot, path, recent, ipv4);
+  },
+};
 
 /** Reads the `Boot` of a host; null if neither the host nor its profiles have boot files. `client` is one of its addresses. */
 export function bootOf(
@@ -107,7 +108,7 @@ const [MAX_RECENT_BYTES, MAX_RECENT_WEIGHT] = [4096, 100 * VALUE_WEIGHT];
  * Caches the parsed `meta-data` and the EC2 view of the hosts that are booting. cloud-init asks for a dozen paths in a
  * row.
  */
-export class RecentSeeds {
+class RecentSeeds {
   readonly #byBoot = new Map<Boot, ParsedSeed>();
 
   of(boot: Boot, read: () => readonly Buffer[]): ParsedSeed {
@@ -155,9 +156,16 @@ function parseMetaData(metaData: Buffer): YamlMap {
   return read.value.fields;
 }
 
-/**
- * Returns a file as a JSON value, for an event, an envelope or an explanation: its text, or `{base64}` if it is binary.
- */
-export function fileDocument(bytes: Buffer): Document {
-  return isUtf8(bytes) ? bytes.toString() : record({ base64: bytes.toString('base64') });
+/** Returns the file at a source path, made from `seed`: the data that the client sees at `/self/cloud-init`. */
+function findSourceFile(seed: ReadResult, path: string): ReadResult {
+  if (seed.type !== 'tree') return MISSING;
+  // The data tree has only texts and branches.
+  const branch = documentOf(seed) as ReadonlyMap<string, Value>;
+  const metaData = branch.get('meta-data');
+  const file = (name: string): Buffer | undefined => {
+    const text = branch.get(name);
+    return typeof text === 'string' ? Buffer.from(text) : undefined;
+  };
+  const found = findInSeed({ metaData: isYamlMap(metaData) ? metaData : EMPTY_MAP, file, host: null }, path);
+  return found === null ? MISSING : { type: 'leaf', value: found.toString() };
 }

@@ -1,62 +1,18 @@
-import type { StateView, Version } from '@metad/kv-store';
+import type { StateView } from '@metad/kv-store';
 import { DEFAULT_NETWORK } from '@metad/kv-store/internal';
 import type { Sender } from '../../core/http/api-request.ts';
 import { inNetwork, NETWORK_NAME } from '../../core/http/client-name.ts';
-import {
-  type ClientIp,
-  createClientIp,
-  createForwardCheck,
-  createProxyCheck,
-  readAddress,
-} from '../../core/http/ip-address.ts';
+import { createForwardCheck, readAddress } from '../../core/http/ip-address.ts';
 import { NOT_FOUND, type Problem } from '../../core/http/problem.ts';
 import type { MetadSettings } from '../../core/settings.ts';
-import { type Owner, readOwner } from '../../core/view/owners.ts';
+import { AddressCallers, type Caller } from '../../core/view/caller.ts';
+import { readOwner } from '../../core/view/owners.ts';
 import type { Feed } from '../../core/view/record-cache.ts';
 import { isOtherVm } from '../enrollment/enrollment.ts';
 import { GUEST_FORWARDED_HEADER } from '../gateways/gateway-protocol.ts';
 import type { Gateways } from '../gateways/gateways.ts';
 import { isProxyOf, type Networks } from '../networks/networks.ts';
 import { findInstance, INSTANCE_HEADER, isSigned } from './neutron.ts';
-
-/** The sender of a request to the metadata port. */
-export interface Caller {
-  /**
-   * The client: `ADDRESS` or `ADDRESS@NETWORK`. Behind a gateway the address is a MAC address. Null if the sender can't
-   * be identified; it then sees no data.
-   */
-  readonly client: string | null;
-  /**
-   * How the client was identified:
-   * - `connection`: by the peer address.
-   * - `forwarded`: by `X-Forwarded-For` from one of the `trusted_proxies`.
-   * - `proxy`: by the headers of one of a network's `proxies`.
-   * - `neutron`: by the instance id that OpenStack's metadata proxy has signed.
-   * - `gateway`: by the NIC that a gateway names.
-   */
-  readonly via: 'connection' | 'forwarded' | 'proxy' | 'neutron' | 'gateway';
-  /** Only behind a gateway: its name. */
-  readonly gateway?: string;
-  /** Only behind a gateway: the IP address that the guest used. The guest chooses it, so it must decide nothing. */
-  readonly guestAddress?: string;
-  /** Only behind a gateway: the hypervisor's name for the VM. Users choose it, so it can be any text. */
-  readonly vm?: string;
-  /** Only behind a gateway: the UUID of the VM. */
-  readonly uuid?: string;
-  /**
-   * Set if a write can make the same request identify another client. `networks`: a write to the settings of a network
-   * can do that. `instance`: so can a write that changes a host's instance id.
-   */
-  readonly namedBy?: 'networks' | 'instance';
-  /** Set with `namedBy`: the client was identified in the state of this version, or of a later one. */
-  readonly namedAt?: Version;
-  /** The owner of the address. Set only if the request names an instance, and read in the same transaction. */
-  readonly owner?: Owner | null;
-  /** Set if the request must be refused at once. Only an unknown instance may instead wait for its registration. */
-  readonly refusal?: Problem;
-  /** Why the sender can't be identified, for the log. */
-  readonly fault?: string;
-}
 
 const NETWORK_HEADER = 'x-metad-network';
 const FORWARDED_HEADER = 'x-forwarded-for';
@@ -83,19 +39,16 @@ interface CallerParts {
  * A request whose headers name a network or an instance is never served as another client. Nothing falls back from one
  * network to another.
  */
-export class Callers {
+export class Callers extends AddressCallers {
   readonly #parts: CallerParts;
-  readonly #clientIp: ClientIp;
-  readonly #isTrusted: (peerAddress: string) => boolean;
   readonly #forwardCheck: ReturnType<typeof createForwardCheck>;
   readonly #listeners = new Set<string>();
   #secrets: readonly string[] = [];
 
   /** Throws a RangeError for an invalid setting. */
   constructor(parts: CallerParts) {
+    super(parts.settings);
     this.#parts = parts;
-    this.#clientIp = createClientIp(parts.settings);
-    this.#isTrusted = createProxyCheck(parts.settings);
     this.#forwardCheck = createForwardCheck(parts.settings);
     this.setNeutronSecrets(parts.settings.neutronSecrets ?? []);
   }
@@ -133,7 +86,7 @@ export class Callers {
    *   only other networks must name its network.
    * - Otherwise the client is the peer.
    */
-  identify(request: Sender): Caller {
+  override identify(request: Sender): Caller {
     if (request.gatewayKey !== undefined) return this.#identifyNic(request, request.gatewayKey);
     const { networks } = this.#parts;
     // Until Neutron is set up on this node, its proxy is treated like any other proxy.
@@ -147,9 +100,8 @@ export class Callers {
     const forwardedFor = request.header(FORWARDED_HEADER);
     if (assertedNetwork !== DEFAULT_NETWORK)
       return this.#identifyBehindProxy(peerAddress, assertedNetwork, forwardedFor);
-    if (forwardedFor === undefined) return { client: this.peer(peerAddress), via: 'connection' };
-    if (this.#isTrusted(peerAddress))
-      return { client: this.#clientIp(peerAddress, forwardedFor), via: 'forwarded' };
+    const caller = this.identifyAddress(peerAddress, forwardedFor);
+    if (forwardedFor === undefined || caller.via === 'forwarded') return caller;
     const namedAt = this.#parts.feed.version;
     if (networks.hasProxy(peerAddress) || this.#isProxyOf(assertedNetwork, peerAddress))
       return this.#identifyBehindProxy(peerAddress, assertedNetwork, forwardedFor);
@@ -164,15 +116,8 @@ export class Callers {
     if (request.header(FORWARDED_HEADER) !== undefined) onUntrustedProxy?.(client);
   }
 
-  /** The client at the other end of a connection. */
-  peer(peerAddress: string | undefined, listener = DEFAULT_NETWORK): string | null {
-    const address = this.#clientIp(peerAddress, undefined);
-    return address && inNetwork(address, listener);
-  }
-
-  /** Whether a connection to the metadata port carries the requests of many clients. */
-  isProxy(peerAddress: string): boolean {
-    return this.#isTrusted(peerAddress) || this.#parts.networks.hasProxy(peerAddress);
+  override isProxy(peerAddress: string): boolean {
+    return super.isProxy(peerAddress) || this.#parts.networks.hasProxy(peerAddress);
   }
 
   /**

@@ -1,10 +1,21 @@
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import type { StateView } from '@metad/kv-store';
 import { isMacClient, networkNameOf } from '@metad/kv-store/internal';
+import type { Answer } from '../../core/http/answer.ts';
 import type { Sender } from '../../core/http/api-request.ts';
 import { addressOf } from '../../core/http/client-name.ts';
 import { readAddress } from '../../core/http/ip-address.ts';
-import { type Checked, ok, refuse } from '../../core/http/problem.ts';
+import {
+  type Checked,
+  NOT_FOUND,
+  ok,
+  type Problem,
+  refuse,
+  STATUS_OF,
+  unavailable,
+} from '../../core/http/problem.ts';
+import { errorAnswer } from '../../core/render/error-answer.ts';
+import type { Caller } from '../../core/view/caller.ts';
 import { readNetwork } from '../networks/networks.ts';
 
 // The metadata proxies of Neutron and OVN name the guest in headers that are meant for Nova.
@@ -42,4 +53,27 @@ export function findInstance(view: StateView, request: Pick<Sender, 'header'>): 
     host.addresses.find((one) => addressOf(one) === address && isServed(one)) ??
     host.addresses.find(isServed);
   return client === undefined ? unknown('has no address in a network with "neutron": true') : ok(client);
+}
+
+/** The problems to send instead of statuses for which Neutron's proxy raises an exception. */
+const NEUTRON_SUBSTITUTES = new Map<number, Problem>([
+  [
+    STATUS_OF.unauthorized,
+    { reason: 'forbidden', message: "this client needs a session token, which Neutron's proxy drops" },
+  ],
+  [STATUS_OF.methodNotAllowed, NOT_FOUND],
+  [STATUS_OF.tooLarge, { reason: 'badRequest', message: 'the answer is too large' }],
+  [STATUS_OF.pathTooLong, { reason: 'badRequest', message: 'the path is too long' }],
+  [STATUS_OF.tooManyRequests, unavailable('this client has too many requests')],
+]);
+
+/** Adapts an answer to the statuses and content types that Neutron's proxy can pass on. */
+export function adaptForNeutron(answer: Answer, { via }: Caller): Answer {
+  if (via !== 'neutron') return answer;
+  const substitute = NEUTRON_SUBSTITUTES.get(answer.status);
+  if (substitute !== undefined) return errorAnswer(substitute, answer.version);
+  if (answer.contentType !== 'application/octet-stream') return answer;
+  // The proxy decodes each body and encodes it again, and fails without a charset. ISO-8859-1 preserves all bytes.
+  const { wire: _, ...binary } = answer;
+  return { ...binary, contentType: `${answer.contentType}; charset=iso-8859-1` };
 }

@@ -132,7 +132,7 @@ function whoamiRoute(app: PortApp, { freshness, feed }: ManageParts): void {
   });
 }
 
-function listRoute(app: PortApp, { freshness, trees }: ManageParts): void {
+function listRoute(app: PortApp, { freshness, scheduler }: ManageParts): void {
   const route = createRoute({
     method: 'get',
     path: '/v1/credentials',
@@ -147,7 +147,7 @@ function listRoute(app: PortApp, { freshness, trees }: ManageParts): void {
     const { http, search } = c.var;
     const problem = await freshness.ensure(http, search, 'linearizable');
     if (problem !== null) return respond(c, problem);
-    return answerDocument(c, trees, 'credentials', listCredentials);
+    return answerDocument(c, scheduler, 'credentials', listCredentials);
   });
 }
 

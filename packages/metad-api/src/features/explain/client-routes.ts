@@ -12,11 +12,10 @@ import {
   contentOf,
   documentContent,
   LIMIT,
-  type ManageParts,
   pageSize,
   READ_QUERY,
 } from '../../core/manage/base/common.ts';
-import { type Document, record } from '../../core/render/document.ts';
+import { type Document, fileDocument, record } from '../../core/render/document.ts';
 import { documentOf, type ReadResult } from '../../core/render/read-result.ts';
 import { addRoute } from '../../core/routing/add-route.ts';
 import type { WideShapeOf } from '../../core/routing/client-types.ts';
@@ -30,9 +29,10 @@ import { type Entitlement, entitlementAt } from '../../core/view/entitlements.ts
 import { LeafReader, METADATA_LIMITS } from '../../core/view/leaf-reader.ts';
 import { FAVICON } from '../../core/view/mapping.ts';
 import { readMetadata } from '../../core/view/metadata-read.ts';
-import { fileDocument, profileFilesOf, readBootFile } from '../boot-files/boot-files.ts';
+import { BOOT_VIEWS, profileFilesOf, readBootFile } from '../boot-files/boot-files.ts';
 import { explainMissingBoot } from '../delivery/request-log/reasons.ts';
 import { HOST } from '../hosts/routes/host-documents.ts';
+import type { SessionRouteParts } from '../sessions/session-parts.ts';
 import { type Branch, explain, type LeafVisibility } from './explanation.ts';
 import { findRefusals } from './refusals.ts';
 
@@ -101,14 +101,14 @@ interface ExplainRequest {
 }
 
 /** Routes that show operators what a client (an address in a network) sees on the metadata port. */
-export function clientRoutes(app: PortApp, parts: ManageParts): void {
+export function clientRoutes(app: PortApp, parts: SessionRouteParts): void {
   explainRoute(app, parts);
   previewRoute(app, '/v1/preview', 'previewRoot', parts);
   previewRoute(app, `/v1/preview/${REST}`, 'preview', parts);
 }
 
-function explainRoute(app: PortApp, parts: ManageParts): void {
-  const { freshness, settings, trees } = parts;
+function explainRoute(app: PortApp, parts: SessionRouteParts): void {
+  const { freshness, settings, scheduler } = parts;
   const route = createRoute({
     method: 'get',
     path: '/v1/explain',
@@ -138,7 +138,7 @@ function explainRoute(app: PortApp, parts: ManageParts): void {
     // The refusals are part of the key, because they can change without a new version.
     return answerDocument(
       c,
-      trees,
+      scheduler,
       `explain ${client} ${limit} ${JSON.stringify(refusals)} ${path}`,
       (view) => report(view, clientEntitlement(client, view, parts), { client, path, limit, refusals }),
     );
@@ -150,7 +150,7 @@ function previewRoute(
   app: PortApp,
   path: string,
   operationId: string,
-  { answers, freshness }: ManageParts,
+  { reader, freshness }: SessionRouteParts,
 ): void {
   const route = createRoute({
     method: 'get',
@@ -169,7 +169,7 @@ function previewRoute(
     const problem = await freshness.ensure(http, search, 'linearizable');
     if (problem !== null) return respond(c, problem);
     if (path === FAVICON) return respond(c, NOT_FOUND);
-    return respond(c, await answers.answer({ client: clientOf(query), path, form }, http));
+    return respond(c, await reader.read({ client: clientOf(query), path, form }, http));
   });
 }
 
@@ -183,7 +183,7 @@ function clientOf({ ip }: z.output<typeof CLIENT_QUERY>): string {
 function clientEntitlement(
   client: string,
   view: StateView,
-  { entitlements, feed }: ManageParts,
+  { entitlements, feed }: SessionRouteParts,
 ): Entitlement {
   return entitlementAt(entitlements, client, {
     view,
@@ -252,7 +252,7 @@ function* preview(
     return record({ status: bytes ? 200 : 404, document: bytes && fileDocument(bytes), truncated: false });
   }
   const reader = new LeafReader(view, METADATA_LIMITS);
-  const found = yield* readMetadata(reader, entitlement, path);
+  const found = yield* readMetadata(reader, entitlement, path, BOOT_VIEWS);
   return reader.isOverLimit ? TOO_LARGE : previewDocument(found, limit);
 }
 

@@ -3,9 +3,9 @@ import { DEFAULT_NETWORK, isMacClient, networkNameOf } from '@metad/kv-store/int
 import type { Refusal } from '../../client/documents.ts';
 import { addressOf } from '../../core/http/client-name.ts';
 import { STATUS_OF } from '../../core/http/problem.ts';
-import type { ManageParts } from '../../core/manage/base/common.ts';
 import { readOwner } from '../../core/view/owners.ts';
 import { findInstance, INSTANCE_HEADER } from '../callers/neutron.ts';
+import type { SessionRouteParts } from '../sessions/session-parts.ts';
 import { TOKEN_NEEDED, TOKEN_PATH } from '../sessions/sessions.ts';
 
 /**
@@ -13,7 +13,7 @@ import { TOKEN_NEEDED, TOKEN_PATH } from '../sessions/sessions.ts';
  * of its checks. `/v1/explain` shows them. Each result comes from the code that checks the client's real requests.
  * A refusal is `certain` if every request of the client gets it, and not only some, such as those without a token.
  */
-export async function findRefusals(client: string, parts: ManageParts): Promise<Refusal[]> {
+export async function findRefusals(client: string, parts: SessionRouteParts): Promise<Refusal[]> {
   const lag = await lagRefusal(client, parts);
   const needsToken = parts.sessions.modeOf(client) === 'required';
   return parts.feed
@@ -26,7 +26,10 @@ export async function findRefusals(client: string, parts: ManageParts): Promise<
 }
 
 /** A node refuses the clients of a network while it lags more than the network's `maxLag`. */
-async function lagRefusal(client: string, { networks, freshness }: ManageParts): Promise<Refusal | null> {
+async function lagRefusal(
+  client: string,
+  { networks, freshness }: SessionRouteParts,
+): Promise<Refusal | null> {
   const network = networkNameOf(client);
   const seconds = networks.get(network)?.maxLag ?? null;
   if (seconds === null) return null;
@@ -45,7 +48,7 @@ async function lagRefusal(client: string, { networks, freshness }: ManageParts):
 function networkRefusal(
   view: StateView,
   client: string,
-  parts: ManageParts & { readonly needsToken: boolean },
+  parts: SessionRouteParts & { readonly needsToken: boolean },
 ): Refusal | null {
   const network = networkNameOf(client);
   if (isMacClient(client)) {
@@ -72,7 +75,7 @@ function networkRefusal(
 function neutronRefusal(
   view: StateView,
   client: string,
-  { callers, needsToken }: ManageParts & { readonly needsToken: boolean },
+  { callers, needsToken }: SessionRouteParts & { readonly needsToken: boolean },
 ): Pick<Refusal, 'status' | 'reason'> | null {
   if (!callers.hasNeutronSecret)
     return { status: STATUS_OF.forbidden, reason: 'this node has no neutron_secret' };
@@ -92,7 +95,7 @@ function neutronRefusal(
   return needsToken ? { status: STATUS_OF[TOKEN_NEEDED.reason], reason: dropped } : null;
 }
 
-function sessionRefusal(view: StateView, client: string, { sessions, networks }: ManageParts): Refusal {
+function sessionRefusal(view: StateView, client: string, { sessions, networks }: SessionRouteParts): Refusal {
   const network = networkNameOf(client);
   const sources = [
     [sessions.policy.clients.get(client), 'its address'],

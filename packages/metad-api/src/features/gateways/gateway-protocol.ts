@@ -1,5 +1,3 @@
-import type { Socket } from 'node:net';
-
 // What a gateway and a node say to each other: see docs/gateway-protocol.md. The other side is integrations/gateway/relay.
 
 /** The ALPN protocol with which a connection to the manage port asks for the metadata API, over HTTP/1.1. */
@@ -47,21 +45,3 @@ export const UUID = /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/;
 
 /** Maximum length of a VM's name in UTF-8. */
 export const MAX_VM_NAME_BYTES = 128;
-
-/** A property, because each request of the metadata port reads it, and a WeakMap is slower. */
-const GATEWAY_KEY = Symbol('key of the gateway');
-
-type MarkedSocket = Socket & { [GATEWAY_KEY]?: string };
-
-/**
- * Marks a connection as a gateway's. From now on its peer address never identifies the client of a request, even if the
- * key is invalid.
- */
-export function markAsGateway(socket: MarkedSocket, fingerprint: string): void {
-  socket[GATEWAY_KEY] = fingerprint;
-}
-
-/** Returns the fingerprint of the key that a gateway's connection has proved. Undefined for all other connections. */
-export function gatewayKeyOf(socket: MarkedSocket): string | undefined {
-  return socket[GATEWAY_KEY];
-}

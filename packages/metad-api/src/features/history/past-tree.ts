@@ -1,25 +1,9 @@
-import {
-  isAtOrBelow,
-  type Leaf,
-  parentOf,
-  ROOT,
-  type StateView,
-  type TreeName,
-  type Version,
-} from '@metad/kv-store';
+import { isAtOrBelow, type Leaf, parentOf, ROOT, type StateView, type Version } from '@metad/kv-store';
 import { type Checked, ok, type Problem, refuse, tooLarge } from '../../core/http/problem.ts';
 import { compareUtf8, sorted } from '../../core/sort.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../core/steps.ts';
-import { LeafReader, type ReadLimits } from '../../core/view/leaf-reader.ts';
+import { type Branch, describeLimits, LeafReader, type ReadLimits } from '../../core/view/leaf-reader.ts';
 import { erasedFrom, PastValues, visitChangesAfter } from './changes.ts';
-
-/** The leaves at and below a stored path of a tree. */
-export interface Branch {
-  readonly tree: TreeName;
-  readonly path: string;
-  /** Selects leaves; null for all. */
-  readonly takes: ((leaf: string) => boolean) | null;
-}
 
 /**
  * Reads the leaves at or below a path at an earlier version. Their paths are relative to it. The current leaves must not
@@ -117,8 +101,4 @@ function* pathsAbove(path: string, top: string): Generator<string> {
     yield above;
     if (above === top) return;
   }
-}
-
-export function describeLimits({ maxLeaves, maxBytes }: ReadLimits): string {
-  return `${maxLeaves} values or ${maxBytes / 1024 / 1024} MiB`;
 }

@@ -3,17 +3,22 @@ import { z } from 'zod';
 import type { Reach } from '../../client/delivery.ts';
 import type { AccessEffect, ValueList, WritePreviewBody } from '../../client/dry-runs.ts';
 import type { Identity } from '../../core/credentials/credential.ts';
+import { ok } from '../../core/http/problem.ts';
 import { detailsOf, textOf } from '../../core/http/warning-list.ts';
-import { documentContent, FORMAT_QUERY } from '../../core/manage/base/common.ts';
+import { documentAnswer, documentContent, FORMAT_QUERY } from '../../core/manage/base/common.ts';
 import { DETAILS } from '../../core/manage/base/details-schema.ts';
+import type { CheckedWrite, WriteReview } from '../../core/manage/base/write-plan.ts';
+import { problemOf } from '../../core/manage/write/write-problems.ts';
 import { type Document, documentOf, record } from '../../core/render/document.ts';
 import type { WideShapeOf } from '../../core/routing/client-types.ts';
+import type { Result } from '../../core/routing/context.ts';
 import { queryOf, response, type ShapeOf, SWITCH } from '../../core/routing/schemas.ts';
-import { StepMeter, type Steps } from '../../core/steps.ts';
+import { inTurns, StepMeter, type Steps } from '../../core/steps.ts';
+import type { DeliveryParts } from '../delivery/delivery-parts.ts';
 import type { ReachReport } from '../delivery/reach/reach.ts';
+import { findReachIfAsked } from '../delivery/reach/reach.ts';
 import { CHANGE, ChangeList, costOf, isSameDocument, priorDocument, RECORDS } from '../history/changes.ts';
 import { mayReadChange } from '../history/history-scope.ts';
-import type { WriteReview } from '../write-review/write-review.ts';
 
 // The query and the response of a preview, which tries a write and stores nothing. All preview routes share them. The
 // reach of a write is the hosts, addresses and ranges that would see its changes.
@@ -83,8 +88,42 @@ export const PREVIEW_RESPONSES = {
   ),
 };
 
+/**
+ * Declares the preview route of a write route. A preview has a path of its own, because an older node would ignore a
+ * query parameter and make the write.
+ */
+export function previewOf<Route extends { readonly summary: string; readonly request: object }>(
+  route: Route,
+  names: { readonly path: string; readonly operationId: string },
+): Route {
+  const request = { ...route.request, query: PREVIEW_QUERY };
+  return { ...route, ...names, request, summary: `Preview: ${route.summary}`, responses: PREVIEW_RESPONSES };
+}
+
+/** Tries a checked write on the current state, and describes what it would do. */
+export async function preview(
+  { command, plan, request, review, mayReadRules }: CheckedWrite,
+  parts: DeliveryParts,
+): Promise<Result> {
+  // A brief preview may leave out changes. Finding the reach of a write (who would see it) needs them all.
+  const isBrief = request.search?.get('brief') === 'true' && request.search.get('reach') !== 'true';
+  const outcome = (await parts.replica.preview?.(command, { isBrief })) ?? NO_PREVIEWS;
+  if (outcome.type === 'refused') return problemOf(outcome, plan, mayReadRules);
+  const { result, version } = outcome;
+  if (result.type !== 'applied' && result.type !== 'repeated') return problemOf(result, plan, mayReadRules);
+  const tried = { preview: outcome, operations: command.operations };
+  const reach = mayReadRules ? await findReachIfAsked(request, tried, parts) : ok(null);
+  if (reach.type === 'problem') return reach.problem;
+  const { document } = await inTurns(
+    previewDocument(outcome, { ...(await review(outcome.access)), reach: reach.value }, request.identity),
+  );
+  return request.findWithdrawal() ?? documentAnswer(document, request.form, { version });
+}
+
+const NO_PREVIEWS = { type: 'refused', reason: 'notFound', message: 'this node has no previews' } as const;
+
 /** Builds the response of a preview. It lists only the changes that the identity may read. */
-export function* previewDocument(
+function* previewDocument(
   { result, changes, isTruncated }: Preview,
   { warnings, isUndoBlocked, reach }: WriteReview & { readonly reach: ReachReport | null },
   identity: Identity,

@@ -14,20 +14,15 @@ import {
   documentForm,
   ensureReadable,
   FORMAT_QUERY,
-  type ManageParts,
   nameIn,
   pageSize,
   READ_QUERY,
   WRITE_QUERY,
 } from '../../core/manage/base/common.ts';
 import { WriteSize } from '../../core/manage/commands/write-size.ts';
+import { CONDITIONAL_HEADERS, conditionsOfRecord } from '../../core/manage/write/conditions.ts';
 import { noSuchProfile } from '../../core/manage/write/conflicts.ts';
-import {
-  CONDITIONAL_HEADERS,
-  conditionsOfRecord,
-  WRITE_RESPONSES,
-  write,
-} from '../../core/manage/write/write.ts';
+import { WRITE_RESPONSES, write } from '../../core/manage/write/write.ts';
 import { type Document, record } from '../../core/render/document.ts';
 import { addRoute } from '../../core/routing/add-route.ts';
 import type { WideShapeOf } from '../../core/routing/client-types.ts';
@@ -36,6 +31,7 @@ import { respond } from '../../core/routing/respond.ts';
 import { jsonBody, jsonDescribedBy, needs, queryOf, response, SWITCH } from '../../core/routing/schemas.ts';
 import { inTurns, type Steps } from '../../core/steps.ts';
 import { bootWarnings } from '../boot-files/warnings.ts';
+import type { DeliveryParts } from '../delivery/delivery-parts.ts';
 import { fileRoutes, PAGE_QUERY } from '../hosts/routes/host-read-routes.ts';
 import { PROFILE_INPUT, putProfile } from './profile-commands.ts';
 
@@ -106,12 +102,12 @@ const DELETE = createRoute({
 });
 
 /** `/v1/profiles`: boot files, and the data at `/profiles/NAME`, that many hosts share. */
-export function profileRoutes(app: PortApp, parts: ManageParts): void {
+export function profileRoutes(app: PortApp, parts: DeliveryParts): void {
   addRoute(app, LIST, async (c) => {
     const problem = await ensureReadable(c.var, parts);
     if (problem !== null) return respond(c, problem);
     const query = c.req.valid('query');
-    return answerDocument(c, parts.trees, `profiles ${JSON.stringify(query)}`, (view) =>
+    return answerDocument(c, parts.scheduler, `profiles ${JSON.stringify(query)}`, (view) =>
       readPage(view, query),
     );
   });
@@ -122,7 +118,7 @@ export function profileRoutes(app: PortApp, parts: ManageParts): void {
     // Warnings quote the boot files, so only a sender that may read the files gets them.
     const warns = allows(c.var.identity, 'read', bootPathOf(profilePathOf(name)));
     const read = (view: StateView) => readProfile(view, name, warns);
-    return answerDocument(c, parts.trees, `profile ${warns} ${name}`, read, (version) =>
+    return answerDocument(c, parts.scheduler, `profile ${warns} ${name}`, read, (version) =>
       tagHeaders(version, documentForm(c.var.form).format),
     );
   });

@@ -24,7 +24,8 @@ import { NETWORK } from '../../core/manage/commands/named-network.ts';
 import type { LeafLimits } from '../../core/manage/commands/tree-commands.ts';
 import { WriteSize } from '../../core/manage/commands/write-size.ts';
 import { catchUpWithTags, findUnchanged } from '../../core/manage/read/conditional-read.ts';
-import { CONDITIONAL_HEADERS, conditionsAt, WRITE_RESPONSES, write } from '../../core/manage/write/write.ts';
+import { CONDITIONAL_HEADERS, conditionsAt } from '../../core/manage/write/conditions.ts';
+import { WRITE_RESPONSES, write } from '../../core/manage/write/write.ts';
 import { type Document, record } from '../../core/render/document.ts';
 import { grantDocument } from '../../core/render/grant-document.ts';
 import { addRoute } from '../../core/routing/add-route.ts';
@@ -127,7 +128,7 @@ export function rangeRoutes(app: PortApp, parts: ManageParts): void {
     const problem = await ensureReadable(c.var, parts);
     if (problem !== null) return respond(c, problem);
     const query = c.req.valid('query');
-    return answerDocument(c, parts.trees, `ranges ${JSON.stringify(query)}`, (view) =>
+    return answerDocument(c, parts.scheduler, `ranges ${JSON.stringify(query)}`, (view) =>
       listRanges(view, query),
     );
   });

@@ -13,15 +13,19 @@ import {
   tooManyRequests,
   unavailable,
 } from '../../core/http/problem.ts';
-import { RateLimiter } from '../../core/http/rate-limiter.ts';
 import { readBody } from '../../core/http/read-body.ts';
 import type { Transfers } from '../../core/http/transfers.ts';
+import type { PendingResponse } from '../../core/metadata/pending-response.ts';
+import { RateLimiter } from '../../core/metadata/rate-limiter.ts';
+import { asSecret, type RouteResult } from '../../core/metadata/request-kinds.ts';
 import type { Freshness } from '../../core/read/freshness.ts';
 import type { Replica } from '../../core/replica.ts';
+import type { Caller } from '../../core/view/caller.ts';
 import type { ChangeFeed } from '../../core/wait/change-feed.ts';
 import type { Clock } from '../../core/wait/deadlines.ts';
-import type { Caller, Callers } from '../callers/callers.ts';
+import type { Callers } from '../callers/callers.ts';
 import type { Networks } from '../networks/networks.ts';
+import { type Sessions, TOKEN_NEEDED } from '../sessions/sessions.ts';
 import {
   MAX_BOOT_BYTES,
   MAX_PASSWORD_BYTES,
@@ -35,7 +39,7 @@ const BOOT_PATH = '/phone-home';
 const PASSWORD_PATH = /^\/openstack\/(?:latest|\d{4}-\d\d-\d\d)\/password$/;
 
 /** The part of a report that a request sends or reads; null for all other requests. This is in the path of every read. */
-export function reportPartAt(method: string, path: string): ReportPart | null {
+function reportPartAt(method: string, path: string): ReportPart | null {
   if (path.endsWith('/password')) return PASSWORD_PATH.test(path) ? 'password' : null;
   return method === 'POST' && path === BOOT_PATH ? 'boot' : null;
 }
@@ -51,7 +55,7 @@ const BODIES = {
 const BURST_POSTS = 10;
 const POST_INTERVAL_MS = 3000;
 
-export const REPORTS_OFF: Problem = {
+const REPORTS_OFF: Problem = {
   ...methodNotAllowed('GET, HEAD'),
   message: 'only the hosts of a network with "reports": true can report',
 };
@@ -75,6 +79,7 @@ interface ReportParts {
   readonly feed: ChangeFeed;
   readonly freshness: Freshness;
   readonly callers: Callers;
+  readonly sessions: Sessions;
   readonly networks: Networks;
   readonly transfers: Transfers;
   readonly clock: Clock;
@@ -106,14 +111,34 @@ export class GuestReports {
     this.#rateLimiter = new RateLimiter(parts.clock, { burst: BURST_POSTS, intervalMs: POST_INTERVAL_MS });
   }
 
+  /** Serves the paths of reports. For a caller that may not report, a GET of these paths reads ordinary data. */
+  route(response: PendingResponse, caller: Caller): RouteResult {
+    const { request, path, query } = response;
+    const part = path === null ? null : reportPartAt(request.method, path);
+    if (part === null) return null;
+    const { freshness, sessions } = this.#parts;
+    const isPost = request.method === 'POST';
+    if (!isPost && request.method !== 'GET' && request.method !== 'HEAD') return null;
+    const reporter = this.#findReporter(caller);
+    if (reporter === null) return isPost ? refuse(freshness.findProblem() ?? REPORTS_OFF) : null;
+    // Only the password needs a session token. `phone_home` can't send one, and must know the instance id instead.
+    if (part === 'password') {
+      response.permit = sessions.admit(request, caller);
+      if (response.permit === null) return refuse(freshness.findProblem() ?? TOKEN_NEEDED);
+    }
+    return asSecret(
+      isPost ? this.#take(request, { caller, reporter, part, query }) : this.#password(request, reporter),
+    );
+  }
+
   /** Returns the host that has the caller's address. Null if the caller may not report, as far as this node knows. */
-  findReporter({ client }: Caller): Reporter | null {
+  #findReporter({ client }: Caller): Reporter | null {
     if (client === null || !this.#parts.networks.get(networkNameOf(client))?.reports) return null;
     return this.#parts.feed.read((view) => readReporter(view, client));
   }
 
   /** Returns the stored password, which is empty until one is posted. */
-  async password(request: ApiRequest, reporter: Reporter): Promise<Checked<string>> {
+  async #password(request: ApiRequest, reporter: Reporter): Promise<Checked<string>> {
     const problem = await this.#parts.freshness.passBarrier();
     if (problem !== null) return refuse(problem);
     const stored = this.#readStored(request, reporter, 'password');
@@ -121,7 +146,7 @@ export class GuestReports {
   }
 
   /** Stores the body of a request. Sending the stored report again succeeds, as the first response may have been lost. */
-  async take(request: ApiRequest, { caller, reporter, part, query }: Post): Promise<Checked<string>> {
+  async #take(request: ApiRequest, { caller, reporter, part, query }: Post): Promise<Checked<string>> {
     const { callers, transfers } = this.#parts;
     const isFromGuestItself = caller.via === 'neutron' || callers.isFromClientItself(request, caller);
     if (!isFromGuestItself || request.header('origin') !== undefined) return refuse(RELAYED);

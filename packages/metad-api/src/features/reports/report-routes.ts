@@ -10,19 +10,20 @@ import {
   documentAnswer,
   documentContent,
   ensureReadable,
-  type ManageParts,
   nameIn,
   READ_QUERY,
   WRITE_QUERY,
 } from '../../core/manage/base/common.ts';
 import { findLevelProblem } from '../../core/manage/base/feature-level.ts';
+import { refuseConditions } from '../../core/manage/write/conditions.ts';
 import { noSuchHost } from '../../core/manage/write/conflicts.ts';
-import { refuseConditions, WRITE_HEADERS, WRITE_RESPONSES, write } from '../../core/manage/write/write.ts';
+import { WRITE_HEADERS, WRITE_RESPONSES, write } from '../../core/manage/write/write.ts';
 import { type Document, record } from '../../core/render/document.ts';
 import { addRoute } from '../../core/routing/add-route.ts';
 import type { PortApp, PortContext } from '../../core/routing/context.ts';
 import { respond } from '../../core/routing/respond.ts';
 import { needs, queryOf, response, type ShapeOf } from '../../core/routing/schemas.ts';
+import type { DeliveryParts } from '../delivery/delivery-parts.ts';
 import { PAGE_QUERY } from '../hosts/routes/host-read-routes.ts';
 import { readNetwork } from '../networks/networks.ts';
 import type { BootReport } from './report-body.ts';
@@ -100,7 +101,7 @@ const RESET = createRoute({
 });
 
 /** `/v1/reports`: the SSH host keys and passwords that guests have posted after their boot. */
-export function reportRoutes(app: PortApp, parts: ManageParts): void {
+export function reportRoutes(app: PortApp, parts: DeliveryParts): void {
   const answer = async (c: PortContext, read: (view: StateView) => Checked<Document>): Promise<Response> => {
     const problem = await ensureReadable(c.var, parts);
     if (problem !== null) return respond(c, problem);

@@ -1,7 +1,7 @@
-import { isAtOrBelow, type Leaf, ROOT, type StateView } from '@metad/kv-store';
+import { type Leaf, ROOT, type StateView } from '@metad/kv-store';
 import { Matcher } from '../../client/search-match.ts';
 import { MAX_STEP_CHARACTERS, MAX_STEP_LEAVES, QUERY_COST, StepMeter, type Steps } from '../../core/steps.ts';
-import { type LeafPages, LeafReader } from '../../core/view/leaf-reader.ts';
+import { LeafReader } from '../../core/view/leaf-reader.ts';
 
 // The paged reads behind `/v1/names`, `/v1/search` and `/v1/hidden`. A value is hidden if there are values below its
 // path: it stays stored, but ordinary reads show the branch instead.
@@ -69,20 +69,6 @@ export function* readNames(
     if (meter.shouldYieldAfter(2 * QUERY_COST, value.length)) yield;
   }
   return { items, last: null };
-}
-
-/** Wraps a view, so that its pages of leaves contain the hidden values too. */
-export function withHidden(view: Pick<StateView, 'value' | 'values'>): LeafPages {
-  return {
-    leavesPage(tree, path, { after, limit }) {
-      const valueAtPath = after === null ? view.value(tree, path) : undefined;
-      const start = path === ROOT ? ROOT : `${path}/`;
-      const below = view
-        .values(tree, { after: after === null || after === path ? start : after, limit })
-        .filter(([leaf]) => isAtOrBelow(leaf, path));
-      return valueAtPath === undefined ? below : [[path, valueAtPath] as const, ...below].slice(0, limit);
-    },
-  };
 }
 
 /** Lists the hidden values at and below a path. */

@@ -19,7 +19,8 @@ import type { PortApp, PortContext } from '../../core/routing/context.ts';
 import { respond } from '../../core/routing/respond.ts';
 import { needs, queryOf, REST, response, type ShapeOf } from '../../core/routing/schemas.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../core/steps.ts';
-import { type PageRequest, readHidden, readNames, search, withHidden } from './data-search.ts';
+import { withHidden } from '../../core/view/leaf-reader.ts';
+import { type PageRequest, readHidden, readNames, search } from './data-search.ts';
 
 const MAX_PAGE_ITEMS = 1000;
 const MAX_TEXT_CHARACTERS = 1024;
@@ -151,7 +152,7 @@ function* hiddenAmong(view: StateView, paths: readonly string[]): Steps<string[]
 async function answerPage(
   c: PortContext,
   { key, query }: { readonly key: string; readonly query: z.output<typeof PAGE_QUERY> },
-  { freshness, trees }: ManageParts,
+  { freshness, scheduler }: ManageParts,
   read: (view: StateView, page: PageRequest) => Steps<Checked<Document>>,
 ): Promise<Response> {
   const { http, identity, path, search: parameters } = c.var;
@@ -162,5 +163,5 @@ async function answerPage(
   const problem = await freshness.ensure(http, parameters, 'linearizable');
   if (problem !== null) return respond(c, problem);
   const page = { path, after: after.value, limit: Math.min(query.limit ?? MAX_PAGE_ITEMS, MAX_PAGE_ITEMS) };
-  return answerDocument(c, trees, JSON.stringify([key, page]), (view) => read(view, page));
+  return answerDocument(c, scheduler, JSON.stringify([key, page]), (view) => read(view, page));
 }

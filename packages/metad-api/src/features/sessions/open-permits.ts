@@ -1,10 +1,11 @@
 import type { Change } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
 import { Groups } from '../../core/compact-set.ts';
+import type { PermitHolder, PermitWatch } from '../../core/metadata/permits.ts';
 import type { ChangeFeed } from '../../core/wait/change-feed.ts';
 import type { Clock } from '../../core/wait/deadlines.ts';
 import type { SessionPolicy } from './policy.ts';
-import type { Permit, PermitHolder, Sessions } from './sessions.ts';
+import type { Permit, Sessions } from './sessions.ts';
 
 /** How often expiry is polled. It is not scheduled, because tokens expire by the cluster's time, which can jump. */
 const SWEEP_EVERY_MS = 100;
@@ -25,7 +26,7 @@ interface PermitParts {
  *
  * Safety does not depend on this class: each holder checks its permit before it sends anything.
  */
-export class OpenPermits {
+export class OpenPermits implements PermitWatch {
   readonly #parts: PermitParts;
   /** By client, so that a change of one client costs the others nothing. */
   readonly #permits = new Groups<string | null, Permit>();

@@ -3,10 +3,15 @@ import { type Version, version } from '@metad/kv-store';
 import { type Answer, answerOf } from '../../core/http/answer.ts';
 import type { Sender } from '../../core/http/api-request.ts';
 import { badOption, type Checked, ok, type Problem, refuse } from '../../core/http/problem.ts';
+import type { PendingResponse } from '../../core/metadata/pending-response.ts';
+import type { PermitEnd, PermitHolder, PermitIssuer, ReadPermit } from '../../core/metadata/permits.ts';
+import type { RouteResult } from '../../core/metadata/request-kinds.ts';
+import type { Freshness } from '../../core/read/freshness.ts';
+import type { Caller } from '../../core/view/caller.ts';
 import { isSameMachine, type Owner, type Owners, readOwner } from '../../core/view/owners.ts';
 import { findRange } from '../../core/view/ranges.ts';
 import type { ChangeFeed } from '../../core/wait/change-feed.ts';
-import type { Caller, Callers } from '../callers/callers.ts';
+import type { Callers } from '../callers/callers.ts';
 import type { Networks } from '../networks/networks.ts';
 import {
   findMode,
@@ -68,9 +73,6 @@ const FORWARDED_BY_GUEST: Problem = {
   message: 'a forwarded request gets no session token; ask without a proxy',
 };
 
-/** Why a permit has ended. `handover`: the guest has lost the address, or the request now identifies another client. */
-export type PermitEnd = 'tokenNeeded' | 'handover';
-
 /**
  * The right of an admitted request to its answer. It is checked before each response or event. It ends when a new
  * request like it would be refused, or would be from another guest.
@@ -79,7 +81,7 @@ export type PermitEnd = 'tokenNeeded' | 'handover';
  * has the address. Lease ids never repeat, so an equal id after the read proves that the data are those of the same
  * owner.
  */
-export interface Permit {
+export interface Permit extends ReadPermit {
   readonly request: Sender;
   readonly caller: Caller;
   /** The first owner of the address that the request has met. Null: none yet. Undefined: the request does not follow owners. */
@@ -102,13 +104,9 @@ export interface Permit {
   holder: PermitHolder | null;
 }
 
-export interface PermitHolder {
-  /** Called once, when the permit has ended. Must not throw. */
-  withdraw(end: PermitEnd): void;
-}
-
 interface SessionParts {
   readonly feed: ChangeFeed;
+  readonly freshness: Freshness;
   readonly callers: Callers;
   readonly networks: Networks;
   readonly owners: Owners;
@@ -129,7 +127,8 @@ export type ReadsWithoutToken = Readonly<Record<Exclude<Mode, 'off'>, number>>;
  * `admit` checks each read and gives it a `Permit`. A client's `Mode` says whether it needs a token. The modes are read
  * from the state once per version, and a client with the mode `off` costs nothing more.
  */
-export class Sessions {
+export class Sessions implements PermitIssuer {
+  readonly problems = { refused: TOKEN_NEEDED, ended: PERMIT_ENDED };
   readonly clientsWithoutToken = new RecentClients();
   readonly #feed: ChangeFeed;
   readonly #parts: SessionParts;
@@ -241,11 +240,18 @@ export class Sessions {
     this.#epoch += 1;
   }
 
+  route({ request, path }: PendingResponse, caller: Caller): RouteResult {
+    if (request.method !== 'PUT' || path !== TOKEN_PATH) return null;
+    // A node without the newest state may not know yet that tokens are enabled.
+    const problem = this.#parts.freshness.findProblem();
+    return problem === null ? this.#issue(request, caller) : refuse(problem);
+  }
+
   /**
    * Answers a request for a token. Null if the request must be refused like any other PUT: it came through Neutron's
    * proxy, or sessions were never set up and it is not in EC2's form.
    */
-  issue(request: Sender, caller: Caller): Checked<Answer> | null {
+  #issue(request: Sender, caller: Caller): Checked<Answer> | null {
     // Neutron's proxy would drop the token.
     if (caller.via === 'neutron') return null;
     const name = TTL_HEADERS.find((header) => request.header(header.toLowerCase()) !== undefined);

@@ -1,52 +1,76 @@
-import type { Operations, StateView, Version } from '@metad/kv-store';
-import { type AccessChange, NEXT_GRANTS_LEVEL } from '@metad/kv-store/internal';
-import type { Identity } from '../../core/credentials/credential.ts';
-import type { Warning } from '../../core/http/warning-list.ts';
-import type { ManageParts } from '../../core/manage/base/common.ts';
-import { isAdministrative } from '../../core/manage/base/permissions.ts';
-import { finishWithin, inTurns, MAX_STEPS_AT_ONCE, StepMeter, type Steps } from '../../core/steps.ts';
-import { type BootChange, warningsOfBootedGuests } from '../boot-files/checks/booted-guests.ts';
+import { isUndo } from '@metad/kv-store';
+import { type AccessChange, NEXT_GRANTS_LEVEL, namesProfile } from '@metad/kv-store/internal';
+import { type Checked, ok } from '../../core/http/problem.ts';
+import type { ReviewedWrite, WriteReview, WriteToReview } from '../../core/manage/base/write-plan.ts';
+import { inTurns } from '../../core/steps.ts';
+import {
+  type BootChange,
+  findBootChanges,
+  mayChangeBoot,
+  warningsOfBootedGuests,
+} from '../boot-files/checks/booted-guests.ts';
 import { warningsOfFiles, warningsOfNewMacs } from '../boot-files/checks/file-warnings.ts';
+import { mayJoinFiles, reviewJoins } from '../boot-files/checks/join-review.ts';
+import type { DeliveryParts } from '../delivery/delivery-parts.ts';
+import { mayAffectNextVms, warningsOfNextVms } from '../enrollment/checks/next-vms.ts';
+import { isReviewed, reviewHosts } from '../hosts/checks/host-review.ts';
 import { warningsOfSharedHosts } from '../hosts/checks/shared-hosts.ts';
-import { ForeignProfiles, type NewTenants } from '../isolation/foreign-profiles.ts';
+import { ForeignProfiles, findNewTenants, type NewTenants } from '../isolation/foreign-profiles.ts';
+import type { IsolationWarnings } from '../isolation/isolation-warnings.ts';
 import { hasHandover } from '../isolation/new-machines.ts';
 import { warningsOf } from './warnings.ts';
-
-/** The remarks in the response to a write or its preview. */
-export interface WriteReview {
-  readonly warnings: readonly Warning[];
-  /** Whether an address has got another owner, which an undo can't reverse at the cluster's feature level. */
-  readonly isUndoBlocked: boolean;
-}
-
-/** The cost of reading one change of access, in the unit of `StepMeter`. */
-const CHANGE_COST = 16;
 
 /** Replaces the isolation warnings for a sender that may not read hosts and rules. */
 const SHOWS_MORE =
   'this lets a machine read what was forbidden, or data of another network or tenant; an operator can check it with metadctl explain';
+
+interface ReviewParts extends DeliveryParts {
+  readonly isolationWarnings: IsolationWarnings;
+}
+
+/** Runs the checks of all features on a write before it is proposed. Only the first two checks can refuse the write. */
+export async function reviewWrite(write: WriteToReview, parts: ReviewParts): Promise<Checked<ReviewedWrite>> {
+  const { operations, identity, mayReadRules } = write;
+  const { feed } = parts;
+  const hosts =
+    !isUndo(operations) && operations.some(isReviewed)
+      ? feed.read((view) => reviewHosts(view, operations))
+      : ok({ operations, warnings: [] });
+  if (hosts.type === 'problem') return hosts;
+  const joins = operations.some(mayJoinFiles) ? await inTurns(reviewJoins(operations, feed)) : null;
+  if (joins?.type === 'problem') return joins;
+  const ofNextVms =
+    mayReadRules && mayAffectNextVms(operations)
+      ? await inTurns(warningsOfNextVms(operations, identity, parts))
+      : [];
+  const warnings = [...ofNextVms, ...write.warnings, ...hosts.value.warnings];
+  const bootChanges = operations.some(mayChangeBoot)
+    ? feed.read((view) => findBootChanges(view, operations))
+    : [];
+  const newTenants: NewTenants = operations.some(namesProfile)
+    ? feed.read((view) => findNewTenants(view, operations))
+    : new Map();
+  return ok({
+    operations: hosts.value.operations,
+    review: (access) => collectWarnings({ ...write, access, warnings, bootChanges, newTenants }, parts),
+  });
+}
 
 /**
  * Collects the warnings of a write that was applied or previewed. The isolation warnings (data become readable for
  * another network or tenant, or a restriction is dropped) come first, because only a few warnings fit into a response
  * header.
  */
-export async function reviewWrite(
-  write: {
-    readonly operations: Operations;
+async function collectWarnings(
+  write: WriteToReview & {
     readonly access: readonly AccessChange[];
-    /** The warnings that were found before the write was proposed. */
-    readonly warnings: readonly string[];
     readonly bootChanges: readonly BootChange[];
     readonly newTenants: NewTenants;
-    readonly identity: Identity;
-    readonly mayReadRules: boolean;
   },
-  parts: ManageParts,
+  parts: ReviewParts,
 ): Promise<WriteReview> {
   const { isolationWarnings, feed } = parts;
   const { operations, access, mayReadRules } = write;
-  if (!isAdministrative(operations)) return { warnings: write.warnings, isUndoBlocked: false };
   const isolation = access.length === 0 ? [] : await inTurns(isolationWarnings.describe(access, operations));
   return {
     warnings: [
@@ -61,40 +85,4 @@ export async function reviewWrite(
     ],
     isUndoBlocked: hasHandover(access) && feed.read((view) => view.featureLevel()) < NEXT_GRANTS_LEVEL,
   };
-}
-
-interface Written {
-  readonly version: Version;
-  readonly author: string;
-  readonly operations: Operations;
-}
-
-/**
- * Reads the changes of a write that may affect who reads what. A write that changed nothing returns the version of an
- * earlier write, so the result is empty if the version has another author.
- */
-export async function readAccessChanges(
-  write: Written,
-  { feed, replica }: ManageParts,
-): Promise<readonly AccessChange[]> {
-  const atOnce = feed.read((view) => finishWithin(collect(view, write), MAX_STEPS_AT_ONCE));
-  // Null means that there are too many changes for one turn of the event loop. Read them again, in steps.
-  if (atOnce !== null) return atOnce;
-  const cursor = replica.state.openCursor();
-  try {
-    return await inTurns(collect(cursor.view, write));
-  } finally {
-    cursor.close();
-  }
-}
-
-function* collect(view: StateView, { version, author, operations }: Written): Steps<AccessChange[]> {
-  const [effects, meter] = [view.effects(), new StepMeter()];
-  const changes: AccessChange[] = [];
-  if (effects.author(version) !== author) return changes;
-  for (const change of effects.accessChangesBy(operations, version)) {
-    if (change !== undefined) changes.push(change);
-    if (meter.shouldYieldAfter(CHANGE_COST)) yield;
-  }
-  return changes;
 }

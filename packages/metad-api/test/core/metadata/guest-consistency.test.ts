@@ -1,6 +1,6 @@
 import { MAX_FEATURE_LEVEL, writeOf } from '@metad/kv-store';
 import { describe, expect, test, vi } from 'vitest';
-import { RecheckedAnswers } from '../../../src/core/metadata/rechecked-answers.ts';
+import { CachedReader } from '../../../src/core/read/cached-reader.ts';
 import type { BarrierOutcome } from '../../../src/core/replica.ts';
 import { Held, type NodeParts, type Sent, settle, TestNode, versionOf } from '../../support/test-node.ts';
 import { TestStream } from '../../support/test-stream.ts';
@@ -139,10 +139,10 @@ describe('a boot, and the verdict that a client is unknown,', () => {
     async (isPublished) => {
       const node = await LaggingNode.open();
       if (!isPublished) node.replica.holdBack();
-      const { answer } = RecheckedAnswers.prototype;
-      const spy = vi.spyOn(RecheckedAnswers.prototype, 'answer');
-      spy.mockImplementationOnce(function (this: RecheckedAnswers, ...args) {
-        const notFound = answer.apply(this, args);
+      const { readForGuest } = CachedReader.prototype;
+      const spy = vi.spyOn(CachedReader.prototype, 'readForGuest');
+      spy.mockImplementationOnce(function (this: CachedReader, ...args) {
+        const notFound = readForGuest.apply(this, args);
         node.replica.applyAll([
           writeOf([
             { type: 'merge', tree: 'data', leaves: [['/new', 'new']] },

@@ -68,7 +68,7 @@ const FIELDS: World = {
 function uncached(replica: InProcessReplica, host: string, path: string, form: Form) {
   return replica.state.read((view) => {
     const at = { version: view.version(), changesKnownTo: view.version() };
-    const entitlement = new Entitlements({ maxCachedClients: 2 }).load(view, host, at);
+    const entitlement = new Entitlements({ maxCachedClients: 2 }, null).load(view, host, at);
     if (bootAt(entitlement, path) !== null) return [200, at.version, naiveView(view, host).at(path)];
     const found = readWhole(view, entitlement, path);
     return found.type === 'missing'
@@ -307,7 +307,9 @@ test('two values whose keys have the same hash are both cached, and not confused
   const pair: string[] = [];
   for (let n = 0; pair.length === 0; n += 1) {
     const path = `/${Math.imul(n, 0x9e37_79b1).toString(36)}`;
-    const hash = fragmentHash(answerKey(entitlement, { path, form: { format: 'json', pretty: false } }));
+    const hash = fragmentHash(
+      answerKey(entitlement, { path, form: { format: 'json', pretty: false } }, null),
+    );
     const other = byHash.get(hash);
     if (other === undefined) byHash.set(hash, path);
     else pair.push(other, path);

@@ -136,8 +136,8 @@ test('readMetadataAtOnce returns null for a result that is too large for one tur
   const replica = replicaWith(5000, 'x');
   const entitlement = { id: 1, access: Access.ofTargets(['/']), mapping: null, hasRules: false };
   replica.state.read((view) => {
-    expect(readMetadataAtOnce(new LeafReader(view, UNLIMITED), entitlement, '/')).toBeNull();
-    expect(readMetadataAtOnce(new LeafReader(view, UNLIMITED), entitlement, '/none')).toEqual({
+    expect(readMetadataAtOnce(new LeafReader(view, UNLIMITED), entitlement, '/', null)).toBeNull();
+    expect(readMetadataAtOnce(new LeafReader(view, UNLIMITED), entitlement, '/none', null)).toEqual({
       type: 'missing',
     });
   });

@@ -1,40 +1,31 @@
-import type { StateView, Version } from '@metad/kv-store';
+import type { Leaf, StateView, Version } from '@metad/kv-store';
 import { z } from 'zod';
 import type { ProblemBody } from '../../../client/problem-details.ts';
-import type { Callers } from '../../../features/callers/callers.ts';
-import type { DeliveryTracker } from '../../../features/delivery/peer-queries/delivery-tracker.ts';
-import type { Scans } from '../../../features/delivery/scan/scans.ts';
-import type { GuestCounter } from '../../../features/delivery/states/guest-counter.ts';
-import type { Gateways } from '../../../features/gateways/gateways.ts';
-import type { HeardGateways } from '../../../features/gateways/status/gateway-contacts.ts';
-import type { GatewayWatch } from '../../../features/gateways/status/gateway-watch.ts';
-import type { Inventories } from '../../../features/gateways/status/inventories.ts';
-import type { IsolationWarnings } from '../../../features/isolation/isolation-warnings.ts';
-import type { Networks } from '../../../features/networks/networks.ts';
-import type { Sessions } from '../../../features/sessions/sessions.ts';
 import { type Answer, answerOf } from '../../http/answer.ts';
 import { canonicalAddress } from '../../http/ip-address.ts';
 import { CONTENT_TYPE, type Form } from '../../http/negotiate.ts';
 import type { Checked, Problem } from '../../http/problem.ts';
-import type { Answers } from '../../read/cached-reader.ts';
+import type { CachedReader } from '../../read/cached-reader.ts';
 import type { Freshness } from '../../read/freshness.ts';
-import type { TreeAnswers, TreeQuestion } from '../../read/read-scheduler.ts';
+import type { ReadScheduler, ScheduledRead } from '../../read/read-scheduler.ts';
 import type { SharedBarriers } from '../../read/shared-barriers.ts';
 import type { Document } from '../../render/document.ts';
 import { formKeyOf, problemAnswer, renderDocument } from '../../render/render.ts';
 import type { Replica } from '../../replica.ts';
 import type { WideShapeOf } from '../../routing/client-types.ts';
-import type { Content, PortContext, ProblemForm, RequestVariables } from '../../routing/context.ts';
+import type { Content, PortContext, ProblemForm, RequestVariables, Result } from '../../routing/context.ts';
 import { respond } from '../../routing/respond.ts';
 import { CONSISTENCY, queryOf, wholeNumber } from '../../routing/schemas.ts';
 import type { MetadSettings } from '../../settings.ts';
 import type { Steps } from '../../steps.ts';
 import type { Entitlements } from '../../view/entitlements.ts';
+import type { Branch, ReadLimits } from '../../view/leaf-reader.ts';
 import type { CatchUp } from '../../wait/catch-up.ts';
 import type { ChangeFeed } from '../../wait/change-feed.ts';
 import type { Clock } from '../../wait/deadlines.ts';
 import { DETAILS } from './details-schema.ts';
 import { findLevelProblem } from './feature-level.ts';
+import type { CheckedWrite, ReviewedWrite, WriteToReview } from './write-plan.ts';
 
 // What most routes of the manage API use: the parts of the node, common query parameters, and ways to answer with a
 // document.
@@ -49,24 +40,21 @@ export interface ManageParts {
   /** The compiled mapping and rules of each client of the metadata port. */
   readonly entitlements: Entitlements;
   /** Answers reads like the metadata API does. */
-  readonly answers: Answers;
+  readonly reader: CachedReader;
   /** Answers all other reads of the state. */
-  readonly trees: TreeAnswers;
-  readonly networks: Networks;
-  /** Finds out which client sends a request to the metadata port. */
-  readonly callers: Callers;
-  readonly sessions: Sessions;
-  readonly isolationWarnings: IsolationWarnings;
-  /** Answers questions about the requests of guests, from the request logs of the nodes. */
-  readonly deliveryTracker: DeliveryTracker;
-  readonly guestCounter: GuestCounter;
-  readonly gateways: Gateways;
-  readonly heardGateways: HeardGateways;
-  readonly inventories: Inventories;
-  readonly gatewayWatch: GatewayWatch;
-  readonly scans: Scans;
+  readonly scheduler: ReadScheduler;
   readonly settings: MetadSettings;
   readonly clock: Clock;
+  /** Checks a write that changes more than data. Implemented by `features/write-review`. */
+  readonly reviewWrite?: (write: WriteToReview) => Promise<Checked<ReviewedWrite>>;
+  /** Tries a write without storing it. Implemented by `features/previews`. */
+  readonly preview?: (write: CheckedWrite) => Promise<Result>;
+  /** Reads a branch at an earlier version. Implemented by `features/history`. */
+  readonly readPastTree?: (
+    view: StateView,
+    at: Branch & { readonly version: Version },
+    limits: ReadLimits,
+  ) => Steps<Checked<readonly Leaf[]>>;
 }
 
 /** The parameters of every route. */
@@ -141,7 +129,7 @@ const PROBLEM = contentOf(
 );
 
 /**
- * The error format of the original API. Errors of `/v1` carry the current version. `TreeAnswers` renders the problems that
+ * The error format of the original API. Errors of `/v1` carry the current version. `ReadScheduler` renders the problems that
  * a read of the state finds, with the version of that read.
  */
 export function manageErrorFormat(present: { readonly version: Version }): ProblemForm {
@@ -173,13 +161,13 @@ export function documentForm(form: Form): Form {
  */
 export async function answerDocument(
   c: PortContext,
-  trees: TreeAnswers,
+  scheduler: ReadScheduler,
   key: string,
   read: (view: StateView) => Steps<Checked<Document>>,
   headersAt?: (version: Version) => Readonly<Record<string, string>>,
 ): Promise<Response> {
   const { http, form } = c.var;
-  const ask = (view: StateView, version: Version): TreeQuestion => ({
+  const ask = (view: StateView, version: Version): ScheduledRead => ({
     key: `${formKeyOf(form)} ${key}`,
     form,
     version,
@@ -195,7 +183,7 @@ export async function answerDocument(
       };
     },
   });
-  return respond(c, await trees.answer(ask, form, http));
+  return respond(c, await scheduler.run(ask, form, http));
 }
 
 /** Returns a problem unless this node may answer a read of hosts, ranges or networks. */

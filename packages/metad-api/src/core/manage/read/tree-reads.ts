@@ -11,8 +11,6 @@ import {
 } from '@metad/kv-store';
 import { coveringNetworkOf, hasLayers, networkAt, targetsOf } from '@metad/kv-store/internal';
 import { z } from 'zod';
-import { type Branch, describeLimits, readPastTree } from '../../../features/history/past-tree.ts';
-import { withHidden } from '../../../features/search/data-search.ts';
 import type { Answer } from '../../http/answer.ts';
 import { tagHeaders } from '../../http/headers.ts';
 import type { Form } from '../../http/negotiate.ts';
@@ -26,14 +24,20 @@ import {
   tooLarge,
 } from '../../http/problem.ts';
 import { isWait } from '../../http/query-options.ts';
-import type { TreeQuestion, TreeReadOutcome } from '../../read/read-scheduler.ts';
+import type { ScheduledRead, TreeReadOutcome } from '../../read/read-scheduler.ts';
 import { type Document, record } from '../../render/document.ts';
 import { resultOfLeaves } from '../../render/read-result.ts';
 import { formKeyOf } from '../../render/render.ts';
 import type { RequestVariables, Result } from '../../routing/context.ts';
 import { SWITCH } from '../../routing/schemas.ts';
 import type { Steps } from '../../steps.ts';
-import { LeafReader, type ReadLimits } from '../../view/leaf-reader.ts';
+import {
+  type Branch,
+  describeLimits,
+  LeafReader,
+  type ReadLimits,
+  withHidden,
+} from '../../view/leaf-reader.ts';
 import type { NamedChange } from '../../wait/change-window.ts';
 import {
   cursorOf,
@@ -93,7 +97,7 @@ export class TreeReads {
 
   async get(request: ReadRequest): Promise<Result> {
     const { http, identity, path, query, search, form } = request;
-    const { feed, freshness, settings, trees } = this.#parts;
+    const { feed, freshness, settings, scheduler } = this.#parts;
     const lack = findReadLack(identity, this.#kind.tree, path);
     if (lack !== null) return lack;
     const stored = this.#kind.locate(path);
@@ -117,7 +121,7 @@ export class TreeReads {
       await waitForChange(http, { format, concerns }, this.#parts);
     const unchanged = (version: Version) =>
       isConditional ? findUnchanged(http, feed, { version, format, concerns }) : null;
-    const ask = (view: StateView, version: Version): TreeQuestion => ({
+    const ask = (view: StateView, version: Version): ScheduledRead => ({
       key: `${formKeyOf(form)} ${JSON.stringify(page)} ${selection.key}`,
       form,
       version,
@@ -127,15 +131,16 @@ export class TreeReads {
           : readPage(view, selection, page, form),
       unchanged: () => unchanged(version),
     });
-    return unlessUnchanged(await trees.answer(ask, form, http), unchanged);
+    return unlessUnchanged(await scheduler.run(ask, form, http), unchanged);
   }
 
   /** Answers with the content at an earlier version. */
   async #past(selection: Selection, version: Version, { http, query, form }: ReadRequest): Promise<Result> {
-    const { feed, freshness, settings, trees } = this.#parts;
+    const { feed, freshness, settings, scheduler, readPastTree } = this.#parts;
+    if (readPastTree === undefined) return badRequest('this node does not serve earlier versions');
     const problem = await freshness.ensureVersion(version, http, query.consistency ?? 'linearizable');
     if (problem !== null) return problem;
-    const ask = (view: StateView, now: Version): TreeQuestion => ({
+    const ask = (view: StateView, now: Version): ScheduledRead => ({
       key: `${formKeyOf(form)} ${version} ${selection.key}`,
       form,
       version,
@@ -146,7 +151,7 @@ export class TreeReads {
       },
     });
     const read = { version, format: form.format, concerns: selection.concerns };
-    return unlessUnchanged(await trees.answer(ask, form, http), () => findUnchanged(http, feed, read));
+    return unlessUnchanged(await scheduler.run(ask, form, http), () => findUnchanged(http, feed, read));
   }
 }
 

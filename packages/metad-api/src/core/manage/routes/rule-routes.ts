@@ -6,7 +6,7 @@ import type { RuleSets as ClientRuleSets } from '../../../client/documents.ts';
 import { answerOf } from '../../http/answer.ts';
 import { tagHeaders } from '../../http/headers.ts';
 import { badRequest, type Checked, ok, refuse, tooLarge } from '../../http/problem.ts';
-import type { TreeQuestion } from '../../read/read-scheduler.ts';
+import type { ScheduledRead } from '../../read/read-scheduler.ts';
 import { formKeyOf, type RuleSets, renderRuleSets } from '../../render/render.ts';
 import { addRoute } from '../../routing/add-route.ts';
 import type { WideSchemaOf } from '../../routing/client-types.ts';
@@ -18,11 +18,13 @@ import { inTurns, QUERY_COST, StepMeter, type Steps } from '../../steps.ts';
 import type { ReadLimits } from '../../view/leaf-reader.ts';
 import type { NamedChange } from '../../wait/change-window.ts';
 import { contentOf, FORMAT_QUERY, type ManageParts, READ_QUERY } from '../base/common.ts';
+import type { WritePlan } from '../base/write-plan.ts';
 import { clientIn, type NamedNetwork, NETWORK_QUERY, readNetwork } from '../commands/named-network.ts';
 import { deleteRules, RULES, type RuleCommand, setRules } from '../commands/rule-commands.ts';
 import { catchUpWithTags, findUnchanged } from '../read/conditional-read.ts';
 import { wholeTreeLimits } from '../read/tree-reads.ts';
-import { CONDITIONAL_HEADERS, conditionsAt, WRITE_RESPONSES, type WritePlan, write } from '../write/write.ts';
+import { CONDITIONAL_HEADERS, conditionsAt } from '../write/conditions.ts';
+import { WRITE_RESPONSES, write } from '../write/write.ts';
 
 /** A conditional write has one condition for each client. The limit is that of the conditions of a batch. */
 const MAX_CONDITIONAL_CLIENTS = 1000;
@@ -122,7 +124,7 @@ async function readRules(
   query: z.output<typeof RULE_QUERY>,
   parts: ManageParts,
 ): Promise<Result> {
-  const { feed, freshness, settings, trees } = parts;
+  const { feed, freshness, settings, scheduler } = parts;
   const { http, search, form } = c.var;
   const askedNetwork = readNetwork(c, query.hosts);
   if (askedNetwork.type === 'problem') return askedNetwork.problem;
@@ -136,7 +138,7 @@ async function readRules(
   const takes = (client: string): boolean => clients?.has(client) ?? coveringNetworkOf(client) === network;
   const limits = wholeTreeLimits(settings);
   const concerns = (change: NamedChange): boolean => change.type === 'rules' && change.hosts.some(takes);
-  const ask = (view: StateView, version: Version): TreeQuestion => ({
+  const ask = (view: StateView, version: Version): ScheduledRead => ({
     key: `rules ${formKeyOf(form)} ${clients === null ? `in ${network}` : `of ${[...clients].join(',')}`}`,
     form,
     version,
@@ -154,7 +156,7 @@ async function readRules(
       return { type: 'made', answer };
     },
   });
-  return trees.answer(ask, form, http);
+  return scheduler.run(ask, form, http);
 }
 
 /**

@@ -14,7 +14,8 @@ import { NETWORK_QUERY, readNetwork } from '../commands/named-network.ts';
 import { deleteFromTree, type TreeKind, writeTree } from '../commands/tree-commands.ts';
 import { WriteSize } from '../commands/write-size.ts';
 import { TREE_QUERY, TreeReads } from '../read/tree-reads.ts';
-import { CONDITIONAL_HEADERS, readConditions, WRITE_RESPONSES, write } from '../write/write.ts';
+import { CONDITIONAL_HEADERS, readConditions } from '../write/conditions.ts';
+import { WRITE_RESPONSES, write } from '../write/write.ts';
 
 const DELETE_QUERY = z.object({ subs: NAMES.optional(), ...FORMAT_QUERY });
 /** The parameters that only one tree has. */

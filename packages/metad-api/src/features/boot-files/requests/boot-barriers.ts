@@ -1,10 +1,12 @@
 import { BoundedCache } from '../../../core/bounded-cache.ts';
-import type { Reply } from '../../../core/metadata/pending-response.ts';
+import type { Arrival } from '../../../core/metadata/admission.ts';
+import type { PendingResponse } from '../../../core/metadata/pending-response.ts';
 import { isLongPollOrStream } from '../../../core/metadata/request-kinds.ts';
 import type { SharedBarriers } from '../../../core/read/shared-barriers.ts';
+import type { Caller } from '../../../core/view/caller.ts';
 import type { Owners } from '../../../core/view/owners.ts';
 import type { Clock } from '../../../core/wait/deadlines.ts';
-import type { Caller, Callers } from '../../callers/callers.ts';
+import type { Callers } from '../../callers/callers.ts';
 import { TOKEN_HEADERS } from '../../sessions/sessions.ts';
 
 /** The index of a folder is OpenStack's `meta_data.json`, or EC2's listing of `meta-data`. */
@@ -30,7 +32,7 @@ interface IndexBarrier {
   readonly paths: readonly string[];
 }
 
-interface BootBarrierParts {
+export interface BootBarrierParts {
   readonly callers: Callers;
   readonly owners: Owners;
   readonly barriers: SharedBarriers;
@@ -54,21 +56,21 @@ export class BootBarriers {
   }
 
   /** Remembers the outcome of the request's own barrier, if the request is for an index. */
-  note(reply: Reply, caller: Caller, begunAt: number): void {
-    if (caller.via !== 'gateway' || !INDEX.test(reply.path ?? '')) return;
-    if (reply.barrier === 'passed') this.#store(keyOf(reply, caller), { begunAt, paths: [] });
-    else this.#recent.delete(keyOf(reply, caller));
+  note({ response, caller, arrivedAt: begunAt }: Arrival): void {
+    if (caller.via !== 'gateway' || !INDEX.test(response.path ?? '')) return;
+    if (response.barrier === 'passed') this.#store(keyOf(response, caller), { begunAt, paths: [] });
+    else this.#recent.delete(keyOf(response, caller));
   }
 
   /** Lets a request for a boot file share a barrier. Returns false if the request must pass its own barrier. */
-  tryShare(reply: Reply): boolean {
+  tryShare(response: PendingResponse): boolean {
     const { callers, owners, barriers, clock } = this.#parts;
-    const { request, path, query } = reply;
+    const { request, path, query } = response;
     if (path === null || !AFTER_INDEX.some((pattern) => pattern.test(path))) return false;
     if (query !== null || isLongPollOrStream(request, query) || barriers.isFailing) return false;
     const caller = callers.identify(request);
     if (caller.client === null || caller.refusal || owners.get(caller.client) === null) return false;
-    const key = keyOf(reply, caller);
+    const key = keyOf(response, caller);
     const barrier = this.#recent.get(key);
     if (barrier === undefined || clock.now() - barrier.begunAt >= SHARE_MS) return false;
     if (barrier.paths.includes(path) || barrier.paths.length >= MAX_SHARED_FILES) return false;
@@ -83,7 +85,7 @@ export class BootBarriers {
 }
 
 /** A boot can begin with a request for a session token, which does not raise the gateway's high-water mark. */
-function keyOf({ request, path }: Reply, { client, uuid }: Caller): string {
+function keyOf({ request, path }: PendingResponse, { client, uuid }: Caller): string {
   const tokens = TOKEN_HEADERS.map((name) => request.header(name));
   return JSON.stringify([request.gatewayKey, client, uuid, tokens, path?.match(FOLDER)?.[0]]);
 }

@@ -1,9 +1,8 @@
 import { BoundedCache } from '../../../core/bounded-cache.ts';
 import type { Problem } from '../../../core/http/problem.ts';
-import type { Reply } from '../../../core/metadata/pending-response.ts';
+import type { Arrival } from '../../../core/metadata/admission.ts';
 import { type FreshnessResult, refusesStale } from '../../../core/read/freshness.ts';
 import { type Clock, Deadlines, type Timed } from '../../../core/wait/deadlines.ts';
-import type { Caller } from '../../callers/callers.ts';
 
 const FIRST_FILE = /^\/openstack\/[^/]+\/meta_data\.json$/;
 const LATER_FILE = /^\/openstack\/[^/]+\/(?:user_data|(?:vendor_data2?|network_data)\.json)$/;
@@ -15,12 +14,6 @@ const BOOT_MS = 300_000;
 /** cloud-init waits 10 seconds for each of its six tries. */
 const HOLD_MS = 8000;
 const MAX_BOOTS = 20_000;
-
-interface Arrival {
-  readonly reply: Reply;
-  readonly caller: Caller;
-  readonly arrivedAt: number;
-}
 
 interface Held extends Timed {
   readonly release: () => void;
@@ -42,8 +35,8 @@ export class BootsInProgress {
   }
 
   /** Returns the result of a request's freshness check. Within a boot, a refusal becomes a dropped connection. */
-  guard({ reply, caller, arrivedAt }: Arrival, check: FreshnessResult): FreshnessResult {
-    const { path, request } = reply;
+  guard({ response, caller, arrivedAt }: Arrival, check: FreshnessResult): FreshnessResult {
+    const { path, request } = response;
     const { client, via } = caller;
     if (via !== 'connection' || client === null || path === null) return check;
     if (FIRST_FILE.test(path)) return this.#begin(client, check);

@@ -1,3 +1,4 @@
+import type { HostFacts } from '../../../core/view/boot-views.ts';
 import { textOf, valueAt, type YamlMap } from '../files/value.ts';
 
 /**
@@ -18,21 +19,6 @@ export interface Seed {
   readonly host: HostFacts | null;
   /** The EC2 view may cache here what it has made of `metaData` and `host`, for the guest's next requests. */
   readonly cache?: { ec2?: { readonly metaData: YamlMap; readonly files: Folder } };
-}
-
-/** The parts of a host's record that guests see. */
-export interface HostFacts {
-  /** The name of the host. */
-  readonly host: string;
-  /** Only for an enrolled host: the name of its VM as a DNS name. It replaces `host` as the default host name. */
-  readonly vmLabel?: string;
-  readonly instanceId: string;
-  /** Empty if the host has no tenant. `ipv4` and `ipv6` are empty if it has no such address. */
-  readonly tenant: string;
-  readonly ipv4: string;
-  readonly ipv6: string;
-  /** Only for a client that is a MAC address: that one, then the host's others, separated by spaces. */
-  readonly macs?: string;
 }
 
 /**

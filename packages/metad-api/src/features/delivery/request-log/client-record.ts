@@ -1,6 +1,7 @@
 import type { Claim } from '../../../client/claim.ts';
 import type { EnrollmentRefusal } from '../../../client/not-enrolled.ts';
 import { type CompactSet, itemsOf } from '../../../core/compact-set.ts';
+import type { OpenRequest } from '../../../core/metadata/request-recorder.ts';
 import { isSourcePath } from '../../../core/view/cloud-init.ts';
 import { type GuestStatus, NEVER, type Refusal } from './refusal.ts';
 
@@ -23,16 +24,6 @@ export type RequestKind = (typeof REQUEST_KINDS)[number];
  * - `seed`: the path is a boot file, and the client has none. But the data may stand in for it.
  */
 export type Denial = 'everything' | 'mapping' | 'path' | 'boot' | 'seed' | null;
-
-/** A long poll or a stream that is open. */
-export interface OpenRequest {
-  /** The client has been sent every change at the requested path up to this version. 0: unknown. */
-  readonly sentVersion: number;
-  /** Whether none of the changes that were published after `sentVersion` shows at the requested path. */
-  readonly isCurrent: boolean;
-  /** The claim with which the request began. */
-  readonly claim?: Claim | null;
-}
 
 /** The value of `TokenAndProxy.proxy` for a request that came through the metadata proxy of OpenStack Neutron. */
 export const NEUTRON = 'neutron';

@@ -1,4 +1,4 @@
-import type { Caller } from '../../callers/callers.ts';
+import type { Caller } from '../../../core/view/caller.ts';
 import { type ClientRecord, isSamePlace } from './client-record.ts';
 import { GRACE_MS, NEVER, RECENT_MS } from './refusal.ts';
 

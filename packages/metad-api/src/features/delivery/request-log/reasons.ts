@@ -2,12 +2,12 @@ import { isAtOrBelow, joinPath, ROOT } from '@metad/kv-store';
 import type { Answer } from '../../../core/http/answer.ts';
 import type { Sender } from '../../../core/http/api-request.ts';
 import { STATUS_OF } from '../../../core/http/problem.ts';
+import type { Caller } from '../../../core/view/caller.ts';
 import { bootAt, isSourcePath, seedPath } from '../../../core/view/cloud-init.ts';
 import type { Entitlement } from '../../../core/view/entitlements.ts';
 import { guestAccessOf } from '../../../core/view/guest-access.ts';
 import { SELF } from '../../../core/view/mapping.ts';
 import { sourcesOf } from '../../../core/view/scope.ts';
-import type { Caller } from '../../callers/callers.ts';
 import { hasToken } from '../../sessions/sessions.ts';
 import type { Denial } from './client-record.ts';
 

@@ -1,23 +1,25 @@
-import type { Claim } from '../../../client/claim.ts';
-import { describeRefusal, type EnrollmentRefusal } from '../../../client/not-enrolled.ts';
+import { describeRefusal } from '../../../client/not-enrolled.ts';
 import { withItem, withoutItem } from '../../../core/compact-set.ts';
 import { type Answer, CONNECTION_RESET } from '../../../core/http/answer.ts';
 import type { ApiRequest } from '../../../core/http/api-request.ts';
 import { readEtags } from '../../../core/http/etag.ts';
 import { STATUS_OF } from '../../../core/http/problem.ts';
 import { splitTarget } from '../../../core/http/target.ts';
-import type { CacheNotes } from '../../../core/read/cache-notes.ts';
+import type {
+  ObservedRequest,
+  OpenRequest,
+  RequestRecorder,
+} from '../../../core/metadata/request-recorder.ts';
 import { type Entitlements, entitlementAt } from '../../../core/view/entitlements.ts';
 import { FAVICON } from '../../../core/view/mapping.ts';
 import type { ChangeFeed } from '../../../core/wait/change-feed.ts';
-import type { Caller, Callers } from '../../callers/callers.ts';
+import type { Callers } from '../../callers/callers.ts';
 import { hasToken } from '../../sessions/sessions.ts';
-import { noteClaim } from './claims.ts';
+import { noteClaim, readClaim } from './claims.ts';
 import {
   type ClientRecord,
   isSamePlace,
   NEUTRON,
-  type OpenRequest,
   PathEntry,
   type RequestKind,
   UNIDENTIFIED,
@@ -30,20 +32,7 @@ import type { RequestLog } from './request-log.ts';
 export const MAX_TEXT_CHARACTERS = 160;
 export const CUT = '…';
 
-/**
- * A request to the metadata port, with all that is known about it so far. The metadata API passes it to the `Recorder`.
- */
-export interface TrackedRequest extends OpenRequest, Readonly<CacheNotes> {
-  readonly request: ApiRequest;
-  readonly requestId: string;
-  readonly caller: Caller | null;
-  /** The canonical path. Null if the target is invalid, or was not parsed. */
-  readonly path: string | null;
-  /** The guest's statement in this request that it has applied an earlier answer, or has failed to. */
-  readonly claim: Claim | null;
-  readonly hasEnvelope: boolean;
-  /** Why its VM has no host, in a network that enrolls. It is the reason for any error. */
-  readonly notEnrolled?: EnrollmentRefusal | null;
+export interface TrackedRequest extends ObservedRequest {
   /** The entry of a request that stays open, set by `Recorder.hold`. Null if the log had no quota for it. */
   entry: PathEntry | null | undefined;
 }
@@ -85,7 +74,8 @@ interface RecorderParts {
 }
 
 /** Writes the requests of the metadata port into the request log and the access log. */
-export class Recorder {
+export class Recorder implements RequestRecorder {
+  readonly readClaim = readClaim;
   readonly #parts: RecorderParts;
   readonly #log: RequestLog;
 

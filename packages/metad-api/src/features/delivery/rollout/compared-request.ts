@@ -2,6 +2,7 @@ import { isAtOrBelow, parentOf, ROOT } from '@metad/kv-store';
 import { answerKey } from '../../../core/read/answer-keys.ts';
 import type { Entitlement } from '../../../core/view/entitlements.ts';
 import { belowSelf, findMapped, type MappedKey, SELF } from '../../../core/view/mapping.ts';
+import { BOOT_VIEWS } from '../../boot-files/boot-files.ts';
 import { isDocument } from './past.ts';
 
 /**
@@ -18,7 +19,7 @@ const FORM = { format: 'text', pretty: false } as const;
 
 /** Returns the cache keys of the answer under both entitlements. Equal keys mean equal answers for equal data. */
 export function keysOf({ path, before, after }: ComparedRequest): string[] {
-  return [before, after].map((entitlement) => answerKey(entitlement, { path, form: FORM }));
+  return [before, after].map((entitlement) => answerKey(entitlement, { path, form: FORM }, BOOT_VIEWS));
 }
 
 /**

@@ -16,10 +16,11 @@ import {
 import { nextGrant } from '@metad/kv-store/internal/host-model';
 import { BoundedCache } from '../../../core/bounded-cache.ts';
 import { QUERY_COST, type Steps } from '../../../core/steps.ts';
+import type { Boot } from '../../../core/view/boot-views.ts';
 import { UNKNOWN_VALUE } from '../../../core/view/earlier-data.ts';
 import { type Entitlement, NO_ENTITLEMENT } from '../../../core/view/entitlements.ts';
 import { findRange } from '../../../core/view/ranges.ts';
-import { type Boot, bootOf, readBootFile } from '../../boot-files/boot-files.ts';
+import { bootOf, readBootFile } from '../../boot-files/boot-files.ts';
 import { type BesidesGrant, entitlementOfGrant } from '../readers/candidates.ts';
 import type { Scan } from '../scan/scans.ts';
 import { isIdentifiedByHost, type Machine } from './machine.ts';

@@ -10,6 +10,7 @@ import { SELF } from '../../../core/view/mapping.ts';
 import { readMetadata } from '../../../core/view/metadata-read.ts';
 import { scopeOf } from '../../../core/view/scope.ts';
 import { layerPositionsOf } from '../../../core/wait/shadowed-changes.ts';
+import { BOOT_VIEWS } from '../../boot-files/boot-files.ts';
 import { ENTITLEMENT_LOAD_COST, type Scan } from '../scan/scans.ts';
 import { PastData } from './past-data.ts';
 import { PastEntitlements } from './past-entitlements.ts';
@@ -61,7 +62,7 @@ export class Past {
   /** Reads the answer to a request. Returns null if it is too large to compare. Not for boot files: see `readAsText`. */
   *read({ path, entitlement, moment }: PastRequest): Steps<ReadResult | null> {
     const reader = new LeafReader(this.data.pagesAt(moment), COMPARED_LIMITS);
-    const found = yield* readMetadata(reader, entitlement, path);
+    const found = yield* readMetadata(reader, entitlement, path, BOOT_VIEWS);
     if (this.scan.meter.shouldYieldAfter(ENTITLEMENT_LOAD_COST + reader.steps * MAX_STEP_LEAVES)) yield;
     return reader.isOverLimit ? null : found;
   }

@@ -1,7 +1,7 @@
 import type { Steps } from '../../../core/steps.ts';
+import type { Boot } from '../../../core/view/boot-views.ts';
 import { bootAt } from '../../../core/view/cloud-init.ts';
 import { scopeOf } from '../../../core/view/scope.ts';
-import type { Boot } from '../../boot-files/boot-files.ts';
 import { overlaps } from '../readers/candidates.ts';
 import type { ComparedRequest } from './compared-request.ts';
 import { isDocument, type Past, type PastRequest } from './past.ts';

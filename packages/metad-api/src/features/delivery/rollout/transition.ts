@@ -5,6 +5,7 @@ import { QUERY_COST, type Steps } from '../../../core/steps.ts';
 import { type MappedSource, relativeTo, SELF } from '../../../core/view/mapping.ts';
 import { onlySourceOf, scopeOf, sourcesOf } from '../../../core/view/scope.ts';
 import { type DataChanges, EntitlementComparison } from '../../../core/wait/entitlement-comparison.ts';
+import { BOOT_VIEWS } from '../../boot-files/boot-files.ts';
 import { ChangedLeaves } from '../readers/changed-leaves.ts';
 import { ENTITLEMENT_LOAD_COST } from '../scan/scans.ts';
 import { type ComparedRequest, keysOf, split } from './compared-request.ts';
@@ -202,7 +203,7 @@ export class Transition implements DataChanges {
   }
 
   #newComparison(): EntitlementComparison {
-    return new EntitlementComparison(this.#past.data.pagesAt(this.after), this);
+    return new EntitlementComparison(this.#past.data.pagesAt(this.after), this, BOOT_VIEWS);
   }
 
   /** Reads the old and the new answer, and returns their differences. Clients with equal answers share the result. */

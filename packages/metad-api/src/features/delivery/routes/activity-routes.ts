@@ -8,7 +8,6 @@ import {
   answerDocument,
   documentContent,
   ensureReadable,
-  type ManageParts,
   READ_QUERY,
 } from '../../../core/manage/base/common.ts';
 import type { Document } from '../../../core/render/document.ts';
@@ -20,6 +19,7 @@ import { needs, queryOf, response, type ShapeOf } from '../../../core/routing/sc
 import { compareUtf8, sorted } from '../../../core/sort.ts';
 import { inTurns, QUERY_COST, StepMeter, type Steps } from '../../../core/steps.ts';
 import { MAX_NETWORKS, readNetwork } from '../../networks/networks.ts';
+import type { DeliveryParts } from '../delivery-parts.ts';
 import type { SeenClient } from '../peer-queries/cluster-requests.ts';
 import { respondWith, UNRESPONSIVE_NODES } from './delivery-answer.ts';
 
@@ -97,11 +97,13 @@ const ACTIVITY = createRoute({
  * Adds `/v1/fleet`, which counts hosts and ranges, and `/v1/activity`, which tells when some hosts last asked any
  * member.
  */
-export function activityRoutes(app: PortApp, parts: ManageParts): void {
-  const { feed, deliveryTracker, trees } = parts;
+export function activityRoutes(app: PortApp, parts: DeliveryParts): void {
+  const { feed, deliveryTracker, scheduler } = parts;
   addRoute(app, COUNTS, async (c) => {
     const problem = await ensureReadable(c.var, parts);
-    return problem === null ? answerDocument(c, trees, 'fleet', countHostsAndRanges) : respond(c, problem);
+    return problem === null
+      ? answerDocument(c, scheduler, 'fleet', countHostsAndRanges)
+      : respond(c, problem);
   });
   addRoute(app, ACTIVITY, async (c) => {
     const problem = await ensureReadable(c.var, parts);
@@ -186,7 +188,7 @@ function hostWith(view: StateView, id: string): FoundHost[] {
 function* listActivity(
   hosts: readonly FoundHost[],
   seen: ReadonlyMap<string, SeenClient>,
-  feed: ManageParts['feed'],
+  feed: DeliveryParts['feed'],
 ): Steps<HostActivity[]> {
   const meter = new StepMeter();
   const listed: HostActivity[] = [];

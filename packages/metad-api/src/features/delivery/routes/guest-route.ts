@@ -3,10 +3,11 @@ import { z } from 'zod';
 import { CLAIM_STEPS } from '../../../client/claim.ts';
 import type { GuestCounts, NetworkGuests, StateTally } from '../../../client/delivery-guests.ts';
 import { ok } from '../../../core/http/problem.ts';
-import { documentContent, FORMAT_QUERY, type ManageParts } from '../../../core/manage/base/common.ts';
+import { documentContent, FORMAT_QUERY } from '../../../core/manage/base/common.ts';
 import { addRoute } from '../../../core/routing/add-route.ts';
 import type { PortApp } from '../../../core/routing/context.ts';
 import { needs, queryOf, response, type ShapeOf } from '../../../core/routing/schemas.ts';
+import type { DeliveryParts } from '../delivery-parts.ts';
 import { CAUSES, respondWith, UNRESPONSIVE_NODES } from './delivery-answer.ts';
 
 const TALLY = z.object({
@@ -44,7 +45,7 @@ const GUESTS = z
  * Adds `/v1/guests`, which counts the guests by their state. It needs no quorum, and shows no more than
  * `/metrics` does.
  */
-export function guestRoute(app: PortApp, { feed, guestCounter }: ManageParts): void {
+export function guestRoute(app: PortApp, { feed, guestCounter }: DeliveryParts): void {
   const route = createRoute({
     method: 'get',
     path: '/v1/guests',

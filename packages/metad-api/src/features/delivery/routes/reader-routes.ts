@@ -7,7 +7,6 @@ import {
   documentContent,
   ensureReadable,
   LIMIT,
-  type ManageParts,
   nameIn,
   pageSize,
   READ_QUERY,
@@ -16,6 +15,7 @@ import { addRoute } from '../../../core/routing/add-route.ts';
 import type { PortApp } from '../../../core/routing/context.ts';
 import { respond } from '../../../core/routing/respond.ts';
 import { needs, queryOf, REST, response, type ShapeOf } from '../../../core/routing/schemas.ts';
+import type { DeliveryParts } from '../delivery-parts.ts';
 import { findReaders, READER_KINDS, type ReaderCursor } from '../readers/readers.ts';
 import { respondWith } from './delivery-answer.ts';
 
@@ -47,7 +47,7 @@ const READER_PAGE = z
   .meta({ id: 'ReaderPage' });
 
 /** Adds `/v1/readers`, which lists the hosts, addresses and ranges that can see a path of the data. */
-export function readerRoutes(app: PortApp, parts: ManageParts): void {
+export function readerRoutes(app: PortApp, parts: DeliveryParts): void {
   for (const [below, name] of [
     ['', 'Root'],
     [`/${REST}`, ''],

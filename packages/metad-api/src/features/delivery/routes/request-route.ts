@@ -6,7 +6,7 @@ import type { GuestRequest, GuestRequests } from '../../../client/delivery.ts';
 import { describeRefusal } from '../../../client/not-enrolled.ts';
 import { canonicalClient, clientInAnySpelling } from '../../../core/http/client-name.ts';
 import { badRequest, type Checked, ok, refuse } from '../../../core/http/problem.ts';
-import { documentContent, LIMIT, type ManageParts, READ_QUERY } from '../../../core/manage/base/common.ts';
+import { documentContent, LIMIT, READ_QUERY } from '../../../core/manage/base/common.ts';
 import { addRoute } from '../../../core/routing/add-route.ts';
 import type { PortApp } from '../../../core/routing/context.ts';
 import { respond } from '../../../core/routing/respond.ts';
@@ -21,6 +21,7 @@ import {
   readHolder,
 } from '../../enrollment/enrollment.ts';
 import { readNetwork } from '../../networks/networks.ts';
+import type { DeliveryParts } from '../delivery-parts.ts';
 import type { ClusterRequests, SeenClient, SeenRequest } from '../peer-queries/cluster-requests.ts';
 import { MAX_LATEST } from '../peer-queries/peer-query.ts';
 import { NOT_ENROLLED } from '../peer-queries/request-page.ts';
@@ -99,7 +100,7 @@ const REQUESTS = z
   .meta({ id: 'GuestRequests' });
 
 /** Adds `/v1/requests`, which lists the latest requests to the metadata ports of all members. */
-export function requestRoute(app: PortApp, parts: ManageParts): void {
+export function requestRoute(app: PortApp, parts: DeliveryParts): void {
   const { feed, freshness, deliveryTracker } = parts;
   const route = createRoute({
     method: 'get',
@@ -145,7 +146,7 @@ const LOOKUP_COST = 32;
 function* listRequests(
   seen: ReadonlyMap<string, SeenClient>,
   { limit, ofNobody }: { readonly limit: number; readonly ofNobody: boolean },
-  feed: ManageParts['feed'],
+  feed: DeliveryParts['feed'],
 ): Steps<{ readonly requests: readonly GuestRequest[]; readonly hasMore: boolean }> {
   const all = [...seen.values()].flatMap(({ requests }) =>
     requests.sort(newestFirst).slice(0, ofNobody ? 1 : undefined),

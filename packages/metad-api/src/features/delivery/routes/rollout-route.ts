@@ -7,7 +7,6 @@ import {
   documentContent,
   ensureReadable,
   LIMIT,
-  type ManageParts,
   pageSize,
   READ_QUERY,
   VERSION,
@@ -23,6 +22,7 @@ import {
   SWITCH,
   wholeNumber,
 } from '../../../core/routing/schemas.ts';
+import type { DeliveryParts } from '../delivery-parts.ts';
 import { Rollout } from '../rollout/rollout.ts';
 import { readVersionChange } from '../rollout/version-change.ts';
 import type { Scan } from '../scan/scans.ts';
@@ -128,7 +128,7 @@ const ROLLOUT = z
   .meta({ id: 'Rollout' });
 
 /** Adds `/v1/rollout/:version`, which tells which hosts were sent the changes of a version, or have applied them. */
-export function rolloutRoute(app: PortApp, parts: ManageParts): void {
+export function rolloutRoute(app: PortApp, parts: DeliveryParts): void {
   const route = createRoute({
     method: 'get',
     path: '/v1/rollout/:version',

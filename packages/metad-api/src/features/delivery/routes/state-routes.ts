@@ -23,7 +23,6 @@ import {
   documentContent,
   ensureReadable,
   LIMIT,
-  type ManageParts,
   nameIn,
   pageSize,
   READ_QUERY,
@@ -39,6 +38,7 @@ import { vmOfHost } from '../../gateways/status/reboots.ts';
 import { HOST, HostReader } from '../../hosts/routes/host-documents.ts';
 import { MAX_SEARCH_CHARACTERS } from '../../hosts/routes/host-read-routes.ts';
 import { MAX_NETWORKS, PROFILE } from '../../networks/networks.ts';
+import type { DeliveryParts } from '../delivery-parts.ts';
 import { parseWithSchema } from '../peer-queries/parse-json.ts';
 import type { GuestStates } from '../states/guest-states.ts';
 import { findRows, type HostListQuery, needsStates } from '../states/host-page.ts';
@@ -190,7 +190,7 @@ const HOST_LIST = createRoute({
  * Adds `/v1/states`, which counts hosts by their state, and `/v1/roster`, the host list. Both join the present hosts
  * with what all members have recently said about their guests. All requests share that result.
  */
-export function stateRoutes(app: PortApp, parts: ManageParts): void {
+export function stateRoutes(app: PortApp, parts: DeliveryParts): void {
   const { feed, guestCounter, scans, heardGateways } = parts;
   addRoute(app, STATES, async (c) => {
     const problem = await ensureReadable(c.var, parts);

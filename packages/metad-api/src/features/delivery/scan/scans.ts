@@ -4,6 +4,7 @@ import { type Checked, CLIENT_GONE, refuse, unavailable } from '../../../core/ht
 import { nextTurn, StepMeter } from '../../../core/steps.ts';
 import { type Entitlement, Entitlements } from '../../../core/view/entitlements.ts';
 import type { ChangeFeed } from '../../../core/wait/change-feed.ts';
+import { BOOT_VIEWS } from '../../boot-files/boot-files.ts';
 
 // A scan goes through many or all clients for one request of an operator: to find who can read a path, whom a write
 // would affect or who has got a version, or to list hosts. It is a generator that runs in one read transaction, and
@@ -34,7 +35,7 @@ export class Scan {
   readonly version: Version;
   readonly meter = new StepMeter();
   /** Not the node's cache, from which a scan would evict the entitlements of guests. */
-  readonly #entitlements = new Entitlements({ maxCachedClients: MAX_ENTITLEMENTS });
+  readonly #entitlements = new Entitlements({ maxCachedClients: MAX_ENTITLEMENTS }, BOOT_VIEWS);
 
   constructor(view: StateView) {
     this.view = view;

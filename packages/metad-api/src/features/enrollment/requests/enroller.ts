@@ -1,18 +1,21 @@
 import { writeOf } from '@metad/kv-store';
 import { type EnrollHost, networkNameOf } from '@metad/kv-store/internal';
 import type { EnrollmentRefusal } from '../../../client/not-enrolled.ts';
+import { describeRefusal } from '../../../client/not-enrolled.ts';
 import { UNREGISTERED_HEADER } from '../../../core/http/headers.ts';
 import { type Problem, unavailable } from '../../../core/http/problem.ts';
-import { RateLimiter } from '../../../core/http/rate-limiter.ts';
-import type { Reply } from '../../../core/metadata/pending-response.ts';
+import type { PendingResponse } from '../../../core/metadata/pending-response.ts';
+import { RateLimiter } from '../../../core/metadata/rate-limiter.ts';
 import type { Freshness, FreshnessResult } from '../../../core/read/freshness.ts';
 import type { SharedBarriers } from '../../../core/read/shared-barriers.ts';
 import { isInvited, type Replica } from '../../../core/replica.ts';
+import type { Caller } from '../../../core/view/caller.ts';
 import type { Owners } from '../../../core/view/owners.ts';
 import type { ChangeFeed } from '../../../core/wait/change-feed.ts';
 import type { Clock } from '../../../core/wait/deadlines.ts';
 import { isBootRequest } from '../../boot-files/requests/unregistered-guests.ts';
-import type { Caller, Callers } from '../../callers/callers.ts';
+import type { Callers } from '../../callers/callers.ts';
+import { REASON_HEADER } from '../../gateways/gateway-protocol.ts';
 import type { Gateways } from '../../gateways/gateways.ts';
 import type { Networks } from '../../networks/networks.ts';
 import { enrollCommand, explainNotEnrolled } from '../enrollment.ts';
@@ -59,12 +62,12 @@ export class Enroller {
     this.#rate = new RateLimiter(parts.clock, ENROLLMENT_RATE);
   }
 
-  /** Returns null at once for a guest that has its host. Sets `reply.notEnrolled`. This is in the path of every read. */
-  admit(reply: Reply, caller: Caller): FreshnessResult {
+  /** Returns null at once for a guest that has its host. Sets `response.notEnrolled`. This is in the path of every read. */
+  admit(response: PendingResponse, caller: Caller): FreshnessResult {
     const { client, via } = caller;
     if (via !== 'gateway' || client === null) return null;
-    if (this.#needsHost(caller)) return this.#enroll(reply, client);
-    if (caller.refusal) this.#explain(reply, client, this.#commandFor(reply, client, caller));
+    if (this.#needsHost(caller)) return this.#enroll(response, client);
+    if (caller.refusal) this.#explain(response, client, this.#commandFor(response, client, caller));
     return null;
   }
 
@@ -74,23 +77,24 @@ export class Enroller {
     return refusal !== undefined || owners.get(client) === null;
   }
 
-  async #enroll(reply: Reply, nic: string): Promise<Problem | null> {
+  async #enroll(response: PendingResponse, nic: string): Promise<Problem | null> {
     const { replica, freshness, barriers, callers } = this.#parts;
-    const { request, path } = reply;
+    const { request, path } = response;
     const refuse = (reason: EnrollmentRefusal, problem = TRY_AGAIN): Problem => {
-      reply.notEnrolled = reason;
+      noteReason(response, reason);
       return freshness.findProblem() ?? problem;
     };
     const isBoot = path !== null && isBootRequest(request, path);
     let failure = NO_QUORUM;
     for (let writes = 0; ; writes++) {
-      if (writes > 0 || reply.barrier === null) reply.barrier = (await barriers.pass()) ? 'passed' : 'failed';
-      if (freshness.findProblem() || reply.barrier === 'failed') return refuse(NO_QUORUM);
+      if (writes > 0 || response.barrier === null)
+        response.barrier = (await barriers.pass()) ? 'passed' : 'failed';
+      if (freshness.findProblem() || response.barrier === 'failed') return refuse(NO_QUORUM);
       // The key of the gateway may have been revoked meanwhile.
       const caller = callers.identify(request);
       if (caller.client === null) return null;
-      const command = this.#commandFor(reply, nic, caller);
-      if (this.#explain(reply, nic, command) || !isBoot || !this.#needsHost(caller)) return null;
+      const command = this.#commandFor(response, nic, caller);
+      if (this.#explain(response, nic, command) || !isBoot || !this.#needsHost(caller)) return null;
       if (isInvited(replica.status())) return refuse(NEEDS_VOTER);
       if (writes === MAX_WRITES) return refuse(failure);
       const gateway = caller.gateway ?? '';
@@ -114,13 +118,21 @@ export class Enroller {
   }
 
   /** Returns whether something keeps the VM from a host. */
-  #explain(reply: Reply, nic: string, command: EnrollHost): boolean {
-    reply.notEnrolled = this.#parts.feed.read((view) => explainNotEnrolled(view, nic, command));
-    return reply.notEnrolled !== null;
+  #explain(response: PendingResponse, nic: string, command: EnrollHost): boolean {
+    noteReason(
+      response,
+      this.#parts.feed.read((view) => explainNotEnrolled(view, nic, command)),
+    );
+    return response.notEnrolled !== null;
   }
 
-  #commandFor({ request }: Reply, nic: string, { vm = '', uuid = '' }: Caller): EnrollHost {
+  #commandFor({ request }: PendingResponse, nic: string, { vm = '', uuid = '' }: Caller): EnrollHost {
     const facts = { uuid, vm, ...this.#parts.gateways.describeVm(request, nic) };
     return this.#parts.feed.read((view) => enrollCommand(view, nic, facts));
   }
+}
+
+function noteReason(response: PendingResponse, reason: EnrollmentRefusal | null): void {
+  response.notEnrolled = reason;
+  response.reasonFields = reason && [REASON_HEADER, encodeURIComponent(describeRefusal(reason))];
 }

@@ -2,12 +2,13 @@ import { createRoute } from '@hono/zod-openapi';
 import type { StateView } from '@metad/kv-store';
 import { type EnrollHost, findEnrollmentObstacle } from '@metad/kv-store/internal';
 import { type Checked, ok, refuse } from '../../../core/http/problem.ts';
-import { type ManageParts, WRITE_QUERY } from '../../../core/manage/base/common.ts';
+import { WRITE_QUERY } from '../../../core/manage/base/common.ts';
 import { propose, WRITE_HEADERS, WRITE_RESPONSES } from '../../../core/manage/write/write.ts';
 import { addRoute } from '../../../core/routing/add-route.ts';
 import type { PortApp } from '../../../core/routing/context.ts';
 import { respond } from '../../../core/routing/respond.ts';
 import { needs } from '../../../core/routing/schemas.ts';
+import type { GatewayParts } from '../../gateways/status/gateway-parts.ts';
 import { refusalOf } from '../../gateways/status/refused-vms.ts';
 import { type VmLookup, vmsWithNic } from '../../gateways/status/vm-index.ts';
 import { readClient } from '../../hosts/routes/host-commands.ts';
@@ -27,7 +28,7 @@ const ROUTE = createRoute({
 const conflict = (message: string) => refuse({ reason: 'conflict', message });
 
 /** `/v1/enrollments`: for a VM that has lost its host, as in a restore. It has booted, so it asks for no boot files. */
-export function enrollmentRoute(app: PortApp, parts: ManageParts): void {
+export function enrollmentRoute(app: PortApp, parts: GatewayParts): void {
   const { feed, freshness, gatewayWatch, heardGateways } = parts;
   addRoute(app, ROUTE, async (c) => {
     const nic = readClient(c.var.path.slice(1));

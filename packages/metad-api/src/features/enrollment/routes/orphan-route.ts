@@ -4,7 +4,7 @@ import { z } from 'zod';
 import type { OrphanList } from '../../../client/managed-hosts.ts';
 import { EXPECTED_NETWORK, NETWORK_NAME } from '../../../core/http/client-name.ts';
 import { type Checked, ok, refuse, tooManyRequests, unavailable } from '../../../core/http/problem.ts';
-import { documentContent, FORMAT_QUERY, type ManageParts } from '../../../core/manage/base/common.ts';
+import { documentContent, FORMAT_QUERY } from '../../../core/manage/base/common.ts';
 import { levelTooLow } from '../../../core/manage/base/feature-level.ts';
 import { addRoute } from '../../../core/routing/add-route.ts';
 import type { PortApp } from '../../../core/routing/context.ts';
@@ -13,6 +13,7 @@ import { inTurns, nextTurn, type Steps } from '../../../core/steps.ts';
 import { respondWith, type VersionedBody } from '../../delivery/routes/delivery-answer.ts';
 import type { GatewayAccess } from '../../gateways/gateway-access.ts';
 import { conditionOf } from '../../gateways/status/conditions.ts';
+import type { GatewayParts } from '../../gateways/status/gateway-parts.ts';
 import { ListedVms, type ListFailure } from '../../gateways/status/inventories.ts';
 import type { VmLookup } from '../../gateways/status/vm-index.ts';
 import { CONDITION, ENROLLED } from '../../hosts/routes/host-documents.ts';
@@ -62,12 +63,15 @@ const ROUTE = createRoute({
 });
 
 /** `/v1/orphans`: what `metadctl host prune` removes. */
-export function orphanRoute(app: PortApp, parts: ManageParts): void {
+export function orphanRoute(app: PortApp, parts: GatewayParts): void {
   addRoute(app, ROUTE, async (c) => respondWith(c, await findOrphans(c.req.valid('query').network, parts)));
 }
 
 /** The version of the answer is from before the first question. A removal must be conditional on it. */
-async function findOrphans(network: string | undefined, parts: ManageParts): Promise<Checked<VersionedBody>> {
+async function findOrphans(
+  network: string | undefined,
+  parts: GatewayParts,
+): Promise<Checked<VersionedBody>> {
   const { feed, freshness, inventories, heardGateways, gatewayWatch } = parts;
   const problem = await freshness.passBarrier();
   if (problem !== null) return refuse(problem);
@@ -122,7 +126,7 @@ function* classify(
   all: readonly EnrolledHost[],
   vms: VmLookup,
   unheard: readonly string[],
-  { feed }: ManageParts,
+  { feed }: GatewayParts,
 ): Steps<Found> {
   const hosts = [];
   const doubtful = [];
@@ -136,7 +140,7 @@ function* classify(
   return { hosts, doubtful };
 }
 
-async function readEnrolled(network: string | undefined, { feed }: ManageParts): Promise<EnrolledHost[]> {
+async function readEnrolled(network: string | undefined, { feed }: GatewayParts): Promise<EnrolledHost[]> {
   const hosts: EnrolledHost[] = [];
   const prefix = network === undefined ? '' : `${network}/`;
   let after: string | undefined;

@@ -8,7 +8,6 @@ import {
   specOf,
 } from '../../../client/gateway-assignments.ts';
 import { badRequest, type Checked, ok, type Problem, refuse } from '../../../core/http/problem.ts';
-import type { ManageParts } from '../../../core/manage/base/common.ts';
 import {
   type Assignments,
   explainAlias,
@@ -18,6 +17,7 @@ import {
   withVlanTag,
 } from '../assignments.ts';
 import type { GatewayAccess } from '../gateway-access.ts';
+import type { GatewayParts } from '../status/gateway-parts.ts';
 import { formatList } from '../status/gateway-problems.ts';
 import type { GatewayWatch } from '../status/gateway-watch.ts';
 import { AssignmentDraft } from './assignment-draft.ts';
@@ -39,7 +39,7 @@ export interface AssignmentPlan {
 export function planAssignment(
   view: StateView,
   change: AssignmentChange,
-  parts: ManageParts,
+  parts: GatewayParts,
 ): Checked<AssignmentPlan> {
   const { gateways, gatewayWatch, replica } = parts;
   const before = gateways.assignments(view);

@@ -1,11 +1,12 @@
 import { hash } from 'node:crypto';
 import type { AssignmentChange } from '../../../client/gateway-assignments.ts';
 import { unavailable } from '../../../core/http/problem.ts';
-import { documentAnswer, type ManageParts } from '../../../core/manage/base/common.ts';
+import { documentAnswer } from '../../../core/manage/base/common.ts';
 import { propose, REPLAYED } from '../../../core/manage/write/write.ts';
 import { documentOf } from '../../../core/render/document.ts';
 import type { PortContext, Result } from '../../../core/routing/context.ts';
 import { revisionIn } from '../assignments.ts';
+import type { GatewayParts } from '../status/gateway-parts.ts';
 import { planAssignment } from './assignment-plan.ts';
 
 /** No attempt begins later, so that a request is not applied long after its client has given up. */
@@ -15,10 +16,10 @@ const CHANGED_SINCE =
 
 /** Changes assignments by compare-and-set. The writes of one node take turns, so only those of other nodes cause retries. */
 export class AssignmentWriter {
-  readonly #parts: ManageParts;
+  readonly #parts: GatewayParts;
   #last: Promise<unknown> = Promise.resolve();
 
-  constructor(parts: ManageParts) {
+  constructor(parts: GatewayParts) {
     this.#parts = parts;
   }
 

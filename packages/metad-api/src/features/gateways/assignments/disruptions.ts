@@ -1,12 +1,12 @@
 import type { StateView } from '@metad/kv-store';
 import { networkNameOf } from '@metad/kv-store/internal';
 import { type AssignedNetwork, type AssignmentChange, specOf } from '../../../client/gateway-assignments.ts';
-import type { ManageParts } from '../../../core/manage/base/common.ts';
 import { quote } from '../../../core/render/quote.ts';
 import { maskOf, segmentId } from '../assignments.ts';
 import { accessOf } from '../gateway-access.ts';
 import type { GatewayKey } from '../gateway-keys.ts';
 import type { HeardGateways } from '../status/gateway-contacts.ts';
+import type { GatewayParts } from '../status/gateway-parts.ts';
 import { formatList } from '../status/gateway-problems.ts';
 import type { GatewayReport } from '../status/gateway-report.ts';
 import { describeMoves, lostInRestore } from '../status/segment-moves.ts';
@@ -22,7 +22,7 @@ export function disruptionsOfAssignment(
   draft: AssignmentDraft,
   { gateways: targets, add = [], accept }: AssignmentChange & { readonly gateways: readonly string[] },
   newestKeys: readonly GatewayKey[],
-  { gateways, heardGateways }: ManageParts,
+  { gateways, heardGateways }: GatewayParts,
 ): string[] {
   if (targets.length === 0) return [];
   const before = gateways.assignments(view);
@@ -84,7 +84,7 @@ export function disruptionsOfKey(
   view: StateView,
   key: GatewayKey,
   others: readonly GatewayKey[],
-  { gateways, heardGateways }: ManageParts,
+  { gateways, heardGateways }: GatewayParts,
 ): string[] {
   const { name, segments = [] } = key;
   const assignments = gateways.assignments(view);

@@ -2,7 +2,7 @@ import { networkNameOf } from '@metad/kv-store/internal';
 import { type Answer, CONNECTION_RESET, withFields } from '../../../core/http/answer.ts';
 import type { EventSink, ResponseWriter, Sender } from '../../../core/http/api-request.ts';
 import { STATUS_OF } from '../../../core/http/problem.ts';
-import type { Caller } from '../../callers/callers.ts';
+import type { Caller } from '../../../core/view/caller.ts';
 import { type Holder, isOtherVm } from '../../enrollment/enrollment.ts';
 import { HOST_HEADER, NIC_HEADER, SEGMENT_HEADER, SINCE_HEADER } from '../gateway-protocol.ts';
 import type { Gateways } from '../gateways.ts';

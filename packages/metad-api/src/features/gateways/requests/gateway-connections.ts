@@ -1,10 +1,10 @@
 import type { Socket } from 'node:net';
 import { Groups } from '../../../core/compact-set.ts';
 import type { BudgetAccount } from '../../../core/http/budget.ts';
+import { markAsGateway } from '../../../core/http/connection-key.ts';
 import { type Checked, ok } from '../../../core/http/problem.ts';
 import type { ChangeFeed } from '../../../core/wait/change-feed.ts';
 import type { Clock } from '../../../core/wait/deadlines.ts';
-import { markAsGateway } from '../gateway-protocol.ts';
 import type { Gateways } from '../gateways.ts';
 
 /** How often expiry is polled. It is not scheduled, because keys expire by the cluster's time, which can jump. */

@@ -6,8 +6,8 @@ import { badRequest, type Checked, ok, refuse, STATUS_OF, unavailable } from '..
 import { readBody } from '../../../core/http/read-body.ts';
 import type { Transfers } from '../../../core/http/transfers.ts';
 import type { MetadataApi } from '../../../core/metadata/metadata-api.ts';
-import { errorAnswer } from '../../../core/metadata/pending-response.ts';
 import type { Freshness } from '../../../core/read/freshness.ts';
+import { errorAnswer } from '../../../core/render/error-answer.ts';
 import { isInvited, type Replica } from '../../../core/replica.ts';
 import type { ChangeFeed } from '../../../core/wait/change-feed.ts';
 import type { Callers } from '../../callers/callers.ts';

@@ -12,7 +12,6 @@ import {
   answerDocument,
   documentContent,
   FORMAT_QUERY,
-  type ManageParts,
   READ_QUERY,
   WRITE_QUERY,
 } from '../../../core/manage/base/common.ts';
@@ -49,6 +48,7 @@ import {
   storedGatewayKey,
 } from '../gateway-keys.ts';
 import { EXPECTED_GATEWAY, GATEWAY_NAME } from '../gateway-protocol.ts';
+import type { GatewayParts } from '../status/gateway-parts.ts';
 import { formatList } from '../status/gateway-problems.ts';
 
 /** Every list and every write of these routes reads the networks of all keys. */
@@ -97,7 +97,7 @@ export function levelTooLow(things: string, level: number): Problem {
 }
 
 /** `/v1/gateways`: the keys with which hypervisors may ask for the NICs of some networks. */
-export function gatewayRoutes(app: PortApp, parts: ManageParts): void {
+export function gatewayRoutes(app: PortApp, parts: GatewayParts): void {
   listRoute(app, parts);
   const writer = new AssignmentWriter(parts);
   addKeyRoute(app, parts, writer);
@@ -105,7 +105,7 @@ export function gatewayRoutes(app: PortApp, parts: ManageParts): void {
   removeRoute(app, parts);
 }
 
-function listRoute(app: PortApp, { freshness, trees }: ManageParts): void {
+function listRoute(app: PortApp, { freshness, scheduler }: GatewayParts): void {
   const route = createRoute({
     method: 'get',
     path: '/v1/gateways',
@@ -120,11 +120,11 @@ function listRoute(app: PortApp, { freshness, trees }: ManageParts): void {
   });
   addRoute(app, route, async (c) => {
     const problem = await freshness.ensure(c.var.http, c.var.search, 'linearizable');
-    return problem === null ? answerDocument(c, trees, 'gateways', listKeys) : respond(c, problem);
+    return problem === null ? answerDocument(c, scheduler, 'gateways', listKeys) : respond(c, problem);
   });
 }
 
-function addKeyRoute(app: PortApp, parts: ManageParts, writer: AssignmentWriter): void {
+function addKeyRoute(app: PortApp, parts: GatewayParts, writer: AssignmentWriter): void {
   const route = createRoute({
     method: 'put',
     path: GATEWAY_PATH,
@@ -178,12 +178,12 @@ function addKeyRoute(app: PortApp, parts: ManageParts, writer: AssignmentWriter)
 }
 
 /** Whether a new gateway would inherit the assignment of a removed one with the same name. */
-function hasLeftAssignment(view: StateView, name: string, { gateways }: ManageParts): boolean {
+function hasLeftAssignment(view: StateView, name: string, { gateways }: GatewayParts): boolean {
   const isAssigned = gateways.assignments(view).assignees.get(name)?.slot !== undefined;
   return isAssigned && !gatewayKeysIn(view).some((key) => key.name === name);
 }
 
-function assignRoute(app: PortApp, parts: ManageParts, writer: AssignmentWriter): void {
+function assignRoute(app: PortApp, parts: GatewayParts, writer: AssignmentWriter): void {
   const route = createRoute({
     method: 'patch',
     path: '/v1/gateways',
@@ -215,7 +215,7 @@ function assignRoute(app: PortApp, parts: ManageParts, writer: AssignmentWriter)
 }
 
 /** A revocation must not wait for other writes, so it leaves the assignment to `AssignmentDraft.dropRemoved`. */
-function removeRoute(app: PortApp, parts: ManageParts): void {
+function removeRoute(app: PortApp, parts: GatewayParts): void {
   const route = createRoute({
     method: 'delete',
     path: GATEWAY_PATH,
@@ -255,7 +255,7 @@ function removeRoute(app: PortApp, parts: ManageParts): void {
 function* warningsOfRevocation(
   view: StateView,
   revoked: readonly GatewayKey[],
-  { gateways, replica }: ManageParts,
+  { gateways, replica }: GatewayParts,
 ): Iterable<string> {
   const valid = gateways.keys(view).filter((key) => !hasExpired(key, clusterTimeOf(replica)));
   const { gone = [], kept = [] } = Object.groupBy(valid, (key) =>

@@ -14,12 +14,7 @@ import {
   type NetworkEnrollment,
 } from '../../../client/managed-gateways.ts';
 import { ok } from '../../../core/http/problem.ts';
-import {
-  documentContent,
-  FORMAT_QUERY,
-  type ManageParts,
-  WRITE_QUERY,
-} from '../../../core/manage/base/common.ts';
+import { documentContent, FORMAT_QUERY, WRITE_QUERY } from '../../../core/manage/base/common.ts';
 import { WRITE_HEADERS, WRITE_RESPONSES, write } from '../../../core/manage/write/write.ts';
 import { addRoute } from '../../../core/routing/add-route.ts';
 import type { PortApp, PortContext } from '../../../core/routing/context.ts';
@@ -31,6 +26,7 @@ import { respondWith, UNRESPONSIVE_NODES } from '../../delivery/routes/delivery-
 import { noGateway } from '../assignments/assignment-plan.ts';
 import { ASSIGNED_NETWORK } from '../assignments/assignment-schemas.ts';
 import { gatewayKeysIn, gatewayNote } from '../gateway-keys.ts';
+import type { GatewayParts } from '../status/gateway-parts.ts';
 import { readEnrollment } from '../status/refused-vms.ts';
 import { levelTooLow } from './gateway-routes.ts';
 
@@ -101,7 +97,7 @@ const DETAILS = z.object({
 const ONE_PATH = '/v1/gateway-status/:name{[^]+}';
 
 /** `/v1/gateway-status`: the condition of the gateways. Reading it needs no quorum. */
-export function gatewayStatusRoutes(app: PortApp, parts: ManageParts): void {
+export function gatewayStatusRoutes(app: PortApp, parts: GatewayParts): void {
   const { gatewayWatch, feed, freshness } = parts;
   const read = {
     method: 'get' as const,
@@ -146,7 +142,7 @@ export function gatewayStatusRoutes(app: PortApp, parts: ManageParts): void {
   markRoute(app, parts);
 }
 
-function markRoute(app: PortApp, parts: ManageParts): void {
+function markRoute(app: PortApp, parts: GatewayParts): void {
   const route = createRoute({
     method: 'put',
     path: ONE_PATH,

@@ -13,7 +13,7 @@ import {
   VERSION,
 } from '../../../core/manage/base/common.ts';
 import type { TreeKinds } from '../../../core/manage/commands/tree-commands.ts';
-import type { TreeQuestion } from '../../../core/read/read-scheduler.ts';
+import type { ScheduledRead } from '../../../core/read/read-scheduler.ts';
 import { record } from '../../../core/render/document.ts';
 import { formKeyOf } from '../../../core/render/render.ts';
 import { addRoute } from '../../../core/routing/add-route.ts';
@@ -119,9 +119,9 @@ async function poll(
 function readPage(
   { form, http }: RequestVariables,
   query: ChangeQuery,
-  { trees }: Parts,
+  { scheduler }: Parts,
 ): Answer | Promise<Answer> {
-  const ask = (view: StateView, version: Version): TreeQuestion => ({
+  const ask = (view: StateView, version: Version): ScheduledRead => ({
     key: `${formKeyOf(form)} changes ${query.from} ${query.limit} ${query.scope.key}`,
     form,
     version,
@@ -133,5 +133,5 @@ function readPage(
       return { type: 'made', answer };
     },
   });
-  return trees.answer(ask, form, http);
+  return scheduler.run(ask, form, http);
 }

@@ -13,7 +13,8 @@ import {
   WRITE_QUERY,
 } from '../../../core/manage/base/common.ts';
 import { findLevelProblem } from '../../../core/manage/base/feature-level.ts';
-import { refuseConditions, WRITE_HEADERS, WRITE_RESPONSES, write } from '../../../core/manage/write/write.ts';
+import { refuseConditions } from '../../../core/manage/write/conditions.ts';
+import { WRITE_HEADERS, WRITE_RESPONSES, write } from '../../../core/manage/write/write.ts';
 import { type Document, record } from '../../../core/render/document.ts';
 import { addRoute } from '../../../core/routing/add-route.ts';
 import type { PortApp } from '../../../core/routing/context.ts';
@@ -93,7 +94,7 @@ export function eraseRoutes(app: PortApp, parts: ManageParts): void {
       if (problem !== null) return respond(c, problem);
       const path = read.value;
       if (route !== ERASE)
-        return answerDocument(c, parts.trees, `erasable ${path}`, (view) => readPreview(view, path));
+        return answerDocument(c, parts.scheduler, `erasable ${path}`, (view) => readPreview(view, path));
       const readPage: HiddenPages = (after) => parts.feed.read((view) => view.hiddenPage(path, after));
       const hiddenLeft = parts.feed.read(erasesHidden) ? 0 : (await inTurns(countHidden(readPage))).count;
       return write(

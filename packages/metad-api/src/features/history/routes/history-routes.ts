@@ -15,13 +15,8 @@ import {
 } from '../../../core/manage/base/common.ts';
 import { findReadLack } from '../../../core/manage/base/permissions.ts';
 import type { TreeKinds } from '../../../core/manage/commands/tree-commands.ts';
-import {
-  previewOf,
-  refuseConditions,
-  WRITE_HEADERS,
-  WRITE_RESPONSES,
-  write,
-} from '../../../core/manage/write/write.ts';
+import { refuseConditions } from '../../../core/manage/write/conditions.ts';
+import { WRITE_HEADERS, WRITE_RESPONSES, write } from '../../../core/manage/write/write.ts';
 import { addRoute } from '../../../core/routing/add-route.ts';
 import type { WideShapeOf } from '../../../core/routing/client-types.ts';
 import type { PortApp } from '../../../core/routing/context.ts';
@@ -36,6 +31,7 @@ import {
   type ShapeOf,
   SWITCH,
 } from '../../../core/routing/schemas.ts';
+import { previewOf } from '../../previews/preview.ts';
 import { CHANGE, RECORDS } from '../changes.ts';
 import { readDiff, readDiffCursor } from '../diff.ts';
 import { readHistoryPage } from '../history-page.ts';
@@ -128,7 +124,7 @@ function historyRoute(
   app: PortApp,
   [routePath, operationId]: readonly [string, string],
   treeKinds: TreeKinds,
-  { freshness, trees }: ManageParts,
+  { freshness, scheduler }: ManageParts,
 ): void {
   const route = createRoute({
     method: 'get',
@@ -160,13 +156,17 @@ function historyRoute(
     const author = query.author?.toLowerCase() ?? '';
     const namesOwners = query.owners === 'true';
     const key = `history ${JSON.stringify([name, author, namesOwners])} ${before} ${limit} ${scope.value.key}`;
-    return answerDocument(c, trees, key, (view) =>
+    return answerDocument(c, scheduler, key, (view) =>
       readHistoryPage(view, { scope: scope.value, before, limit, branches, name, author, namesOwners }),
     );
   });
 }
 
-function diffRoute(app: PortApp, treeKinds: TreeKinds, { freshness, settings, trees }: ManageParts): void {
+function diffRoute(
+  app: PortApp,
+  treeKinds: TreeKinds,
+  { freshness, settings, scheduler }: ManageParts,
+): void {
   const route = createRoute({
     method: 'get',
     path: '/v1/diff',
@@ -200,7 +200,7 @@ function diffRoute(app: PortApp, treeKinds: TreeKinds, { freshness, settings, tr
     if (problem !== null) return respond(c, problem);
     const limit = Math.min(query.limit ?? MAX_LIMIT, MAX_LIMIT);
     const key = `diff ${from} ${to} ${query.cursor} ${limit} ${scope.value.key}`;
-    return answerDocument(c, trees, key, (view) =>
+    return answerDocument(c, scheduler, key, (view) =>
       readDiff(view, { scope: scope.value, from, to, after, limit }),
     );
   });

@@ -31,13 +31,12 @@ import {
   documentForm,
   ensureReadable,
   LIMIT,
-  type ManageParts,
   nameIn,
   pageSize,
   READ_QUERY,
 } from '../../../core/manage/base/common.ts';
 import { findUnchanged } from '../../../core/manage/read/conditional-read.ts';
-import type { TreeQuestion, TreeReadOutcome } from '../../../core/read/read-scheduler.ts';
+import type { ScheduledRead, TreeReadOutcome } from '../../../core/read/read-scheduler.ts';
 import { type Document, record } from '../../../core/render/document.ts';
 import { formKeyOf } from '../../../core/render/render.ts';
 import { addRoute } from '../../../core/routing/add-route.ts';
@@ -50,6 +49,7 @@ import type { Steps } from '../../../core/steps.ts';
 import { fileReader } from '../../boot-files/boot-files.ts';
 import { findFileWarnings, namingProfile } from '../../boot-files/checks/file-warnings.ts';
 import { warningsOfForeignNics } from '../../boot-files/network/nics.ts';
+import type { DeliveryParts } from '../../delivery/delivery-parts.ts';
 import { readStep } from '../../delivery/states/host-scan.ts';
 import { isVmFoundBy } from '../../enrollment/enrollment.ts';
 import { hasVmNamed } from '../../gateways/status/conditions.ts';
@@ -149,7 +149,7 @@ const SHOW = createRoute({
 });
 
 /** The routes that read the own boot files of a host or a profile. */
-export function fileRoutes(app: PortApp, owner: 'Host' | 'Profile', parts: ManageParts): void {
+export function fileRoutes(app: PortApp, owner: 'Host' | 'Profile', parts: DeliveryParts): void {
   const collection = `${owner.toLowerCase()}s`;
   const present = createRoute({
     ...SHOW,
@@ -173,8 +173,8 @@ export function fileRoutes(app: PortApp, owner: 'Host' | 'Profile', parts: Manag
 }
 
 /** The routes that read hosts and their boot files, and `/v1/clients`, which lists the addresses without a host. */
-export function hostReadRoutes(app: PortApp, parts: ManageParts): void {
-  const { trees, heardGateways } = parts;
+export function hostReadRoutes(app: PortApp, parts: DeliveryParts): void {
+  const { scheduler, heardGateways } = parts;
   // The gateways' reports change without a new version, so an answer that uses them is not shared.
   const keyOf = (query: Filter) =>
     (query.conditions ?? query.search) ? randomUUID() : JSON.stringify(query);
@@ -187,7 +187,7 @@ export function hostReadRoutes(app: PortApp, parts: ManageParts): void {
   };
   const list = (c: PortContext, collection: 'hosts' | 'clients', query: Filter) =>
     ifReadable(c, () =>
-      answerDocument(c, trees, `${collection} ${keyOf(query)}`, (view) =>
+      answerDocument(c, scheduler, `${collection} ${keyOf(query)}`, (view) =>
         readPage(view, collection, query, heardGateways.vms),
       ),
     );
@@ -200,12 +200,12 @@ export function hostReadRoutes(app: PortApp, parts: ManageParts): void {
 /** Answers with the host that the path names. */
 export function showHost(
   { http, form, path, identity }: RequestVariables,
-  { feed, trees }: ManageParts,
+  { feed, scheduler }: DeliveryParts,
 ): Answer | Promise<Answer> {
   const name = path.slice(1);
   const { format } = documentForm(form);
   const isRead = http.method === 'GET' || http.method === 'HEAD';
-  const ask = (view: StateView, version: Version): TreeQuestion => {
+  const ask = (view: StateView, version: Version): ScheduledRead => {
     const registry = view.registry();
     const profiles = registry.host(name)?.profiles ?? [];
     // Warnings quote the boot files, so only a sender that may read the files gets them.
@@ -229,7 +229,7 @@ export function showHost(
       read: () => readHost(view, { name, readable, form, version }),
     };
   };
-  return trees.answer(ask, form, http);
+  return scheduler.run(ask, form, http);
 }
 
 function* readHost(
@@ -265,7 +265,7 @@ export function hostAnswer(host: Document, form: Form, version: Version): Answer
 }
 
 async function readFile(
-  { feed, scans }: ManageParts,
+  { feed, scans }: DeliveryParts,
   { identity, path, http, findWithdrawal }: RequestVariables,
   kind: 'Host' | 'Profile',
 ): Promise<Result> {

@@ -6,20 +6,11 @@ import type { ManagedHost } from '../../../client/managed-hosts.ts';
 import { allows } from '../../../core/credentials/credential.ts';
 import type { Answer } from '../../../core/http/answer.ts';
 import { type Checked, ok } from '../../../core/http/problem.ts';
-import {
-  documentContent,
-  FORMAT_QUERY,
-  type ManageParts,
-  WRITE_QUERY,
-} from '../../../core/manage/base/common.ts';
+import { documentContent, FORMAT_QUERY, WRITE_QUERY } from '../../../core/manage/base/common.ts';
 import { findReadLack } from '../../../core/manage/base/permissions.ts';
 import { WriteSize } from '../../../core/manage/commands/write-size.ts';
-import {
-  CONDITIONAL_HEADERS,
-  conditionsOfRecord,
-  propose,
-  WRITE_RESPONSES,
-} from '../../../core/manage/write/write.ts';
+import { CONDITIONAL_HEADERS, conditionsOfRecord } from '../../../core/manage/write/conditions.ts';
+import { propose, WRITE_RESPONSES } from '../../../core/manage/write/write.ts';
 import { addRoute } from '../../../core/routing/add-route.ts';
 import type { WideSchemaOf } from '../../../core/routing/client-types.ts';
 import type { PortApp, PortContext, Result } from '../../../core/routing/context.ts';
@@ -33,6 +24,7 @@ import {
   SWITCH,
 } from '../../../core/routing/schemas.ts';
 import { inTurns } from '../../../core/steps.ts';
+import type { DeliveryParts } from '../../delivery/delivery-parts.ts';
 import { addressCommand, HOST_INPUT, putHost } from './host-commands.ts';
 import { HOST, newHostDocument } from './host-documents.ts';
 import { hostAnswer, hostReadRoutes, showHost } from './host-read-routes.ts';
@@ -97,7 +89,7 @@ const BIND = createRoute({
 });
 
 /** `/v1/hosts`: the records of machines, with their addresses. The data of a host are at `/nodes/NAME`. */
-export function hostRoutes(app: PortApp, parts: ManageParts): void {
+export function hostRoutes(app: PortApp, parts: DeliveryParts): void {
   hostReadRoutes(app, parts);
   for (const route of [PUT, PATCH]) {
     addRoute(app, route, async (c) => {
@@ -138,7 +130,7 @@ function namesIn(c: PortContext): { readonly host: string; readonly address: str
 async function change(
   c: PortContext,
   operations: Checked<ContentCommand[]>,
-  parts: ManageParts,
+  parts: DeliveryParts,
 ): Promise<Result> {
   if (operations.type === 'problem') return operations.problem;
   const record = { tree: 'host', name: namesIn(c).host, operations: operations.value } as const;
@@ -155,7 +147,7 @@ async function withHost(
   c: PortContext,
   written: Result,
   operations: readonly ContentCommand[],
-  parts: ManageParts,
+  parts: DeliveryParts,
 ): Promise<Result> {
   if (!('version' in written) || written.version === null) return written;
   if (findReadLack(c.get('identity'), 'rule', ROOT) !== null) return written;
@@ -171,7 +163,7 @@ function showNewHost(
   c: PortContext,
   operations: readonly ContentCommand[],
   written: Version,
-  { feed }: ManageParts,
+  { feed }: DeliveryParts,
 ): Answer | null {
   const [put] = hostsToRegister(operations) ?? [];
   if (put === undefined) return null;
@@ -185,7 +177,7 @@ function showNewHost(
 async function showUnlessRemoved(
   c: PortContext,
   written: Version,
-  parts: ManageParts,
+  parts: DeliveryParts,
 ): Promise<Answer | null> {
   const shown = await showHost(c.var, parts);
   const born = parts.feed.read((view) => view.registry().host(namesIn(c).host)?.born);

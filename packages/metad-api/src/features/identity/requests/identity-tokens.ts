@@ -10,20 +10,23 @@ import {
   refuse,
   tooManyRequests,
 } from '../../../core/http/problem.ts';
-import { RateLimiter } from '../../../core/http/rate-limiter.ts';
 import { readBody } from '../../../core/http/read-body.ts';
 import type { Transfers } from '../../../core/http/transfers.ts';
+import type { PendingResponse } from '../../../core/metadata/pending-response.ts';
+import { RateLimiter } from '../../../core/metadata/rate-limiter.ts';
+import { asSecret, type RouteResult } from '../../../core/metadata/request-kinds.ts';
 import type { Freshness } from '../../../core/read/freshness.ts';
 import { spacedBarriers } from '../../../core/read/spaced-barriers.ts';
 import { checkDocument } from '../../../core/routing/invalid.ts';
 import { parseAtOnce } from '../../../core/routing/json-body.ts';
+import type { Caller } from '../../../core/view/caller.ts';
 import type { ChangeFeed } from '../../../core/wait/change-feed.ts';
 import type { Clock } from '../../../core/wait/deadlines.ts';
-import type { Caller, Callers } from '../../callers/callers.ts';
+import type { Callers } from '../../callers/callers.ts';
 import { type Sessions, TOKEN_NEEDED } from '../../sessions/sessions.ts';
 import { AUDIENCE } from '../host-identity.ts';
 import { ALGORITHM, findIdentityLevelProblem } from '../issuer.ts';
-import { NO_IDENTITY, type TokenSigner } from '../token-claims.ts';
+import { IDENTITY_PATH, NO_IDENTITY, type TokenSigner } from '../token-claims.ts';
 
 const MAX_BODY_BYTES = 1024;
 const RATE_LIMIT = { burst: 30, intervalMs: 500 };
@@ -73,8 +76,14 @@ export class IdentityTokens {
     this.#passBarrier = spacedBarriers(() => parts.freshness.passBarrier());
   }
 
+  route(response: PendingResponse, caller: Caller): RouteResult {
+    if (response.request.method !== 'POST' || response.path !== IDENTITY_PATH) return null;
+    response.countAs(IDENTITY_PATH, { auditsDenial: true });
+    return asSecret(this.#issue(response.request, caller));
+  }
+
   /** Returns a JWT for the host that had the caller's address when the request arrived, if it still has it. */
-  async issue(request: ApiRequest, caller: Caller): Promise<Checked<string>> {
+  async #issue(request: ApiRequest, caller: Caller): Promise<Checked<string>> {
     const { callers, feed, sessions, signer } = this.#parts;
     const bindingAtArrival = this.#bindingOf(caller);
     const body = await this.#readRequest(request, caller);

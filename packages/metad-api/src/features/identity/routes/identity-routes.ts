@@ -22,7 +22,8 @@ import {
   READ_QUERY,
   WRITE_QUERY,
 } from '../../../core/manage/base/common.ts';
-import { refuseConditions, WRITE_HEADERS, WRITE_RESPONSES, write } from '../../../core/manage/write/write.ts';
+import { refuseConditions } from '../../../core/manage/write/conditions.ts';
+import { WRITE_HEADERS, WRITE_RESPONSES, write } from '../../../core/manage/write/write.ts';
 import { type Document, record } from '../../../core/render/document.ts';
 import { problemAnswer } from '../../../core/render/render.ts';
 import { clusterTimeOf } from '../../../core/replica.ts';

@@ -19,18 +19,12 @@ import {
   documentContent,
   documentForm,
   ensureReadable,
-  type ManageParts,
   READ_QUERY,
   WRITE_QUERY,
 } from '../../../core/manage/base/common.ts';
 import { findLevelProblem, levelTooLow } from '../../../core/manage/base/feature-level.ts';
-import {
-  CONDITIONAL_HEADERS,
-  conditionsAt,
-  previewOf,
-  WRITE_RESPONSES,
-  write,
-} from '../../../core/manage/write/write.ts';
+import { CONDITIONAL_HEADERS, conditionsAt } from '../../../core/manage/write/conditions.ts';
+import { WRITE_RESPONSES, write } from '../../../core/manage/write/write.ts';
 import { type Document, record } from '../../../core/render/document.ts';
 import { addRoute } from '../../../core/routing/add-route.ts';
 import type { PortApp, PortContext, Result } from '../../../core/routing/context.ts';
@@ -47,7 +41,9 @@ import {
   wholeNumber,
 } from '../../../core/routing/schemas.ts';
 import { nextTurn, type Steps } from '../../../core/steps.ts';
+import { previewOf } from '../../previews/preview.ts';
 import { keyCommands } from '../../sessions/policy.ts';
+import type { SessionRouteParts } from '../../sessions/session-parts.ts';
 import { MAX_NETWORKS, networkShape, readNetwork, tokensDropped } from '../networks.ts';
 
 const NETWORK_PATH = '/v1/networks/:name{[^]+}';
@@ -73,13 +69,13 @@ const PAGE_QUERY = z.object({
 });
 
 /** `/v1/networks`: the settings of networks (named address spaces). A network needs no settings to have addresses. */
-export function networkRoutes(app: PortApp, parts: ManageParts): void {
+export function networkRoutes(app: PortApp, parts: SessionRouteParts): void {
   listRoute(app, parts);
   showRoute(app, parts);
   writeRoutes(app, parts);
 }
 
-function listRoute(app: PortApp, parts: ManageParts): void {
+function listRoute(app: PortApp, parts: SessionRouteParts): void {
   const route = createRoute({
     method: 'get',
     path: '/v1/networks',
@@ -94,7 +90,7 @@ function listRoute(app: PortApp, parts: ManageParts): void {
     const problem = await ensureReadable(c.var, parts);
     if (problem !== null) return respond(c, problem);
     const { limit = 100, cursor = '', hold } = c.req.valid('query');
-    return answerDocument(c, parts.trees, `networks ${limit} ${cursor} ${hold}`, (view) =>
+    return answerDocument(c, parts.scheduler, `networks ${limit} ${cursor} ${hold}`, (view) =>
       readPage(view, { after: cursor, limit, showsHold: hold === 'true' }),
     );
   });
@@ -121,7 +117,7 @@ function networkDocument(name: string, network: ReturnType<typeof readNetwork>, 
   return record({ name, ...others, ...(showsHold && holdUnregistered && { holdUnregistered }) });
 }
 
-function showRoute(app: PortApp, parts: ManageParts): void {
+function showRoute(app: PortApp, parts: SessionRouteParts): void {
   const route = createRoute({
     method: 'get',
     path: NETWORK_PATH,
@@ -147,7 +143,7 @@ function showRoute(app: PortApp, parts: ManageParts): void {
   });
 }
 
-function writeRoutes(app: PortApp, parts: ManageParts): void {
+function writeRoutes(app: PortApp, parts: SessionRouteParts): void {
   const common = { path: NETWORK_PATH, tags: ['networks'], ...needs(['admin']), responses: WRITE_RESPONSES };
   const request = { query: WRITE_QUERY, headers: CONDITIONAL_HEADERS };
   const put = createRoute({
@@ -261,7 +257,7 @@ function nameIn(c: PortContext): Checked<string> {
 async function findConflict(
   name: string,
   changes: NetworkSettings,
-  parts: ManageParts,
+  parts: SessionRouteParts,
 ): Promise<Problem | null> {
   if ((changes.enroll?.length ?? 0) > MAX_HOST_PROFILES)
     return badRequest(`enroll: a host can have at most ${MAX_HOST_PROFILES} profiles`);
@@ -285,7 +281,10 @@ async function findConflict(
 }
 
 /** Returns a host of the network that requires session tokens, if there is one. */
-async function findHostRequiringTokens(network: string, { feed }: ManageParts): Promise<string | undefined> {
+async function findHostRequiringTokens(
+  network: string,
+  { feed }: SessionRouteParts,
+): Promise<string | undefined> {
   let after: string | undefined;
   do {
     await nextTurn();

@@ -6,18 +6,12 @@ import { type Problem, tooLarge } from '../../../core/http/problem.ts';
 import {
   documentAnswer,
   documentContent,
-  type ManageParts,
   READ_QUERY,
   WRITE_QUERY,
 } from '../../../core/manage/base/common.ts';
 import { findLevelProblem } from '../../../core/manage/base/feature-level.ts';
-import {
-  previewOf,
-  refuseConditions,
-  WRITE_HEADERS,
-  WRITE_RESPONSES,
-  write,
-} from '../../../core/manage/write/write.ts';
+import { refuseConditions } from '../../../core/manage/write/conditions.ts';
+import { WRITE_HEADERS, WRITE_RESPONSES, write } from '../../../core/manage/write/write.ts';
 import { record } from '../../../core/render/document.ts';
 import { addRoute } from '../../../core/routing/add-route.ts';
 import type { PortApp, PortContext } from '../../../core/routing/context.ts';
@@ -26,7 +20,9 @@ import { respond } from '../../../core/routing/respond.ts';
 import { jsonBody, needs, queryOf, response, type ShapeOf } from '../../../core/routing/schemas.ts';
 import { warningsOfRequiredTokens } from '../../enrollment/checks/next-vms.ts';
 import { findSessionProblem, tokensDropped } from '../../networks/networks.ts';
+import { previewOf } from '../../previews/preview.ts';
 import { MODE, type PolicyChange, settingsFor } from '../policy.ts';
+import type { SessionRouteParts } from '../session-parts.ts';
 
 /** Each node keeps the modes of all clients in memory. */
 const MAX_CLIENTS = 10_000;
@@ -60,7 +56,7 @@ const CHANGE = z.strictObject({
  * `/v1/sessions`: which clients of the metadata port need a session token, as in EC2's IMDSv2. A client's mode says
  * whether it does. `standard` in the policy is the default mode.
  */
-export function sessionRoutes(app: PortApp, parts: ManageParts): void {
+export function sessionRoutes(app: PortApp, parts: SessionRouteParts): void {
   const { freshness, sessions, feed } = parts;
   const read = createRoute({
     method: 'get',
@@ -112,7 +108,7 @@ export function sessionRoutes(app: PortApp, parts: ManageParts): void {
 async function setSessions(
   c: PortContext,
   { body, isPreview }: { readonly body: z.output<typeof CHANGE>; readonly isPreview: boolean },
-  parts: ManageParts,
+  parts: SessionRouteParts,
 ): Promise<Response> {
   const { freshness, sessions } = parts;
   // This node may not know the present signing key yet. Making a second one would invalidate all tokens.
@@ -137,7 +133,10 @@ async function setSessions(
  * Returns a problem if tokens would be required behind Neutron's proxy, which drops them, or if a client's network
  * needs a higher feature level.
  */
-function findConflict({ standard, clients }: PolicyChange, { feed, networks }: ManageParts): Problem | null {
+function findConflict(
+  { standard, clients }: PolicyChange,
+  { feed, networks }: SessionRouteParts,
+): Problem | null {
   for (const name of standard === 'required' ? networks.neutron : [])
     if (networks.get(name)?.session === null)
       return tokensDropped(name, 'the default mode', '; first give that network "session": "off"');

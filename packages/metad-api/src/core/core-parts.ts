@@ -1,0 +1,124 @@
+import type { Version } from '@metad/kv-store';
+import type { ApiRequest } from './http/api-request.ts';
+import { Budget } from './http/budget.ts';
+import { Transfers } from './http/transfers.ts';
+import { EventStreams } from './metadata/event-stream.ts';
+import { GuestConsistency } from './metadata/guest-consistency.ts';
+import { CachedReader } from './read/cached-reader.ts';
+import { Freshness, type MaxLagOf } from './read/freshness.ts';
+import { ReadScheduler } from './read/read-scheduler.ts';
+import { SharedBarriers } from './read/shared-barriers.ts';
+import { Staleness } from './read/staleness.ts';
+import type { Replica } from './replica.ts';
+import { completeSettings, type MetadSettings } from './settings.ts';
+import type { BootViews } from './view/boot-views.ts';
+import { Entitlements } from './view/entitlements.ts';
+import { createOwners, type Owners } from './view/owners.ts';
+import { CatchUp } from './wait/catch-up.ts';
+import { ChangeFeed } from './wait/change-feed.ts';
+import { type Clock, SYSTEM_CLOCK } from './wait/deadlines.ts';
+import { Waiters } from './wait/waiters.ts';
+
+/**
+ * The caches of address owners and of budget accounts have this many entries for each cached entitlement (a client's
+ * compiled rules and mapping). Each read may need an owner, and each connection an account. These entries are far
+ * smaller than an entitlement.
+ */
+const RECORDS_PER_ENTITLEMENT = 8;
+
+/** Maximum wait for the change feed to publish changes that are already applied. It normally does so at once. */
+const PUBLISH_TIMEOUT_MS = 500;
+
+/** The replicated state of a node, and the caches that follow its changes. */
+export interface StateParts {
+  readonly replica: Replica;
+  readonly settings: MetadSettings;
+  readonly clock: Clock;
+  readonly feed: ChangeFeed;
+  readonly entitlements: Entitlements;
+  readonly owners: Owners;
+  /** The capacity of a cache that has one small entry for each client. */
+  readonly maxRecords: number;
+}
+
+/** Everything that `MetadataApi` and `createManageApp` need to serve the original API. */
+export interface CoreParts extends StateParts {
+  readonly catchUp: CatchUp;
+  readonly feedCatchUp: CatchUp;
+  readonly waiters: Waiters;
+  readonly streams: EventStreams;
+  readonly waits: Budget;
+  readonly staleness: Staleness;
+  readonly freshness: Freshness;
+  readonly barriers: SharedBarriers;
+  readonly consistency: GuestConsistency;
+  readonly scheduler: ReadScheduler;
+  readonly reader: CachedReader;
+  readonly transfers: Transfers;
+}
+
+interface CoreOptions {
+  readonly random?: () => number;
+  readonly staleAfterMs?: number;
+  readonly barrierSpacingMs?: number;
+  readonly maxLagOf?: MaxLagOf;
+  readonly isBootRequest?: (request: ApiRequest, path: string) => boolean;
+}
+
+export function createStateParts(
+  node: { readonly replica: Replica; readonly settings: MetadSettings; readonly clock?: Clock },
+  bootViews: BootViews | null,
+): StateParts {
+  const { replica, clock = SYSTEM_CLOCK } = node;
+  const settings = completeSettings(node.settings);
+  const feed = new ChangeFeed(replica, settings);
+  const entitlements = new Entitlements(settings, bootViews);
+  feed.listenFirst((changes) => {
+    for (const change of changes) entitlements.follow(change);
+  });
+  const maxRecords = RECORDS_PER_ENTITLEMENT * settings.maxCachedClients;
+  return { replica, settings, clock, feed, entitlements, maxRecords, owners: createOwners(feed, maxRecords) };
+}
+
+/**
+ * Adds the parts that serve reads and waits. The change feed calls its listeners in the order of their creation, so any
+ * cache that a woken long poll reads must be created before this call.
+ */
+export function createCoreParts(state: StateParts, options: CoreOptions = {}): CoreParts {
+  const { replica, settings, clock, feed, entitlements, owners } = state;
+  const { random = Math.random, maxLagOf } = options;
+  const catchUpWith = (present: () => Version, catchUpTimeoutMs: number): CatchUp =>
+    new CatchUp({ feed, clock, budget: waitBudget(settings), catchUpTimeoutMs, present });
+  const catchUp = catchUpWith(() => feed.version, settings.catchUpTimeoutMs);
+  const feedCatchUp = catchUpWith(() => feed.publishedVersion, PUBLISH_TIMEOUT_MS);
+  const waiters = new Waiters({ feed, entitlements, clock, random });
+  const streams = new EventStreams({ feed, waiters, clock, random });
+  const staleness = new Staleness(replica, clock, options.staleAfterMs);
+  const freshness = new Freshness({ replica, feed, catchUp, clock, staleness, maxLagOf });
+  const barriers = new SharedBarriers({ ...options, freshness, staleness, clock });
+  const scheduler = new ReadScheduler({ state: replica.state, feed, clock });
+  return {
+    ...state,
+    catchUp,
+    feedCatchUp,
+    waiters,
+    streams,
+    staleness,
+    freshness,
+    barriers,
+    scheduler,
+    waits: waitBudget(settings),
+    consistency: new GuestConsistency({ ...options, feed, freshness, barriers, catchUp, owners }),
+    reader: new CachedReader({ feed, entitlements, scheduler, settings }),
+    transfers: new Transfers({ maxReceivedBytes: settings.maxBodiesBytes }),
+  };
+}
+
+function waitBudget({ maxWaiters, maxWaitersPerAddress, maxWaitingConnections }: MetadSettings): Budget {
+  return new Budget({
+    things: 'waiting requests',
+    limit: maxWaiters,
+    maxShare: maxWaitersPerAddress,
+    limitWithConnections: maxWaitingConnections,
+  });
+}

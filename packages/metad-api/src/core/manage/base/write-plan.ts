@@ -1,0 +1,63 @@
+import type { Operations, Precondition, WriteCommand } from '@metad/kv-store';
+import type { AccessChange } from '@metad/kv-store/internal';
+import type { Identity } from '../../credentials/credential.ts';
+import type { Warning } from '../../http/warning-list.ts';
+import type { Document } from '../../render/document.ts';
+import type { RequestVariables } from '../../routing/context.ts';
+
+/** A write that a route has built from its request, for `propose` to check and replicate. */
+export interface WritePlan {
+  readonly operations: Operations;
+  readonly preconditions?: readonly Precondition[];
+  /** Replaces the key in the header. */
+  readonly idempotencyKey?: string;
+  /** The field of the body that lists the preconditions, for error messages. Absent: they are in the headers. */
+  readonly listedAs?: 'if';
+  /** For each operation, the index of the item of a batch that made it. */
+  readonly items?: readonly number[];
+  /** The body of the response, in place of the usual confirmation. */
+  readonly document?: Document;
+  /** A hint in the confirmation. Only the text format has it, so that JSON stays as in the original API. */
+  readonly note?: string;
+  /** Warnings about input that is valid, but probably a mistake. */
+  readonly warnings?: readonly string[];
+  /** Answers with what the write would do, and writes nothing. */
+  readonly isPreview?: boolean;
+}
+
+export type WriteRequest = Pick<
+  RequestVariables,
+  'http' | 'search' | 'identity' | 'form' | 'exchange' | 'findWithdrawal'
+>;
+
+/** A write that its sender is allowed to make. */
+export interface WriteToReview {
+  readonly operations: Operations;
+  /** The warnings that the route has found. */
+  readonly warnings: readonly string[];
+  readonly identity: Identity;
+  readonly mayReadRules: boolean;
+}
+
+export interface ReviewedWrite {
+  /** The operations to propose. The review may have added some. */
+  readonly operations: Operations;
+  /** Completes the review after the write was applied or previewed. `access` lists the changes of who can read what. */
+  readonly review: (access: readonly AccessChange[]) => Promise<WriteReview>;
+}
+
+/** The remarks in the response to a write or its preview. */
+export interface WriteReview {
+  readonly warnings: readonly Warning[];
+  /** Whether an address has got another owner, which an undo can't reverse at the cluster's feature level. */
+  readonly isUndoBlocked: boolean;
+}
+
+/** A write that has passed the checks of this node. */
+export interface CheckedWrite {
+  readonly command: WriteCommand;
+  readonly plan: WritePlan;
+  readonly request: WriteRequest;
+  readonly review: ReviewedWrite['review'];
+  readonly mayReadRules: boolean;
+}

@@ -1,0 +1,43 @@
+import type { Operations, StateView, Version } from '@metad/kv-store';
+import type { AccessChange } from '@metad/kv-store/internal';
+import { finishWithin, inTurns, MAX_STEPS_AT_ONCE, StepMeter, type Steps } from '../../steps.ts';
+import type { ManageParts } from '../base/common.ts';
+
+/** The cost of reading one change of access, in the unit of `StepMeter`. */
+const CHANGE_COST = 16;
+
+interface Written {
+  readonly version: Version;
+  readonly author: string;
+  readonly operations: Operations;
+}
+
+/**
+ * Reads the changes of a write that may affect who reads what. A write that changed nothing returns the version of an
+ * earlier write, so the result is empty if the version has another author.
+ */
+export async function readAccessChanges(
+  write: Written,
+  { feed, replica }: ManageParts,
+): Promise<readonly AccessChange[]> {
+  const atOnce = feed.read((view) => finishWithin(collect(view, write), MAX_STEPS_AT_ONCE));
+  // Null means that there are too many changes for one turn of the event loop. Read them again, in steps.
+  if (atOnce !== null) return atOnce;
+  const cursor = replica.state.openCursor();
+  try {
+    return await inTurns(collect(cursor.view, write));
+  } finally {
+    cursor.close();
+  }
+}
+
+function* collect(view: StateView, { version, author, operations }: Written): Steps<AccessChange[]> {
+  const [effects, meter] = [view.effects(), new StepMeter()];
+  const changes: AccessChange[] = [];
+  if (effects.author(version) !== author) return changes;
+  for (const change of effects.accessChangesBy(operations, version)) {
+    if (change !== undefined) changes.push(change);
+    if (meter.shouldYieldAfter(CHANGE_COST)) yield;
+  }
+  return changes;
+}

@@ -1,0 +1,85 @@
+import { type Operations, type Precondition, segmentsOf, version } from '@metad/kv-store';
+import type { MiddlewareHandler } from 'hono';
+import { z } from 'zod';
+import { readEtags } from '../../http/etag.ts';
+import { badRequest, type Checked, ok, refuse } from '../../http/problem.ts';
+import type { PortEnv } from '../../routing/context.ts';
+import { respond } from '../../routing/respond.ts';
+import { notAnAddress } from '../commands/named-network.ts';
+import type { TreeKind } from '../commands/tree-commands.ts';
+import { WRITE_HEADERS } from './write.ts';
+
+/** The headers of a write to one path, which may have conditions. */
+export const CONDITIONAL_HEADERS = WRITE_HEADERS.extend({
+  'if-match': z.string().describe('"*", or the ETag of an earlier response').optional(),
+  'if-none-match': z.literal('*', 'expected "*"').optional(),
+});
+
+/** Converts `If-Match` and `If-None-Match` to preconditions for `path`. */
+export function readConditions(
+  headers: z.output<typeof CONDITIONAL_HEADERS>,
+  kind: TreeKind,
+  path: string,
+): Checked<Precondition[]> {
+  const { 'if-match': match, 'if-none-match': noneMatch } = headers;
+  if (match === undefined && noneMatch === undefined) return ok([]);
+  const stored = kind.locate(path);
+  if (stored === null) return refuse(notAnAddress(segmentsOf(path)[0]));
+  return conditionsAt(headers, { tree: kind.tree, path: stored });
+}
+
+/** Like `readConditions`, for a path in its stored form. */
+export function conditionsAt(
+  { 'if-match': match, 'if-none-match': noneMatch }: z.output<typeof CONDITIONAL_HEADERS>,
+  at: Pick<Precondition, 'tree' | 'path'>,
+): Checked<Precondition[]> {
+  const conditions: Precondition[] = [];
+  if (match !== undefined) {
+    const condition = readMatch(match, at);
+    if (condition.type === 'problem') return condition;
+    conditions.push(condition.value);
+  }
+  if (noneMatch !== undefined) conditions.push({ type: 'absent', ...at });
+  return ok(conditions);
+}
+
+/**
+ * Like `conditionsAt`, for a host or a profile. If the write changes its data, `If-Match` must hold for the data too.
+ * Otherwise one of two parallel edits of the data would be lost, although both had the record's ETag.
+ */
+export function conditionsOfRecord(
+  headers: z.output<typeof CONDITIONAL_HEADERS>,
+  {
+    tree,
+    name,
+    operations,
+  }: { readonly tree: 'host' | 'profile'; readonly name: string; readonly operations: Operations },
+): Checked<Precondition[]> {
+  const conditions = conditionsAt(headers, { tree, path: `/${name}` });
+  if (conditions.type === 'problem' || !operations.some((one) => 'tree' in one)) return conditions;
+  const ofData = conditions.value.flatMap((one) =>
+    one.type === 'unchangedSince' ? { ...one, tree: `${tree}Data` as const } : [],
+  );
+  return ok([...conditions.value, ...ofData]);
+}
+
+/** Refuses conditions where they are not supported. Ignoring them could overwrite changes that the client wants to keep. */
+export const refuseConditions: MiddlewareHandler<PortEnv> = async (c, next) => {
+  if ((c.req.header('if-match') ?? c.req.header('if-none-match')) === undefined) return await next();
+  return respond(
+    c,
+    badRequest(
+      'If-Match and If-None-Match are only supported for data, mappings, rules, hosts, profiles, ranges and networks',
+    ),
+  );
+};
+
+function readMatch(header: string, at: Pick<Precondition, 'tree' | 'path'>): Checked<Precondition> {
+  const list = readEtags(header);
+  if (list.type === 'any') return ok({ type: 'present', ...at });
+  const versions = list.type === 'tags' ? list.tags.map((tag) => tag.version) : [];
+  if (versions.length === 0) {
+    return refuse(badRequest('If-Match: expected "*" or the ETag of an earlier answer'));
+  }
+  return ok({ type: 'unchangedSince', ...at, version: version(Math.max(...versions)) });
+}

@@ -1,0 +1,45 @@
+import type { Claim } from '../../client/claim.ts';
+import type { EnrollmentRefusal } from '../../client/not-enrolled.ts';
+import type { Answer } from '../http/answer.ts';
+import type { ApiRequest } from '../http/api-request.ts';
+import type { Checked } from '../http/problem.ts';
+import type { CacheNotes } from '../read/cache-notes.ts';
+import type { Caller } from '../view/caller.ts';
+
+/** A long poll or a stream that is open. */
+export interface OpenRequest {
+  /** The client has been sent every change at the requested path up to this version. 0: unknown. */
+  readonly sentVersion: number;
+  /** Whether none of the changes that were published after `sentVersion` shows at the requested path. */
+  readonly isCurrent: boolean;
+  /** The claim with which the request began. */
+  readonly claim?: Claim | null;
+}
+
+/** A request to the metadata port, with everything that is known about it so far. */
+export interface ObservedRequest extends OpenRequest, Readonly<CacheNotes> {
+  readonly request: ApiRequest;
+  readonly requestId: string;
+  readonly caller: Caller | null;
+  /** The canonical path. Null if the target is invalid, or was not parsed. */
+  readonly path: string | null;
+  /** The guest's statement in this request that it has applied an earlier answer, or has failed to. */
+  readonly claim: Claim | null;
+  readonly hasEnvelope: boolean;
+  /** Why its VM has no host, in a network that enrolls. It is the reason for any error. */
+  readonly notEnrolled?: EnrollmentRefusal | null;
+  /** Belongs to the recorder. The core never reads it. */
+  entry: object | null | undefined;
+}
+
+/** Observes the requests of the metadata port. Implemented by the request log in `features/delivery`. */
+export interface RequestRecorder {
+  readonly readClaim: (query: URLSearchParams | null) => Checked<Claim | null>;
+  /** Called after a response was sent. */
+  noteAnswer(request: ObservedRequest, answer: Answer, isWithdrawn: boolean): void;
+  /** Called when a request stays open. A long poll ends with `noteAnswer`, and a stream with `release`. */
+  hold(request: ObservedRequest, kind: 'wait' | 'stream'): void;
+  /** Called before each event of a stream. */
+  noteProgress(request: ObservedRequest): void;
+  release(request: ObservedRequest): void;
+}

@@ -1,0 +1,82 @@
+import type { Version } from '@metad/kv-store';
+import { DEFAULT_NETWORK } from '@metad/kv-store/internal';
+import type { Sender } from '../http/api-request.ts';
+import { inNetwork } from '../http/client-name.ts';
+import { type ClientIp, createClientIp, createProxyCheck } from '../http/ip-address.ts';
+import type { Problem } from '../http/problem.ts';
+import type { MetadSettings } from '../settings.ts';
+import type { Owner } from './owners.ts';
+
+/** The sender of a request to the metadata port. */
+export interface Caller {
+  /**
+   * The client: `ADDRESS` or `ADDRESS@NETWORK`. Behind a gateway the address is a MAC address. Null if the sender can't
+   * be identified; it then sees no data.
+   */
+  readonly client: string | null;
+  /**
+   * How the client was identified:
+   * - `connection`: by the peer address.
+   * - `forwarded`: by `X-Forwarded-For` from one of the `trusted_proxies`.
+   * - `proxy`: by the headers of one of a network's `proxies`.
+   * - `neutron`: by the instance id that OpenStack's metadata proxy has signed.
+   * - `gateway`: by the NIC that a gateway names.
+   */
+  readonly via: 'connection' | 'forwarded' | 'proxy' | 'neutron' | 'gateway';
+  /** Only behind a gateway: its name. */
+  readonly gateway?: string;
+  /** Only behind a gateway: the IP address that the guest used. The guest chooses it, so it must decide nothing. */
+  readonly guestAddress?: string;
+  /** Only behind a gateway: the hypervisor's name for the VM. Users choose it, so it can be any text. */
+  readonly vm?: string;
+  /** Only behind a gateway: the UUID of the VM. */
+  readonly uuid?: string;
+  /**
+   * Set if a write can make the same request identify another client. `networks`: a write to the settings of a network
+   * can do that. `instance`: so can a write that changes a host's instance id.
+   */
+  readonly namedBy?: 'networks' | 'instance';
+  /** Set with `namedBy`: the client was identified in the state of this version, or of a later one. */
+  readonly namedAt?: Version;
+  /** The owner of the address. Set only if the request names an instance, and read in the same transaction. */
+  readonly owner?: Owner | null;
+  /** Set if the request must be refused at once. Only an unknown instance may instead wait for its registration. */
+  readonly refusal?: Problem;
+  /** Why the sender can't be identified, for the log. */
+  readonly fault?: string;
+}
+
+/**
+ * Identifies callers as the original Metad does: by the peer address, or by `X-Forwarded-For` from a trusted proxy.
+ * `features/callers` extends this class with networks, gateways and OpenStack.
+ */
+export class AddressCallers {
+  readonly #clientIp: ClientIp;
+  readonly #isTrusted: (peerAddress: string) => boolean;
+
+  constructor(settings: MetadSettings) {
+    this.#clientIp = createClientIp(settings);
+    this.#isTrusted = createProxyCheck(settings);
+  }
+
+  identify(request: Sender): Caller {
+    return this.identifyAddress(request.peerAddress ?? '', request.header('x-forwarded-for'));
+  }
+
+  protected identifyAddress(peerAddress: string, forwardedFor: string | undefined): Caller {
+    return forwardedFor !== undefined && this.#isTrusted(peerAddress)
+      ? { client: this.#clientIp(peerAddress, forwardedFor), via: 'forwarded' }
+      : { client: this.peer(peerAddress), via: 'connection' };
+  }
+
+  /** The client at the other end of a connection. */
+  peer(peerAddress: string | undefined, listener = DEFAULT_NETWORK): string | null {
+    const address = this.#clientIp(peerAddress, undefined);
+    return address && inNetwork(address, listener);
+  }
+
+  /** Whether a connection to the metadata port carries the requests of many clients. */
+  isProxy(peerAddress: string): boolean {
+    return this.#isTrusted(peerAddress);
+  }
+}

@@ -1,0 +1,15 @@
+import type { ManageParts } from '../../core/manage/base/common.ts';
+import type { HeardGateways } from '../gateways/status/gateway-contacts.ts';
+import type { Networks } from '../networks/networks.ts';
+import type { DeliveryTracker } from './peer-queries/delivery-tracker.ts';
+import type { Scans } from './scan/scans.ts';
+import type { GuestCounter } from './states/guest-counter.ts';
+
+/** What a route needs to query the request logs, and the VMs that gateways report. */
+export interface DeliveryParts extends ManageParts {
+  readonly networks: Networks;
+  readonly deliveryTracker: DeliveryTracker;
+  readonly guestCounter: GuestCounter;
+  readonly heardGateways: HeardGateways;
+  readonly scans: Scans;
+}
