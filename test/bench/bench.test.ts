@@ -3,11 +3,11 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { CHROMIUM } from '../console/chromium.ts';
-import { whyNoHypervisor } from '../e2e/gateway/hypervisor.ts';
-import { whyNoReleases } from '../e2e/upgrades/earlier-releases.ts';
 import { isShortPass } from '../effort.ts';
 import { whyNoSlowDisks } from '../faults/causes/slow-nodes.ts';
 import { missingGo } from '../harness/agent.ts';
+import { whyNoReleases } from '../harness/earlier-releases.ts';
+import { whyNoHypervisor } from '../harness/hypervisor.ts';
 import { LONG_ONLY } from '../skips.ts';
 
 const BENCH = fileURLToPath(new URL('bench.mjs', import.meta.url));

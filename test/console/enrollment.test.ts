@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { guideVm } from '../../packages/metad-api/test/support/test-gateway.ts';
-import { TestGateway, writeManageCertificate } from '../e2e/security/test-gateway.ts';
 import { useCluster } from '../harness/cluster.ts';
 import { metadctlOk } from '../harness/metadctl.ts';
+import { TestGateway, writeManageCertificate } from '../harness/test-gateway.ts';
 import { LAUNCH_LIMIT_MS, launchChromium, NEEDS_CHROMIUM } from './chromium.ts';
 import { Tab } from './tab.ts';
 

@@ -2,7 +2,7 @@ import { generateKeyPairSync } from 'node:crypto';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { REPORT_HEADER } from '../../packages/metad-api/src/features/gateways/gateway-protocol.ts';
 import { guideVm, HEALTHY, VM_UUID } from '../../packages/metad-api/test/support/test-gateway.ts';
-import { TestGateway, writeManageCertificate } from '../e2e/security/test-gateway.ts';
+import { TestGateway, writeManageCertificate } from '../harness/test-gateway.ts';
 import { waitUntil } from '../harness/wait-until.ts';
 import { NEEDS_CHROMIUM } from './chromium.ts';
 import { TOKEN, useStage } from './stage.ts';

@@ -1,9 +1,9 @@
 import { Random } from '@metad/raft-core/simulation';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { stateFileOf } from '../e2e/damage/disks.ts';
 import { SEED } from '../effort.ts';
 import { useCluster } from '../harness/cluster.ts';
 import { compareThrough, lastRepairOf } from '../harness/comparison.ts';
+import { stateFileOf } from '../harness/disks.ts';
 import { waitUntil } from '../harness/wait-until.ts';
 import { LONG_ONLY } from '../skips.ts';
 import {

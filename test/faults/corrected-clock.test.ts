@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { decoded, keySetOf, tokenFrom, verified } from '../e2e/identity/verifier.ts';
 import { useCluster } from '../harness/cluster.ts';
 import { send } from '../harness/http.ts';
+import { decoded, keySetOf, tokenFrom, verified } from '../harness/identity-verifier.ts';
 import { metadctl } from '../harness/metadctl.ts';
 import { waitUntil } from '../harness/wait-until.ts';
 import { skipFor } from '../skips.ts';

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import { EXAMPLES, findObstacle } from '../e2e/proxies/example-proxy.ts';
-import { whyNoReleases } from '../e2e/upgrades/earlier-releases.ts';
 import { FAULT_ROUNDS, isLong, isShortPass, SEED } from '../effort.ts';
 import { missingGo } from '../harness/agent.ts';
 import { useCluster } from '../harness/cluster.ts';
+import { whyNoReleases } from '../harness/earlier-releases.ts';
+import { EXAMPLES, findObstacle } from '../harness/example-proxy.ts';
 import { LONG_RUN, skipFor } from '../skips.ts';
 import { whyNoSlowDisks } from './causes/slow-nodes.ts';
 import { findViolations, showsState } from './guests/checker.ts';

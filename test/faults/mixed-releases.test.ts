@@ -1,8 +1,8 @@
 import { beforeAll, describe, expect, test } from 'vitest';
-import { buildRelease, RELEASES, type Release, whyNoReleases } from '../e2e/upgrades/earlier-releases.ts';
 import { FAULT_ROUNDS, isShortPass, SEED } from '../effort.ts';
 import type { Cluster } from '../harness/cluster.ts';
 import { expectNoFalseAlarm } from '../harness/comparison.ts';
+import { buildRelease, RELEASES, type Release, whyNoReleases } from '../harness/earlier-releases.ts';
 import { METAD } from '../harness/script-process.ts';
 import { waitUntil } from '../harness/wait-until.ts';
 import { LONG_RUN, skipFor } from '../skips.ts';

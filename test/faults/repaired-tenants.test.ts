@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { damage, repaired, replaceBytes, untilWaiting } from '../e2e/damage/disks.ts';
-import { type GuestRequest, TestGateway, writeManageCertificate } from '../e2e/security/test-gateway.ts';
 import { useCluster } from '../harness/cluster.ts';
+import { damage, repaired, replaceBytes, untilWaiting } from '../harness/disks.ts';
 import { metadctlOk } from '../harness/metadctl.ts';
+import { type GuestRequest, TestGateway, writeManageCertificate } from '../harness/test-gateway.ts';
 import { waitUntil } from '../harness/wait-until.ts';
 
 // Two tenants whose guests have the same MAC and IP address, behind one gateway. The test speaks the gateway's protocol,

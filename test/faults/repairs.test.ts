@@ -2,7 +2,7 @@ import { existsSync, readdirSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { Random } from '@metad/raft-core/simulation';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { EventStreamClient } from '../e2e/api/event-stream.ts';
+import { useCluster } from '../harness/cluster.ts';
 import {
   compareAll,
   damage,
@@ -12,8 +12,8 @@ import {
   statusOf,
   untilWaiting,
   verdictsOf,
-} from '../e2e/damage/disks.ts';
-import { useCluster } from '../harness/cluster.ts';
+} from '../harness/disks.ts';
+import { EventStreamClient } from '../harness/event-stream.ts';
 import { json, versionOf } from '../harness/http.ts';
 import { metadctl, metadctlOk } from '../harness/metadctl.ts';
 import { Database } from '../harness/sqlite.ts';

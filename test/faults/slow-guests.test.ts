@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
-import { EXAMPLES, findObstacle, startProxy } from '../e2e/proxies/example-proxy.ts';
 import { isShortPass } from '../effort.ts';
 import { missingGo } from '../harness/agent.ts';
 import { useCluster } from '../harness/cluster.ts';
+import { EXAMPLES, findObstacle, startProxy } from '../harness/example-proxy.ts';
 import { GO_LIMIT_MS } from '../harness/go.ts';
 import { macOf } from '../harness/guest-fleet.ts';
 import { send } from '../harness/http.ts';

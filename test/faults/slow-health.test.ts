@@ -1,9 +1,9 @@
 import { Random } from '@metad/raft-core/simulation';
 import { describe, expect, test } from 'vitest';
-import { whyNoReleases } from '../e2e/upgrades/earlier-releases.ts';
 import { isLong, SEED } from '../effort.ts';
 import { missingGo } from '../harness/agent.ts';
 import { useCluster } from '../harness/cluster.ts';
+import { whyNoReleases } from '../harness/earlier-releases.ts';
 import { metadctl } from '../harness/metadctl.ts';
 import { METAD } from '../harness/script-process.ts';
 import { LONG_RUN, skipFor } from '../skips.ts';

@@ -13,8 +13,8 @@ import {
   send,
 } from '../../examples/learner-capacity/fleet.ts';
 import * as go from '../../release/go.ts';
-import { buildRelease, type Release } from '../e2e/upgrades/earlier-releases.ts';
 import { buildProgram } from './agent.ts';
+import { buildRelease, type Release } from './earlier-releases.ts';
 
 // Many guests behind real relays, in one process: integrations/gateway/testfleet.
 

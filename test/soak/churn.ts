@@ -2,9 +2,9 @@ import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { Agent, type IncomingMessage, request } from 'node:http';
 import { text } from 'node:stream/consumers';
-import type { TestGateway } from '../e2e/security/test-gateway.ts';
 import { macOf } from '../harness/guest-fleet.ts';
 import type { Node } from '../harness/node-set.ts';
+import type { TestGateway } from '../harness/test-gateway.ts';
 
 const BOOT_FILES = ['/nocloud/meta-data', '/nocloud/user-data'];
 const ACCEPT_JSON = { Accept: 'application/json' };

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { printTable } from '../bench/report.mjs';
-import { whyNoHypervisor } from '../e2e/gateway/hypervisor.ts';
+import { whyNoHypervisor } from '../harness/hypervisor.ts';
 import { METAD } from '../harness/script-process.ts';
 import { SoakSite } from './site.ts';
 import { RECOMMENDED_MIB, soak } from './soak.ts';

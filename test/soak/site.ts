@@ -1,13 +1,13 @@
 import { createPrivateKey } from 'node:crypto';
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { FILE, Hypervisor } from '../e2e/gateway/hypervisor.ts';
-import { TestGateway, writeManageCertificate } from '../e2e/security/test-gateway.ts';
 import { buildAgent } from '../harness/agent.ts';
 import { addGateways, macOf } from '../harness/guest-fleet.ts';
 import { send } from '../harness/http.ts';
+import { FILE, Hypervisor } from '../harness/hypervisor.ts';
 import { NodeSet } from '../harness/node-set.ts';
 import { METADCTL } from '../harness/script-process.ts';
+import { TestGateway, writeManageCertificate } from '../harness/test-gateway.ts';
 import { waitUntil } from '../harness/wait-until.ts';
 import { Churn } from './churn.ts';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { whyNoHypervisor } from '../e2e/gateway/hypervisor.ts';
 import { isLong } from '../effort.ts';
+import { whyNoHypervisor } from '../harness/hypervisor.ts';
 import { METAD } from '../harness/script-process.ts';
 import { waitUntil } from '../harness/wait-until.ts';
 import { LONG_ONLY, skipFor } from '../skips.ts';

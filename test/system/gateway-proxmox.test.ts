@@ -4,10 +4,10 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { ALL_FRAMES, HARMLESS, namesIn } from '../e2e/gateway/frames.ts';
-import { writeManageCertificate } from '../e2e/security/test-gateway.ts';
 import { buildGateway } from '../harness/agent.ts';
+import { ALL_FRAMES, HARMLESS, namesIn } from '../harness/frames.ts';
 import { METAD, METADCTL, testEnvironment } from '../harness/script-process.ts';
+import { writeManageCertificate } from '../harness/test-gateway.ts';
 import { waitUntil } from '../harness/wait-until.ts';
 import { APT_INSTALL } from './debian.ts';
 import { commandsIn } from './document.ts';
@@ -23,7 +23,7 @@ const [MAC_3, MAC_4] = ['bc:24:11:00:00:13', 'bc:24:11:00:00:14'];
 const GUIDE = 'docs/guide/boot-a-vm.md';
 const CONFIGS = '/etc/pve/nodes/pve/qemu-server';
 
-const FUNCTIONS = `${readFileSync(join(ROOT, 'test/e2e/gateway/machines.sh'), 'utf8')}
+const FUNCTIONS = `${readFileSync(join(ROOT, 'test/harness/machines.sh'), 'utf8')}
   # configure ID: gives a running VM its address.
   configure() { ip -n vm$1 address add 10.0.0.\${1#1}/24 dev eth0; ip -n vm$1 route add default dev eth0; }
   # power ID: starts a VM, and gives it the address that its filter allows.

@@ -1,9 +1,9 @@
 import type { ChildProcess } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
 import { setPriority } from 'node:os';
-import { writeManageCertificate } from '../../e2e/security/test-gateway.ts';
-import { buildRelease, type Release } from '../../e2e/upgrades/earlier-releases.ts';
+import { buildRelease, type Release } from '../../harness/earlier-releases.ts';
 import { addGateways, buildFleet, GuestFleet, registerGuests } from '../../harness/guest-fleet.ts';
+import { writeManageCertificate } from '../../harness/test-gateway.ts';
 import { until } from '../cells.mjs';
 import { metricsOf, startCluster, startNode, untilReady } from '../cluster.mjs';
 import { cpuSeconds, end } from '../processes.mjs';

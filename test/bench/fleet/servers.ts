@@ -12,7 +12,7 @@ import {
   SHARED_VALUES,
   send,
 } from '../../../examples/learner-capacity/fleet.ts';
-import { buildRelease, type Release } from '../../e2e/upgrades/earlier-releases.ts';
+import { buildRelease, type Release } from '../../harness/earlier-releases.ts';
 import { reservePorts } from '../../harness/ports.ts';
 import { until } from '../cells.mjs';
 import { metricsOf, startNode, statusOf, untilReady } from '../cluster.mjs';

@@ -1,9 +1,9 @@
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { FIRST_BOOTS } from '../../../packages/metad-api/test/support/cloud-init-requests.ts';
-import { writeManageCertificate } from '../../e2e/security/test-gateway.ts';
 import { addGateways, buildFleet, GuestFleet, macOf, registerGuests } from '../../harness/guest-fleet.ts';
 import { type Request, send } from '../../harness/http.ts';
+import { writeManageCertificate } from '../../harness/test-gateway.ts';
 import { median, until } from '../cells.mjs';
 import { etcdVersion } from '../etcd.mjs';
 import { etcd, metad } from '../failover/products.ts';

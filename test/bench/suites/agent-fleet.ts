@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Release } from '../../e2e/upgrades/earlier-releases.ts';
+import type { Release } from '../../harness/earlier-releases.ts';
 import type { SuiteOptions } from '../fleet/comparison.ts';
 import { GUESTS_PER_GATEWAY, type Site, startSite } from '../fleet/gateway-site.ts';
 import { type Figures, printFigures, WaitingFleet } from '../fleet/waiting-fleet.ts';

@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { buildMetadctl, buildRelease, whyNoReleases } from '../../e2e/upgrades/earlier-releases.ts';
+import { buildMetadctl, buildRelease, whyNoReleases } from '../../harness/earlier-releases.ts';
 import { METADCTL } from '../../harness/script-process.ts';
 import { median } from '../cells.mjs';
 import { cpuSeconds } from '../processes.mjs';

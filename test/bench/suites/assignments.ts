@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { AssignedNetwork } from '@metad/metad-api/client';
-import { Hypervisor, MANAGE, whyNoHypervisor } from '../../e2e/gateway/hypervisor.ts';
+import { Hypervisor, MANAGE, whyNoHypervisor } from '../../harness/hypervisor.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { median } from '../cells.mjs';
 import type { SuiteOptions } from '../fleet/comparison.ts';

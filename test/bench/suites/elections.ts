@@ -1,7 +1,7 @@
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { buildRelease, whyNoReleases } from '../../e2e/upgrades/earlier-releases.ts';
+import { buildRelease, whyNoReleases } from '../../harness/earlier-releases.ts';
 import { etcdVersion } from '../etcd.mjs';
 import { killNodes } from '../failover/faults.ts';
 import { Load } from '../failover/load.ts';

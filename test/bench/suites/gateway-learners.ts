@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { cgroupShares } from '../../../examples/learner-capacity/cpu-budget.mjs';
-import type { Release } from '../../e2e/upgrades/earlier-releases.ts';
+import type { Release } from '../../harness/earlier-releases.ts';
 import { median } from '../cells.mjs';
 import type { SuiteOptions } from '../fleet/comparison.ts';
 import { startSite } from '../fleet/gateway-site.ts';

@@ -1,6 +1,6 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { Hypervisor, MANAGE, METADATA_PORT, whyNoHypervisor } from '../../e2e/gateway/hypervisor.ts';
+import { Hypervisor, MANAGE, METADATA_PORT, whyNoHypervisor } from '../../harness/hypervisor.ts';
 import { ROOT } from '../../parts.ts';
 import { median, until } from '../cells.mjs';
 import type { SuiteOptions } from '../fleet/comparison.ts';

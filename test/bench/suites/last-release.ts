@@ -1,5 +1,5 @@
 import { send } from '../../../examples/learner-capacity/fleet.ts';
-import { whyNoReleases } from '../../e2e/upgrades/earlier-releases.ts';
+import { whyNoReleases } from '../../harness/earlier-releases.ts';
 import { median } from '../cells.mjs';
 import { ask, type SuiteOptions, type Work, warmUp, whileGrowing } from '../fleet/comparison.ts';
 import { FleetNode, residentMib, SELF_AS_JSON, urlOf } from '../fleet/servers.ts';

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { buildRelease, whyNoReleases } from '../../e2e/upgrades/earlier-releases.ts';
+import { buildRelease, whyNoReleases } from '../../harness/earlier-releases.ts';
 import { median, until } from '../cells.mjs';
 import { statusOf } from '../cluster.mjs';
 import { CRASH, killNodes } from '../failover/faults.ts';

@@ -2,13 +2,13 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { expect, onTestFinished, test } from 'vitest';
 import { missingGo } from '../../harness/agent.ts';
+import { Guest } from '../../harness/agent-guest.ts';
 import { useCluster } from '../../harness/cluster.ts';
+import { EXAMPLES, findObstacle } from '../../harness/example-proxy.ts';
 import { send } from '../../harness/http.ts';
 import { metadctl, metadctlOk } from '../../harness/metadctl.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { skipFor } from '../../skips.ts';
-import { EXAMPLES, findObstacle } from '../proxies/example-proxy.ts';
-import { Guest } from './guest.ts';
 
 const cluster = useCluster();
 

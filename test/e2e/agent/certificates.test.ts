@@ -6,12 +6,12 @@ import { expect, onTestFinished, test } from 'vitest';
 import { issueAuthority, issueClient } from '../../../packages/cluster-api/src/common/certificates/issue.ts';
 import { isLong } from '../../effort.ts';
 import { missingGo } from '../../harness/agent.ts';
+import { Guest } from '../../harness/agent-guest.ts';
 import { useCluster } from '../../harness/cluster.ts';
+import { EXAMPLES, findObstacle } from '../../harness/example-proxy.ts';
 import { metadctl } from '../../harness/metadctl.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { skipFor } from '../../skips.ts';
-import { EXAMPLES, findObstacle } from '../proxies/example-proxy.ts';
-import { Guest } from './guest.ts';
 
 const ROTATIONS = isLong ? 20 : 3;
 const FILES = ['certificate', 'key'];

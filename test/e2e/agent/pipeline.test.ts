@@ -3,12 +3,12 @@ import { delimiter, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { isLong } from '../../effort.ts';
 import { missingGo } from '../../harness/agent.ts';
+import { Guest } from '../../harness/agent-guest.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { METADCTL, ScriptProcess } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { skipFor } from '../../skips.ts';
 import { commandsIn } from '../../system/document.ts';
-import { Guest } from './guest.ts';
 
 const cluster = useCluster();
 

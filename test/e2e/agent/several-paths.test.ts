@@ -2,11 +2,11 @@ import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { isLong, SEED } from '../../effort.ts';
 import { missingGo } from '../../harness/agent.ts';
+import { Guest } from '../../harness/agent-guest.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { metadctlOk } from '../../harness/metadctl.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { skipFor } from '../../skips.ts';
-import { Guest } from './guest.ts';
 
 const cluster = useCluster();
 const words = (line: string) => [...line.split(' '), ...cluster.endpoints(1)];

@@ -1,13 +1,13 @@
 import { expect, onTestFinished, test } from 'vitest';
 import { isLong, isShortPass } from '../../effort.ts';
 import { missingGo } from '../../harness/agent.ts';
+import { Guest } from '../../harness/agent-guest.ts';
 import { useCluster } from '../../harness/cluster.ts';
+import { buildRelease, whyNoReleases } from '../../harness/earlier-releases.ts';
 import { metadctl, metadctlOk } from '../../harness/metadctl.ts';
 import { METAD } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { LONG_RUN, skipFor } from '../../skips.ts';
-import { buildRelease, whyNoReleases } from '../upgrades/earlier-releases.ts';
-import { Guest } from './guest.ts';
 
 const NODES = [1, 2, 3];
 const cluster = useCluster();

@@ -1,8 +1,8 @@
 import { afterEach, beforeAll, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
+import { EventStreamClient } from '../../harness/event-stream.ts';
 import { send, versionOf } from '../../harness/http.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { EventStreamClient } from './event-stream.ts';
 
 const cluster = useCluster();
 const client = '192.0.2.7';

@@ -3,11 +3,11 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { FULL_RESERVE, SmallDisk, whyNoSmallDisk } from '../../faults/causes/small-disk.ts';
 import { buildAgent, missingGo } from '../../harness/agent.ts';
+import { Guest } from '../../harness/agent-guest.ts';
 import { useCluster } from '../../harness/cluster.ts';
+import { compareAll, damage, repaired, replaceBytes } from '../../harness/disks.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { skipFor } from '../../skips.ts';
-import { Guest } from '../agent/guest.ts';
-import { compareAll, damage, repaired, replaceBytes } from './disks.ts';
 
 const [RIGHT, WRONG] = ['10.0.0.40', '10.0.0.41'];
 const cluster = useCluster();

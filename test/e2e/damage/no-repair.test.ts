@@ -2,10 +2,10 @@ import { rmSync, truncateSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
+import { compareAll, damage, repaired, replaceBytes, stateFileOf, statusOf } from '../../harness/disks.ts';
 import { send } from '../../harness/http.ts';
 import { metadctl, metadctlOk } from '../../harness/metadctl.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { compareAll, damage, repaired, replaceBytes, stateFileOf, statusOf } from './disks.ts';
 
 // What an operator is told about damaged nodes that may not repair themselves. The cluster has no token, so a node whose
 // state is set aside refuses its status.

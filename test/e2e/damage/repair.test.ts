@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { verifyBackup } from '@metad/kv-store';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
+import { compareAll, damage, repaired, replaceBytes, statusOf, verdictsOf } from '../../harness/disks.ts';
 import { json, send } from '../../harness/http.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { compareAll, damage, repaired, replaceBytes, statusOf, verdictsOf } from './disks.ts';
 
 const [RIGHT, WRONG] = ['10.0.0.40', '10.0.0.41'];
 const FAST = ['--drain_time', '0'];

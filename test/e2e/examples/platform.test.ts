@@ -4,9 +4,9 @@ import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
 import { metadctlOk } from '../../harness/metadctl.ts';
 import { ScriptProcess } from '../../harness/script-process.ts';
+import { TestGateway, writeManageCertificate } from '../../harness/test-gateway.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { ROOT } from '../../parts.ts';
-import { TestGateway, writeManageCertificate } from '../security/test-gateway.ts';
 
 // Runs each command of examples/platform twice, against a real node. The test plays the gateway. The tests build on each other.
 

@@ -2,11 +2,11 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
+import { HARMLESS } from '../../harness/frames.ts';
 import { GO_LIMIT_MS } from '../../harness/go.ts';
 import { send } from '../../harness/http.ts';
+import { FILE, whyNoHypervisor } from '../../harness/hypervisor.ts';
 import { skipFor } from '../../skips.ts';
-import { HARMLESS } from './frames.ts';
-import { FILE, whyNoHypervisor } from './hypervisor.ts';
 import {
   eventually,
   GATEWAYS,

@@ -6,9 +6,9 @@ import { missingGo } from '../../harness/agent.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { GO_LIMIT_MS } from '../../harness/go.ts';
 import { addGateways, buildFleet, type FleetVm, GuestFleet } from '../../harness/guest-fleet.ts';
+import { writeManageCertificate } from '../../harness/test-gateway.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { skipFor } from '../../skips.ts';
-import { writeManageCertificate } from '../security/test-gateway.ts';
 
 // Real relays and real nodes enroll guests that never retry.
 

@@ -2,11 +2,11 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { arp, broadcast, EVERYTHING, HARMLESS } from '../../harness/frames.ts';
 import { GO_LIMIT_MS } from '../../harness/go.ts';
+import { FILE, Hypervisor, MANAGE, whyNoHypervisor } from '../../harness/hypervisor.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { skipFor } from '../../skips.ts';
-import { arp, broadcast, EVERYTHING, HARMLESS } from './frames.ts';
-import { FILE, Hypervisor, MANAGE, whyNoHypervisor } from './hypervisor.ts';
 
 // metad-gateway with odd guests, and on a hypervisor with other rules and with broken files. The tests build on each other.
 //

@@ -6,9 +6,9 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { isLong, SEED } from '../../effort.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { GO_LIMIT_MS } from '../../harness/go.ts';
+import { whyNoHypervisor } from '../../harness/hypervisor.ts';
 import { metadctl, metadctlOk } from '../../harness/metadctl.ts';
 import { skipFor } from '../../skips.ts';
-import { whyNoHypervisor } from './hypervisor.ts';
 import { type Gateway, type Guest, Site } from './site.ts';
 
 // Seeded faults hit real nodes and real gateways. After each one, metadctl must come to tell what the guests get: a gateway

@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { buildAgent } from '../../harness/agent.ts';
 import { GO_LIMIT_MS } from '../../harness/go.ts';
+import { FILE, Hypervisor, MANAGE, whyNoHypervisor } from '../../harness/hypervisor.ts';
 import { METADCTL } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { skipFor } from '../../skips.ts';
-import { FILE, Hypervisor, MANAGE, whyNoHypervisor } from './hypervisor.ts';
 
 // Real agents with their default times, behind the real gateway. The tests build on each other.
 

@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { GO_LIMIT_MS } from '../../harness/go.ts';
+import { FILE, Hypervisor, MANAGE, whyNoHypervisor } from '../../harness/hypervisor.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { skipFor } from '../../skips.ts';
-import { FILE, Hypervisor, MANAGE, whyNoHypervisor } from './hypervisor.ts';
 
 // The hypervisor has its own /etc, and a systemctl that only notes its arguments. The tests build on each other.
 

@@ -4,10 +4,10 @@ import type { AssignmentChange, MetadManageClient } from '@metad/metad-api/clien
 import { expect } from 'vitest';
 import { PeerNetwork } from '../../faults/causes/peer-network.ts';
 import type { Cluster } from '../../harness/cluster.ts';
+import { FILE, Hypervisor } from '../../harness/hypervisor.ts';
 import { metadctlOk } from '../../harness/metadctl.ts';
+import { writeManageCertificate } from '../../harness/test-gateway.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { writeManageCertificate } from '../security/test-gateway.ts';
-import { FILE, Hypervisor } from './hypervisor.ts';
 
 export const [VOTER, LEARNER, INVITED] = [1, 2, 11];
 export const GATEWAYS = ['hv1', 'hv2'] as const;

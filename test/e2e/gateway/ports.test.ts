@@ -2,12 +2,12 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { ALL_FRAMES, arp, broadcast, EVERYTHING, HARMLESS, NOT_HTTP } from '../../harness/frames.ts';
 import { GO_LIMIT_MS } from '../../harness/go.ts';
+import { FILE, Hypervisor, MANAGE, METADATA_PORT, whyNoHypervisor } from '../../harness/hypervisor.ts';
 import { missingScript } from '../../harness/terminal.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { skipFor } from '../../skips.ts';
-import { ALL_FRAMES, arp, broadcast, EVERYTHING, HARMLESS, NOT_HTTP } from './frames.ts';
-import { FILE, Hypervisor, MANAGE, METADATA_PORT, whyNoHypervisor } from './hypervisor.ts';
 
 // metad-gateway and a node, with no filter of a hypervisor. The tests build on each other.
 //

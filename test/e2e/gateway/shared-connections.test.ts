@@ -20,9 +20,9 @@ import {
 } from '../../harness/guest-fleet.ts';
 import { send } from '../../harness/http.ts';
 import { METAD } from '../../harness/script-process.ts';
+import { writeManageCertificate } from '../../harness/test-gateway.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { skipFor } from '../../skips.ts';
-import { writeManageCertificate } from '../security/test-gateway.ts';
 
 // Real relays against real nodes. The guests of a gateway share its connection to a node.
 

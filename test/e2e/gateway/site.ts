@@ -2,11 +2,11 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { stateFileName, stateGenerations } from '../../../packages/kv-store/src/data-directory.ts';
 import type { Cluster } from '../../harness/cluster.ts';
+import { FILE, Hypervisor } from '../../harness/hypervisor.ts';
 import { metadctlOk } from '../../harness/metadctl.ts';
 import { Database } from '../../harness/sqlite.ts';
+import { writeManageCertificate } from '../../harness/test-gateway.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { writeManageCertificate } from '../security/test-gateway.ts';
-import { FILE, Hypervisor } from './hypervisor.ts';
 
 /** Two tenants, each with a network and a bridge of that name. Their guests have the same MAC and IP addresses. */
 export const TENANTS = ['red', 'blue'] as const;

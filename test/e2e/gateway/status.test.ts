@@ -2,8 +2,8 @@ import { generateKeyPairSync } from 'node:crypto';
 import { expect, onTestFinished, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
 import { metadctl, metadctlOk } from '../../harness/metadctl.ts';
+import { TestGateway, writeManageCertificate } from '../../harness/test-gateway.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { TestGateway, writeManageCertificate } from '../security/test-gateway.ts';
 
 const [VOTERS, LEARNER] = [[1, 2, 3], 4];
 const NIC = '52:54:00:00:00:13@red';

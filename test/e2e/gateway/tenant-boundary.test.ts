@@ -6,9 +6,9 @@ import { segmentName } from '../../../packages/metad-api/src/client/gateway-assi
 import { isLong, seeds } from '../../effort.ts';
 import { type Cluster, useCluster } from '../../harness/cluster.ts';
 import { GO_LIMIT_MS } from '../../harness/go.ts';
+import { whyNoHypervisor } from '../../harness/hypervisor.ts';
 import { metadctl } from '../../harness/metadctl.ts';
 import { skipFor } from '../../skips.ts';
-import { whyNoHypervisor } from './hypervisor.ts';
 import { GATEWAYS, type GatewayName, Platform, VOTER } from './platform.ts';
 import { TenantChecks, type Vm } from './tenant-checks.ts';
 import { commandsIn } from './two-tenants.ts';

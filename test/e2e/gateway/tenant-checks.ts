@@ -3,8 +3,8 @@ import {
   type AssignedNetwork,
   segmentName,
 } from '../../../packages/metad-api/src/client/gateway-assignments.ts';
+import type { Port } from '../../harness/hypervisor.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import type { Port } from './hypervisor.ts';
 import { eventually, GATEWAYS, type GatewayName, type Platform } from './platform.ts';
 
 export interface Vm {

@@ -5,8 +5,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { REATTACH_LEVEL } from '@metad/kv-store/internal';
 import type { Cluster } from '../../harness/cluster.ts';
 import { metadctl, metadctlOk, type Ran } from '../../harness/metadctl.ts';
+import { type Relayed, TestGateway, writeManageCertificate } from '../../harness/test-gateway.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { type Relayed, TestGateway, writeManageCertificate } from '../security/test-gateway.ts';
 
 export interface Vm {
   readonly id: number;

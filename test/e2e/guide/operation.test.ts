@@ -1,10 +1,10 @@
 import { execFileSync } from 'node:child_process';
 import { beforeAll, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
+import { RELEASES } from '../../harness/earlier-releases.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { stepsIn } from '../../manual/markdown.ts';
 import { ROOT } from '../../parts.ts';
-import { RELEASES } from '../upgrades/earlier-releases.ts';
 import { Operator } from './operator.ts';
 
 // Follows two pages of the guide as one story, and compares the output. Steps that need apt are left to the system tests.

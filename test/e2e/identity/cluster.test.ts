@@ -6,9 +6,9 @@ import { KEY_FOLDER } from '../../../packages/cluster-api/src/server/node/signin
 import { formBehind, PeerNetwork } from '../../faults/causes/peer-network.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { filesWith } from '../../harness/file-search.ts';
+import { askToken, keySetOf, tokenFrom, verified } from '../../harness/identity-verifier.ts';
 import { metadctl } from '../../harness/metadctl.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { askToken, keySetOf, tokenFrom, verified } from './verifier.ts';
 
 // Three voters and a learner. The tests build on each other.
 

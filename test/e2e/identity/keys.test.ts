@@ -2,8 +2,8 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync }
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { KEY_FOLDER } from '../../../packages/cluster-api/src/server/node/signing/own-keys.ts';
+import { decoded, type JwkSet, verified } from '../../harness/identity-verifier.ts';
 import { LocalIssuer } from './local-issuer.ts';
-import { decoded, type JwkSet, verified } from './verifier.ts';
 
 // The life of a signing key. The nodes run in this process, and time is virtual.
 

@@ -9,7 +9,7 @@ import type { AuditEntry } from '../../../packages/metad-api/src/core/http/obser
 import type { Replica, ReplicaStatus } from '../../../packages/metad-api/src/core/replica.ts';
 import { ADDRESS, NEUTRON_SECRET, TenantNode } from '../../../packages/metad-api/test/support/tenant-node.ts';
 import { JSON_TYPE, type Sent } from '../../../packages/metad-api/test/support/test-node.ts';
-import { verified } from './verifier.ts';
+import { verified } from '../../harness/identity-verifier.ts';
 
 export const ISSUER = 'https://id.example.com/metad';
 export const GUEST: Sent = { client: ADDRESS };

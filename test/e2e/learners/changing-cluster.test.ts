@@ -7,8 +7,8 @@ import type { Credentials } from '../../../packages/cluster-api/src/common/certi
 import { useCluster } from '../../harness/cluster.ts';
 import { json, send } from '../../harness/http.ts';
 import { metadctlOk } from '../../harness/metadctl.ts';
+import { SecretFiles } from '../../harness/secret-files.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { SecretFiles } from '../security/secret-files.ts';
 import { TestLearner } from './test-learner.ts';
 
 // Invited learners outlast the secrets and the voters of a cluster with certificates. The tests build on each other.

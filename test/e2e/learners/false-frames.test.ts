@@ -3,9 +3,9 @@ import { afterEach, beforeAll, describe, expect, onTestFinished, test } from 'vi
 import type { PeerFrame } from '../../../packages/cluster-api/src/server/peers/wire/frame.ts';
 import { sharedKeyOf } from '../../../packages/cluster-api/src/server/tls/shared-key.ts';
 import { useCluster } from '../../harness/cluster.ts';
+import { dialAsStranger } from '../../harness/dial.ts';
 import { send } from '../../harness/http.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { dialAsStranger } from '../security/dial.ts';
 import {
   callsOf,
   falseProgressOf,

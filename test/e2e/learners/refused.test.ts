@@ -3,12 +3,12 @@ import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import { isLong } from '../../effort.ts';
 import { useCluster } from '../../harness/cluster.ts';
+import { buildRelease, whyNoReleases } from '../../harness/earlier-releases.ts';
 import { json } from '../../harness/http.ts';
 import { metadctl } from '../../harness/metadctl.ts';
 import { METAD } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { LONG_RUN, skipFor } from '../../skips.ts';
-import { buildRelease, whyNoReleases } from '../upgrades/earlier-releases.ts';
 
 // What real learners serve and say when they are copied, removed, and restarted without a quorum. The tests build on each other.
 

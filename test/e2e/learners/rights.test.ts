@@ -5,10 +5,10 @@ import { logIndex, nodeId, term } from '@metad/raft-core';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
 import { send } from '../../harness/http.ts';
+import { askToken, keySetOf, tokenFrom, verified } from '../../harness/identity-verifier.ts';
 import { Database } from '../../harness/sqlite.ts';
+import { FLAGS, OWN, tokenRequests } from '../../harness/token-requests.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { askToken, keySetOf, tokenFrom, verified } from '../identity/verifier.ts';
-import { FLAGS, OWN, tokenRequests } from '../security/token-requests.ts';
 import { TestLearner } from './test-learner.ts';
 import { stateOfVoters } from './voter-state.ts';
 

@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
 import { json } from '../../harness/http.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { Wiretap } from '../security/wiretap.ts';
+import { Wiretap } from '../../harness/wiretap.ts';
 import { readInvitation } from './test-learner.ts';
 
 // All connections of an invited learner pass a wiretap, in a cluster with a token alone.

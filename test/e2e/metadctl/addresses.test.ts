@@ -4,10 +4,10 @@ import type { ManagedHost, MetadManageClient } from '@metad/metad-api/client';
 import { beforeAll, expect, test } from 'vitest';
 import { runCommandLine } from '../../../packages/cluster-api/src/tools/metadctl/command-line.ts';
 import { useCluster } from '../../harness/cluster.ts';
+import { EventStreamClient } from '../../harness/event-stream.ts';
 import { send } from '../../harness/http.ts';
 import { metadctl, type Ran } from '../../harness/metadctl.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { EventStreamClient } from '../api/event-stream.ts';
 
 // Hosts have several addresses, several operators, and successors.
 

@@ -9,9 +9,9 @@ import { useCluster } from '../../harness/cluster.ts';
 import { metadctl, metadctlProcess } from '../../harness/metadctl.ts';
 import { METADCTL } from '../../harness/script-process.ts';
 import { missingScript } from '../../harness/terminal.ts';
+import { TestGateway, writeManageCertificate } from '../../harness/test-gateway.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { skipFor } from '../../skips.ts';
-import { TestGateway, writeManageCertificate } from '../security/test-gateway.ts';
 
 // `gateway assign` with real nodes. The tests build on each other.
 

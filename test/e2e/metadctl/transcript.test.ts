@@ -6,12 +6,12 @@ import { fileURLToPath } from 'node:url';
 import { afterAll, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
 import { send } from '../../harness/http.ts';
+import { tokenFrom } from '../../harness/identity-verifier.ts';
 import { listedCommands } from '../../harness/metadctl-commands.ts';
 import { serveOtherStores } from '../../harness/other-stores.ts';
 import { METADCTL } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { LONG_ONLY } from '../../skips.ts';
-import { tokenFrom } from '../identity/verifier.ts';
 import { CHAPTERS, type Chapter } from './transcript.ts';
 
 // Runs every command of the program on three nodes, and compares the output with transcript.txt.

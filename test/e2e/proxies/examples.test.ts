@@ -2,9 +2,9 @@ import { once } from 'node:events';
 import net from 'node:net';
 import { afterEach, beforeAll, beforeEach, describe, expect, onTestFinished, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
+import { EXAMPLES, type ExampleProxy, findObstacle, startProxy } from '../../harness/example-proxy.ts';
 import { type Request, send } from '../../harness/http.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { EXAMPLES, type ExampleProxy, findObstacle, startProxy } from './example-proxy.ts';
 
 const cluster = useCluster();
 const FLAGS = ['--trusted_proxies', '127.0.0.1', '--catch_up_wait', '100ms'];

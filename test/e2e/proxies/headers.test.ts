@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import http from 'node:http';
 import { expect, onTestFinished, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
+import { EXAMPLES, findObstacle, NETWORKS_EXAMPLE, startProxy } from '../../harness/example-proxy.ts';
 import { json, send } from '../../harness/http.ts';
-import { EXAMPLES, findObstacle, NETWORKS_EXAMPLE, startProxy } from './example-proxy.ts';
 
 const cluster = useCluster();
 

@@ -4,9 +4,9 @@ import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
 import { PeerNetwork } from '../../faults/causes/peer-network.ts';
 import { useCluster } from '../../harness/cluster.ts';
+import { EXAMPLES, findObstacle, NETWORKS_EXAMPLE, startProxy } from '../../harness/example-proxy.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { skipFor } from '../../skips.ts';
-import { EXAMPLES, findObstacle, NETWORKS_EXAMPLE, startProxy } from './example-proxy.ts';
 
 const cluster = useCluster();
 const ALL = [...EXAMPLES, NETWORKS_EXAMPLE];

@@ -3,9 +3,9 @@ import { once } from 'node:events';
 import net from 'node:net';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
+import { dialAsStranger } from '../../harness/dial.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { dialAsStranger } from './dial.ts';
-import { Wiretap } from './wiretap.ts';
+import { Wiretap } from '../../harness/wiretap.ts';
 
 const TOKEN = randomBytes(32).toString('hex');
 

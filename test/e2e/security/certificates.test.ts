@@ -14,10 +14,10 @@ import {
 } from '../../../packages/cluster-api/src/common/certificates/issue.ts';
 import type { Credentials } from '../../../packages/cluster-api/src/common/certificates/sign.ts';
 import { useCluster } from '../../harness/cluster.ts';
+import { dialAsStranger } from '../../harness/dial.ts';
 import { send } from '../../harness/http.ts';
 import { metadctl } from '../../harness/metadctl.ts';
 import { LONG_ONLY } from '../../skips.ts';
-import { dialAsStranger } from './dial.ts';
 import { whenReloaded } from './reload.ts';
 
 const DAYS = 30;

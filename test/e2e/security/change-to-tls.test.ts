@@ -1,10 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
+import { dialAsStranger } from '../../harness/dial.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { WriteStream } from '../../harness/write-stream.ts';
 import { LONG_ONLY } from '../../skips.ts';
-import { dialAsStranger } from './dial.ts';
 
 const TOKEN = randomBytes(32).toString('hex');
 const cluster = useCluster();

@@ -6,8 +6,8 @@ import { beforeAll, describe, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
 import { json, send, versionOf } from '../../harness/http.ts';
 import { metadctl, metadctlOk } from '../../harness/metadctl.ts';
+import { FLAGS, OWN, tokenRequests } from '../../harness/token-requests.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { FLAGS, OWN, tokenRequests } from './token-requests.ts';
 
 const cluster = useCluster();
 const { requestOf, ask, open, statusOf, revoke, make, putKeyed } = tokenRequests(cluster);

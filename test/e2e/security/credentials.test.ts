@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import { beforeAll, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
 import { json, type Reply, send, versionOf } from '../../harness/http.ts';
+import { FLAGS, OWN, tokenRequests } from '../../harness/token-requests.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { FLAGS, OWN, tokenRequests } from './token-requests.ts';
 
 // Credentials on real nodes. Each route is tried with each scope, and must behave as it is declared.
 

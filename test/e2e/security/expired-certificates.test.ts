@@ -4,8 +4,8 @@ import { expect, test } from 'vitest';
 import { authority, DAY_MS, leaf } from '../../../packages/cluster-api/test/support/own-authority.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { metadctl } from '../../harness/metadctl.ts';
+import { SecretFiles } from '../../harness/secret-files.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { SecretFiles } from './secret-files.ts';
 
 const cluster = useCluster();
 const files = new SecretFiles(cluster);

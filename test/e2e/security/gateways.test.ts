@@ -8,8 +8,8 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
 import { send } from '../../harness/http.ts';
 import { metadctl, metadctlOk, type Ran } from '../../harness/metadctl.ts';
+import { TestGateway, writeManageCertificate } from '../../harness/test-gateway.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { TestGateway, writeManageCertificate } from './test-gateway.ts';
 
 // The nodes' side of gateways, with a voter and an invited learner. The tests build on each other.
 

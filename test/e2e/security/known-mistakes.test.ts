@@ -4,10 +4,10 @@ import { once } from 'node:events';
 import net from 'node:net';
 import { afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
+import { EventStreamClient } from '../../harness/event-stream.ts';
 import { json, type Reply, send } from '../../harness/http.ts';
 import { sendRaw } from '../../harness/raw-socket.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { EventStreamClient } from '../api/event-stream.ts';
 
 // Mistakes that led to security releases of similar programs; see README.md. After each test all nodes
 // still run, agree, and have logged no error.

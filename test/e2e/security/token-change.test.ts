@@ -5,9 +5,9 @@ import { setTimeout } from 'node:timers/promises';
 import { beforeAll, expect, test } from 'vitest';
 import { sharedKeyOf } from '../../../packages/cluster-api/src/server/tls/shared-key.ts';
 import { useCluster } from '../../harness/cluster.ts';
+import { dialAsStranger } from '../../harness/dial.ts';
 import { send } from '../../harness/http.ts';
 import { LONG_ONLY } from '../../skips.ts';
-import { dialAsStranger } from './dial.ts';
 import { whenReloaded } from './reload.ts';
 
 // The procedure in docs/operations/access.md.

@@ -8,8 +8,8 @@ import { sharedKeyOf } from '../../../packages/cluster-api/src/server/tls/shared
 import { authority, leaf } from '../../../packages/cluster-api/test/support/own-authority.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { send } from '../../harness/http.ts';
+import { SecretFiles, type Secrets } from '../../harness/secret-files.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { SecretFiles, type Secrets } from './secret-files.ts';
 
 const [OLD, NEW] = ['0a'.repeat(32), '1b'.repeat(32)];
 const [oldRoot, newRoot] = [await authority('old root'), await authority('new root')];

@@ -4,8 +4,8 @@ import { expect, test } from 'vitest';
 import { authority, leaf } from '../../../packages/cluster-api/test/support/own-authority.ts';
 import { useCluster } from '../../harness/cluster.ts';
 import { send } from '../../harness/http.ts';
+import { SecretFiles } from '../../harness/secret-files.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
-import { SecretFiles } from './secret-files.ts';
 
 // The causes are in packages/cluster-api/test/server/config/tls-faults.test.ts.
 

@@ -5,11 +5,11 @@ import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { PACKAGE_VERSION } from '../../../packages/cluster-api/src/common/process/program.ts';
+import { buildRelease } from '../../harness/earlier-releases.ts';
 import type { Ran } from '../../harness/metadctl.ts';
 import { testEnvironment } from '../../harness/script-process.ts';
 import { ROOT } from '../../parts.ts';
 import { skipFor } from '../../skips.ts';
-import { buildRelease } from '../upgrades/earlier-releases.ts';
 
 export const NEEDS_ROOT = {
   ...skipFor(process.getuid?.() === 0 ? null : 'only root can make namespaces'),

@@ -4,6 +4,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { isLong, isShortPass } from '../../effort.ts';
 import { missingGo } from '../../harness/agent.ts';
 import { Cluster, useCluster } from '../../harness/cluster.ts';
+import { buildMetadctl, buildRelease, whyNoReleases } from '../../harness/earlier-releases.ts';
 import {
   addGateways,
   buildFleet,
@@ -14,10 +15,9 @@ import {
 } from '../../harness/guest-fleet.ts';
 import { metadctl, metadctlOk } from '../../harness/metadctl.ts';
 import { METAD, ScriptProcess } from '../../harness/script-process.ts';
+import { TestGateway, writeManageCertificate } from '../../harness/test-gateway.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { LONG_RUN, skipFor } from '../../skips.ts';
-import { TestGateway, writeManageCertificate } from '../security/test-gateway.ts';
-import { buildMetadctl, buildRelease, whyNoReleases } from './earlier-releases.ts';
 
 // Release 0.5.0 ignores unknown headers. If it got a gateway's request, it would answer with the hypervisor's own data.
 

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
 import { isLong, isShortPass } from '../../effort.ts';
 import { useCluster } from '../../harness/cluster.ts';
+import { buildMetadctl, buildRelease, whyNoReleases } from '../../harness/earlier-releases.ts';
 import { METADCTL, ScriptProcess } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { LONG_RUN, skipFor } from '../../skips.ts';
-import { buildMetadctl, buildRelease, whyNoReleases } from './earlier-releases.ts';
 
 // Release 0.5.0 checks the pages of guests that other nodes send it, and knows no cause for missing boot files.
 

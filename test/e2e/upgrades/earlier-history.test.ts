@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
 import { isLong } from '../../effort.ts';
 import { useCluster } from '../../harness/cluster.ts';
+import { buildRelease, whyNoReleases } from '../../harness/earlier-releases.ts';
 import { METAD } from '../../harness/script-process.ts';
 import { LONG_RUN, skipFor } from '../../skips.ts';
-import { buildRelease, whyNoReleases } from './earlier-releases.ts';
 
 const cluster = useCluster();
 const WITH_RELEASES = { ...skipFor(isLong ? whyNoReleases() : LONG_RUN), timeout: 10 * 60_000 };

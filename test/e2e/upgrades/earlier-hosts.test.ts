@@ -6,14 +6,14 @@ import { expect, onTestFinished, test } from 'vitest';
 import { isLong } from '../../effort.ts';
 import { agreedState, useCluster } from '../../harness/cluster.ts';
 import { expectNoFalseAlarm } from '../../harness/comparison.ts';
+import { buildMetadctl, buildRelease, whyNoReleases } from '../../harness/earlier-releases.ts';
+import { EventStreamClient } from '../../harness/event-stream.ts';
 import { json, send } from '../../harness/http.ts';
 import { metadctl } from '../../harness/metadctl.ts';
 import { METAD, METADCTL, ScriptProcess } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { findLoss, WriteStream } from '../../harness/write-stream.ts';
 import { LONG_RUN, skipFor } from '../../skips.ts';
-import { EventStreamClient } from '../api/event-stream.ts';
-import { buildMetadctl, buildRelease, whyNoReleases } from './earlier-releases.ts';
 
 // Release 0.2.0 had hosts only as a convention of metadctl. Their machines must not notice the upgrade.
 

@@ -10,6 +10,13 @@ import { isLong, isShortPass } from '../../effort.ts';
 import { untilHighestLevel } from '../../faults/feature-level.ts';
 import { agreedState, Cluster } from '../../harness/cluster.ts';
 import { expectNoFalseAlarm } from '../../harness/comparison.ts';
+import {
+  buildMetadctl,
+  buildRelease,
+  RELEASES,
+  type Release,
+  whyNoReleases,
+} from '../../harness/earlier-releases.ts';
 import { json, send, versionOf } from '../../harness/http.ts';
 import { metadctl, metadctlFailure, metadctlOk } from '../../harness/metadctl.ts';
 import { type Description, strictAnswerOf } from '../../harness/openapi.ts';
@@ -17,7 +24,6 @@ import { METAD, ScriptProcess } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { findLoss, WriteStream } from '../../harness/write-stream.ts';
 import { LONG_RUN, skipFor } from '../../skips.ts';
-import { buildMetadctl, buildRelease, RELEASES, type Release, whyNoReleases } from './earlier-releases.ts';
 
 // Clusters of earlier releases are upgraded under load, one node at a time, and go back on the way.
 

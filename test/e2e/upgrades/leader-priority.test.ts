@@ -2,11 +2,11 @@ import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { useCluster } from '../../harness/cluster.ts';
+import { buildRelease, whyNoReleases } from '../../harness/earlier-releases.ts';
 import { metadctlOk } from '../../harness/metadctl.ts';
 import { METAD } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { skipFor } from '../../skips.ts';
-import { buildRelease, whyNoReleases } from './earlier-releases.ts';
 
 const cluster = useCluster();
 const IDS = [1, 2, 3];

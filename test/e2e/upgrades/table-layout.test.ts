@@ -5,12 +5,12 @@ import { DatabaseSync } from 'node:sqlite';
 import { expect, test } from 'vitest';
 import { isLong } from '../../effort.ts';
 import { agreedState, useCluster } from '../../harness/cluster.ts';
+import { buildRelease, whyNoReleases } from '../../harness/earlier-releases.ts';
 import { versionOf } from '../../harness/http.ts';
 import { METAD } from '../../harness/script-process.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { findLoss, WriteStream } from '../../harness/write-stream.ts';
 import { LONG_RUN, skipFor } from '../../skips.ts';
-import { buildRelease, whyNoReleases } from './earlier-releases.ts';
 
 // Release 0.3.0 keeps values in tables WITHOUT ROWID. This one converts them, and both must work with either layout.
 

@@ -1,9 +1,9 @@
 import { Store } from '@metad/kv-store';
 import type { Random } from '@metad/raft-core/simulation';
 import { expect } from 'vitest';
-import { stateFileOf } from '../../e2e/damage/disks.ts';
 import type { Cluster } from '../../harness/cluster.ts';
 import { compareThrough, lastRepairOf } from '../../harness/comparison.ts';
+import { stateFileOf } from '../../harness/disks.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { StrictLoad } from '../load/strict-load.ts';
 import { addFreePages, type Damage } from './damage.ts';

@@ -8,8 +8,8 @@ import {
   TOKEN_FLAGS,
   writeSample,
 } from '../../compatibility/sample-state.ts';
-import { stateFileOf } from '../../e2e/damage/disks.ts';
 import type { Cluster } from '../../harness/cluster.ts';
+import { stateFileOf } from '../../harness/disks.ts';
 import { send, versionOf } from '../../harness/http.ts';
 import { Database } from '../../harness/sqlite.ts';
 import { waitUntil } from '../../harness/wait-until.ts';

@@ -1,12 +1,12 @@
 import { randomUUID } from 'node:crypto';
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { writeManageCertificate } from '../../e2e/security/test-gateway.ts';
-import { buildRelease, type Release } from '../../e2e/upgrades/earlier-releases.ts';
 import type { Cluster } from '../../harness/cluster.ts';
+import { buildRelease, type Release } from '../../harness/earlier-releases.ts';
 import { addGateways, buildFleet, GuestFleet } from '../../harness/guest-fleet.ts';
 import { send, versionOf } from '../../harness/http.ts';
 import { metadctlOk } from '../../harness/metadctl.ts';
+import { writeManageCertificate } from '../../harness/test-gateway.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { PeerNetwork } from '../causes/peer-network.ts';
 import { SlowNodes } from '../causes/slow-nodes.ts';

@@ -2,7 +2,7 @@ import { setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { VERSION_STEP } from '@metad/kv-store/internal';
 import { Random } from '@metad/raft-core/simulation';
-import { EXAMPLES, type ExampleProxy, startProxy } from '../../e2e/proxies/example-proxy.ts';
+import { EXAMPLES, type ExampleProxy, startProxy } from '../../harness/example-proxy.ts';
 import { type GuestFleet, macOf } from '../../harness/guest-fleet.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { SLOW_CAUSES, type Slowness } from '../causes/slow-nodes.ts';

@@ -1,5 +1,5 @@
-import { askToken, keySetOf, tokenFrom, verified } from '../../e2e/identity/verifier.ts';
 import type { Cluster } from '../../harness/cluster.ts';
+import { askToken, keySetOf, tokenFrom, verified } from '../../harness/identity-verifier.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import type { Client } from '../load/strict-clients.ts';
 

@@ -1,6 +1,6 @@
 import { expect } from 'vitest';
-import { EventStreamClient } from '../../e2e/api/event-stream.ts';
 import type { Cluster } from '../../harness/cluster.ts';
+import { EventStreamClient } from '../../harness/event-stream.ts';
 import { send } from '../../harness/http.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { READER_IP } from '../load/requests.ts';

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { askToken, decoded } from '../../e2e/identity/verifier.ts';
 import type { Cluster } from '../../harness/cluster.ts';
+import { askToken, decoded } from '../../harness/identity-verifier.ts';
 import { untilHighestLevel } from '../feature-level.ts';
 import { addressOf, Guests, HOSTS } from '../leaders/guests.ts';
 import { Reporters } from '../leaders/reporters.ts';

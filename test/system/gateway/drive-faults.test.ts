@@ -1,15 +1,15 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { FILE, Hypervisor, type Port } from '../../e2e/gateway/hypervisor.ts';
-import { writeManageCertificate } from '../../e2e/security/test-gateway.ts';
-import { buildRelease } from '../../e2e/upgrades/earlier-releases.ts';
 import { PeerNetwork } from '../../faults/causes/peer-network.ts';
 import { useCluster } from '../../harness/cluster.ts';
+import { buildRelease } from '../../harness/earlier-releases.ts';
 import { GO_LIMIT_MS } from '../../harness/go.ts';
 import { versionOf } from '../../harness/http.ts';
+import { FILE, Hypervisor, type Port } from '../../harness/hypervisor.ts';
 import { metadctlOk } from '../../harness/metadctl.ts';
 import { METAD } from '../../harness/script-process.ts';
+import { writeManageCertificate } from '../../harness/test-gateway.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { CLOUD_IMAGE, debianRoot, install } from '../debian.ts';
 import { commandsIn } from '../document.ts';

@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Hypervisor } from '../../e2e/gateway/hypervisor.ts';
+import type { Hypervisor } from '../../harness/hypervisor.ts';
 import { CLOUD_IMAGE, debianRoot } from '../debian.ts';
 import { driveFiles } from '../proxmox-drive.ts';
 import { ROOT } from '../shell.ts';

@@ -4,9 +4,9 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeAll, expect, test } from 'vitest';
-import { writeManageCertificate } from '../../e2e/security/test-gateway.ts';
 import { buildGateway } from '../../harness/agent.ts';
 import { METAD, METADCTL, testEnvironment } from '../../harness/script-process.ts';
+import { writeManageCertificate } from '../../harness/test-gateway.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { APT_INSTALL } from '../debian.ts';
 import { Machines } from '../machines.ts';
@@ -18,7 +18,7 @@ import { ROOT, sh } from '../shell.ts';
 const [OPERATOR, HYPERVISOR] = ['10.0.0.9', '10.0.0.21'];
 const MAC = '52:54:00:00:00:13';
 const IDS = [1, 2, 3, 4, 5, 6];
-const FUNCTIONS = readFileSync(join(ROOT, 'test/e2e/gateway/machines.sh'), 'utf8');
+const FUNCTIONS = readFileSync(join(ROOT, 'test/harness/machines.sh'), 'utf8');
 
 /** Adds each value that the guest gets to /root/seen, and `failed` for each request that fails. */
 const GUEST = `

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test, vi } from 'vitest';
-import { buildRelease, RELEASES, whyNoReleases } from '../../e2e/upgrades/earlier-releases.ts';
 import { type Cluster, useCluster } from '../../harness/cluster.ts';
+import { buildRelease, RELEASES, whyNoReleases } from '../../harness/earlier-releases.ts';
 import { json, versionOf } from '../../harness/http.ts';
 import { metadctlOk } from '../../harness/metadctl.ts';
 import { METAD } from '../../harness/script-process.ts';

@@ -1,8 +1,8 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test, vi } from 'vitest';
-import { whyNoReleases } from '../../e2e/upgrades/earlier-releases.ts';
 import { useCluster } from '../../harness/cluster.ts';
+import { whyNoReleases } from '../../harness/earlier-releases.ts';
 import { json, send, versionOf } from '../../harness/http.ts';
 import { skipFor } from '../../skips.ts';
 import {

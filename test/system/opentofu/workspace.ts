@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { GO_ENV, missingGo, PROVIDER_PACKAGE, pathOf, programBuild } from '../../../release/go.ts';
 import { PROVIDER_SOURCE } from '../../../release/provider.ts';
-import { RELEASES, type Release } from '../../e2e/upgrades/earlier-releases.ts';
+import { RELEASES, type Release } from '../../harness/earlier-releases.ts';
 import { RELEASE, ROOT, sh } from '../shell.ts';
 
 const hasTofu = (await sh('command -v tofu || true')).trim() !== '';

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect } from 'vitest';
-import { RELEASES, type Release } from '../../e2e/upgrades/earlier-releases.ts';
+import { RELEASES, type Release } from '../../harness/earlier-releases.ts';
 import { stepsIn } from '../../manual/markdown.ts';
 import { APT_INSTALL, CACHE } from '../debian.ts';
 import { Machines } from '../machines.ts';
@@ -15,7 +15,7 @@ import { ROOT, sh } from '../shell.ts';
 export const [OPERATOR, HYPERVISOR] = ['10.0.0.9', '10.0.0.21'];
 export const [RUNNING, RECOVER] = ['docs/guide/keep-it-running.md', 'docs/guide/recover.md'];
 const MAC = '52:54:00:00:00:13';
-const FUNCTIONS = readFileSync(join(ROOT, 'test/e2e/gateway/machines.sh'), 'utf8');
+const FUNCTIONS = readFileSync(join(ROOT, 'test/harness/machines.sh'), 'utf8');
 
 const SERVER = `${APT_INSTALL} sudo ifupdown bridge-utils iproute2 procps iptables nftables
   useradd -m ann; echo 'ann ALL=(ALL) NOPASSWD: ALL' > /etc/sudoers.d/ann

@@ -4,10 +4,10 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { EXAMPLES, NETWORKS_EXAMPLE, startProxy } from '../../e2e/proxies/example-proxy.ts';
-import { writeManageCertificate } from '../../e2e/security/test-gateway.ts';
 import { type Cluster, useCluster } from '../../harness/cluster.ts';
+import { EXAMPLES, NETWORKS_EXAMPLE, startProxy } from '../../harness/example-proxy.ts';
 import { addGateways, buildFleet, GuestFleet, macOf } from '../../harness/guest-fleet.ts';
+import { writeManageCertificate } from '../../harness/test-gateway.ts';
 import { waitUntil } from '../../harness/wait-until.ts';
 import { CLOUD_IMAGE, debianRoot, install } from '../debian.ts';
 

@@ -1,8 +1,8 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { expect } from 'vitest';
+import { Guest } from '../../../harness/agent-guest.ts';
 import type { ScriptProcess } from '../../../harness/script-process.ts';
 import { waitUntil } from '../../../harness/wait-until.ts';
-import { Guest } from '../guest.ts';
 
 /** The content of each file, by its name. */
 export type Files = Readonly<Record<string, string>>;

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import net from 'node:net';
-import type { Cluster } from '../../harness/cluster.ts';
+import type { Cluster } from './cluster.ts';
 
 /** One connection through a wiretap. */
 interface Tapped {

@@ -1,7 +1,7 @@
 import { createPublicKey, type JsonWebKey, verify } from 'node:crypto';
-import type { Cluster } from '../../harness/cluster.ts';
-import { json, type Reply, send } from '../../harness/http.ts';
-import { waitUntil } from '../../harness/wait-until.ts';
+import type { Cluster } from './cluster.ts';
+import { json, type Reply, send } from './http.ts';
+import { waitUntil } from './wait-until.ts';
 
 export interface JwkSet {
   readonly keys: readonly Readonly<Record<string, unknown>>[];

@@ -1,6 +1,6 @@
 import http from 'node:http';
-import type { Cluster } from '../../harness/cluster.ts';
-import { json, send } from '../../harness/http.ts';
+import type { Cluster } from './cluster.ts';
+import { json, send } from './http.ts';
 
 /** The own token of the manage and the cluster port. */
 export const OWN = '0f8fad5bd9cb469fa16570867728950e';

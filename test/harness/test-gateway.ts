@@ -7,9 +7,9 @@ import https from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { nodeId } from '@metad/raft-core';
-import { issueAuthority, issueNode } from '../../../packages/cluster-api/src/common/certificates/issue.ts';
-import { signCertificate } from '../../../packages/cluster-api/src/common/certificates/sign.ts';
-import { HEALTHY } from '../../../packages/metad-api/test/support/test-gateway.ts';
+import { issueAuthority, issueNode } from '../../packages/cluster-api/src/common/certificates/issue.ts';
+import { signCertificate } from '../../packages/cluster-api/src/common/certificates/sign.ts';
+import { HEALTHY } from '../../packages/metad-api/test/support/test-gateway.ts';
 
 // A gateway's side of the protocol, without the packet path.
 

@@ -5,11 +5,11 @@ import { connect, createServer } from 'node:net';
 import { dirname, join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { promisify } from 'node:util';
-import { buildGateway, missingGo } from '../../harness/agent.ts';
-import { METAD, METADCTL, testEnvironment } from '../../harness/script-process.ts';
-import { waitUntil } from '../../harness/wait-until.ts';
-import { writeManageCertificate } from '../security/test-gateway.ts';
+import { buildGateway, missingGo } from './agent.ts';
 import { ALL_FRAMES, HARMLESS, namesIn } from './frames.ts';
+import { METAD, METADCTL, testEnvironment } from './script-process.ts';
+import { writeManageCertificate } from './test-gateway.ts';
+import { waitUntil } from './wait-until.ts';
 
 const FUNCTIONS = readFileSync(join(import.meta.dirname, 'machines.sh'), 'utf8');
 const PATH = `${process.env.PATH}:/usr/sbin`;

@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ClusterStatus, Comparison } from '@metad/metad-api/client';
-import type { Cluster } from '../../harness/cluster.ts';
-import { send } from '../../harness/http.ts';
-import { waitUntil } from '../../harness/wait-until.ts';
+import type { Cluster } from './cluster.ts';
+import { send } from './http.ts';
+import { waitUntil } from './wait-until.ts';
 
 /** The state file of a node that has stopped cleanly. */
 export function stateFileOf(cluster: Cluster, id: number): string {

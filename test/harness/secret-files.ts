@@ -1,7 +1,7 @@
 import { utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Cluster } from '../../harness/cluster.ts';
-import { waitUntil } from '../../harness/wait-until.ts';
+import type { Cluster } from './cluster.ts';
+import { waitUntil } from './wait-until.ts';
 
 const SETTINGS = {
   cert: 'tls_cert',

@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import net from 'node:net';
 import { join } from 'node:path';
-import { buildAgent } from '../../harness/agent.ts';
-import { ScriptProcess } from '../../harness/script-process.ts';
+import { buildAgent } from './agent.ts';
+import { ScriptProcess } from './script-process.ts';
 
 /** A machine with `metad-agent`: its folder, and its way to the nodes. */
 export class Guest {

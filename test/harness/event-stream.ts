@@ -1,6 +1,6 @@
 import http from 'node:http';
-import type { Cluster } from '../../harness/cluster.ts';
-import { waitUntil } from '../../harness/wait-until.ts';
+import type { Cluster } from './cluster.ts';
+import { waitUntil } from './wait-until.ts';
 
 export interface StreamEvent {
   readonly event: string;

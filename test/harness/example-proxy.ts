@@ -2,9 +2,9 @@ import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Cluster } from '../../harness/cluster.ts';
-import { send } from '../../harness/http.ts';
-import { waitUntil } from '../../harness/wait-until.ts';
+import type { Cluster } from './cluster.ts';
+import { send } from './http.ts';
+import { waitUntil } from './wait-until.ts';
 
 export const EXAMPLES = [
   { file: 'nginx.conf', program: 'nginx' },
@@ -42,7 +42,7 @@ export async function startProxy(
   const paths = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi'].map(
     (use) => `${use}_temp_path ${folder}/${use};`,
   );
-  const text = readFileSync(new URL(`../../../examples/proxies/${file}`, import.meta.url), 'utf8')
+  const text = readFileSync(new URL(`../../examples/proxies/${file}`, import.meta.url), 'utf8')
     .replace(
       /^( +server .*?)[\d.]+:\d+/gm,
       (_, start) => `${start}127.0.0.1:${nodes[servers++ % nodes.length]}`,
