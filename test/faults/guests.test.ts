@@ -7,7 +7,7 @@ import { EXAMPLES, findObstacle } from '../harness/example-proxy.ts';
 import { LONG_RUN, skipFor } from '../skips.ts';
 import { whyNoSlowDisks } from './causes/slow-nodes.ts';
 import { findViolations, showsState } from './guests/checker.ts';
-import { type Releases, Site } from './guests/site.ts';
+import { FaultySite, type Releases } from './guests/site.ts';
 import { FAULTS, type Fault, play } from './guests/story.ts';
 
 // Guests poll, read, stream and boot while nodes lag and fail. guests/checker.ts says what they may get.
@@ -26,7 +26,7 @@ const WITH_RELEASES = {
 function useStory(releases: Releases, faults: readonly Fault[], isChecked = (_route: string) => true) {
   const cluster = useCluster();
   return async () => {
-    await using site = new Site(cluster, releases);
+    await using site = new FaultySite(cluster, releases);
     const isCurrent = releases.nodes === undefined && releases.gateway === undefined;
     await site.open(() => (isCurrent ? ['--share_boot_barriers'] : []));
     const history = await play(site, faults, Number(process.env.FAULTS_SEED ?? SEED));

@@ -5,14 +5,14 @@ import { GO_LIMIT_MS } from '../harness/go.ts';
 import { macOf } from '../harness/guest-fleet.ts';
 import { send } from '../harness/http.ts';
 import { LONG_ONLY, skipFor } from '../skips.ts';
-import { LEARNER, Site } from './guests/site.ts';
+import { FaultySite, LEARNER } from './guests/site.ts';
 
 const OPTIONS = { ...skipFor(missingGo), ...LONG_ONLY, timeout: GO_LIMIT_MS };
 
 describe('a learner that lags 1 s', () => {
   const cluster = useCluster();
   test('gives each of 1,000 hosts its own files right after its registration', OPTIONS, async () => {
-    await using site = new Site(cluster);
+    await using site = new FaultySite(cluster);
     await site.open();
     const relay = await site.startRelay([LEARNER]);
     site.network.lag(LEARNER, 1000);

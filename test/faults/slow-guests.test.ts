@@ -10,7 +10,7 @@ import { send } from '../harness/http.ts';
 import { waitUntil } from '../harness/wait-until.ts';
 import { LONG_ONLY, skipFor } from '../skips.ts';
 import { SlowNodes, whyNoSlowDisks } from './causes/slow-nodes.ts';
-import { Site, VOTERS } from './guests/site.ts';
+import { FaultySite, VOTERS } from './guests/site.ts';
 
 const cluster = useCluster();
 const [, HAPROXY] = EXAMPLES;
@@ -39,7 +39,7 @@ const SLOW = 3;
 const CAUSES = ['disk', 'network'] as const;
 
 test('a gateway and HAProxy leave a slow node, and return after its recovery', OPTIONS, async () => {
-  await using site = new Site(cluster);
+  await using site = new FaultySite(cluster);
   const faults = new SlowNodes(cluster, site.network);
   await site.open();
   site.slowNode = SLOW;

@@ -8,7 +8,7 @@ import { metadctl } from '../harness/metadctl.ts';
 import { METAD } from '../harness/script-process.ts';
 import { LONG_RUN, skipFor } from '../skips.ts';
 import { SLOW_CAUSES, whyNoSlowDisks } from './causes/slow-nodes.ts';
-import { LEARNER, type Releases, Site, VOTERS } from './guests/site.ts';
+import { FaultySite, LEARNER, type Releases, VOTERS } from './guests/site.ts';
 import { serverAt, slowNodesIn } from './slow/observations.ts';
 import { TenantGuests } from './slow/tenant-guests.ts';
 import { slowCause } from './slow/voters.ts';
@@ -21,7 +21,7 @@ const TIMEOUT = { timeout: 20 * 60_000 };
 const SETTLING = { timeout: 180_000, interval: 1000 };
 
 interface Stage {
-  readonly site: Site;
+  readonly site: FaultySite;
   readonly guests: TenantGuests;
   readonly random: Random;
 }
@@ -89,7 +89,7 @@ function story(
   describe(name, skipFor(skipReason), () => {
     const cluster = useCluster();
     test(`health reports the node that guests leave, with the seed ${SEED}`, TIMEOUT, async () => {
-      await using site = new Site(cluster, releases);
+      await using site = new FaultySite(cluster, releases);
       await site.open();
       const guests = new TenantGuests(site);
       await guests.connect(await site.startRelay(cluster.ids));

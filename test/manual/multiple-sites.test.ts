@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { FIRST_BOOTS } from '../../packages/metad-api/test/support/cloud-init-requests.ts';
-import { LEARNER, Site, VOTERS } from '../faults/guests/site.ts';
+import { FaultySite, LEARNER, VOTERS } from '../faults/guests/site.ts';
 import { missingGo } from '../harness/agent.ts';
 import { useCluster } from '../harness/cluster.ts';
 import { GO_LIMIT_MS } from '../harness/go.ts';
@@ -20,7 +20,7 @@ const SITE_C = [3, LEARNER];
 const USER_DATA = '/latest/user-data';
 
 const cluster = useCluster();
-const nodes = new Site(cluster);
+const nodes = new FaultySite(cluster);
 /** The ports of a registered guest, of one in a network with `maxLag`, and of one that is registered later. */
 const guests = { usual: 0, strict: 0, late: 0 };
 

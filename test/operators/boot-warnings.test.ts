@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { Site, warningsIn } from './site.ts';
+import { InProcessSite, warningsIn } from './site.ts';
 
 // The console shows the `warnings` of a preview and of a host. The provider shows the header of its batch.
 
@@ -14,14 +14,14 @@ const FILES = {
 };
 const FOREIGN = expect.stringMatching(/network-config: the file has none of the host's MAC addresses/);
 
-async function openSite(): Promise<Site> {
-  const site = await Site.open();
+async function openSite(): Promise<InProcessSite> {
+  const site = await InProcessSite.open();
   site.addGateway('lan');
   return site;
 }
 
 /** A folder for `apply`, with the host `web`. */
-function folderWith(site: Site, mac: string, files: Readonly<Record<string, string>>): string {
+function folderWith(site: InProcessSite, mac: string, files: Readonly<Record<string, string>>): string {
   const folder = site.folderWith('hosts.yaml', `web: {macs: ["${mac}@lan"]}`);
   mkdirSync(join(folder, 'cloud-init/web'), { recursive: true });
   for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, 'cloud-init/web', name), text);

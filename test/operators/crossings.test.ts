@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest';
 import { ManagePort } from '../../packages/metad-api/test/support/manage-port.ts';
-import { Site, warningsIn } from './site.ts';
+import { InProcessSite, warningsIn } from './site.ts';
 
 const [RED, RED_2, BLUE] = ['10.0.0.5@red', '10.0.0.6@red', '10.0.0.5@blue'];
 const SECRET = '/roles/web/secret';
 
 /** The warnings of a command, which its dry run must have too. */
-async function warningsOf(site: Site, line: string): Promise<string[]> {
+async function warningsOf(site: InProcessSite, line: string): Promise<string[]> {
   const version = site.version;
   const foreseen = warningsIn(await site.must(`${line} --dry-run`));
   expect(site.version).toBe(version);
@@ -17,7 +17,7 @@ async function warningsOf(site: Site, line: string): Promise<string[]> {
 
 describe('a name that another tenant has', () => {
   test('is refused to host add', async () => {
-    const site = await Site.open();
+    const site = await InProcessSite.open();
     const files = (text: string) => `--cloud-init ${site.folderWith('user-data', `#!/bin/sh\n${text}`)}`;
     await site.must(`host add web-1 ${RED} --tenant red ${files('red')}`);
     for (const dry of ['', ' --dry-run'])
@@ -29,7 +29,7 @@ describe('a name that another tenant has', () => {
   });
 
   test('stays accepted by the API, with a warning', async () => {
-    const { node } = await Site.open();
+    const { node } = await InProcessSite.open();
     await node.write('PUT', '/v1/hosts/web-1', { addresses: [RED], tenant: 'red' });
     const response = await node.manage('PUT', '/v1/hosts/web-1', { addresses: [BLUE], tenant: 'blue' });
     expect(JSON.parse(response.headers.get('x-metad-warning') ?? '[]')).toEqual([
@@ -135,7 +135,7 @@ describe.each([3, 4])('at level %i, a warning', (level) => {
       /without a session token/,
     ],
   ])('%s', async ([, before, command, warning]) => {
-    const site = await Site.open(level);
+    const site = await InProcessSite.open(level);
     await site.must(
       `host add db ${RED} --tenant red --path role=/roles/web --forbid ${SECRET}`,
       'put /nodes/db/password of-red',
@@ -189,7 +189,7 @@ describe('addresses without a registered host', () => {
 });
 
 test('one tenant in one network may read all its hosts without a warning', async () => {
-  const site = await Site.open();
+  const site = await InProcessSite.open();
   for (const line of [
     'host add a 10.0.0.1 --tenant shop --allow /nodes',
     'host add b 10.0.0.2 --tenant shop',
@@ -198,7 +198,7 @@ test('one tenant in one network may read all its hosts without a warning', async
 });
 
 test('ordinary work in two networks gives no warning', async () => {
-  const site = await Site.open();
+  const site = await InProcessSite.open();
   await site.must('put /roles/web/port 80', 'put /sites/a/ntp 10.0.0.8');
   await site.must('put /nodes/db/password early', 'range set 10.0.0.0/24@red --path site=/sites/a');
   for (const line of [
@@ -227,7 +227,7 @@ test('a DHCP hook learns that it has crossed, but no names', async () => {
 
 describe('an undo of a deletion', () => {
   async function afterDeletion(level: number) {
-    const site = await Site.open(level);
+    const site = await InProcessSite.open(level);
     await site.must(`host add db ${RED} --tenant red`, 'put /nodes/db/password of-red', 'delete /nodes/db');
     return { site, undo: `undo ${site.version} --yes` };
   }
@@ -253,7 +253,7 @@ describe('an undo of a deletion', () => {
   });
 
   test.for([1, 12_000])('of %i values warns at level 3 if its host has moved', async (count) => {
-    const site = await Site.open(3);
+    const site = await InProcessSite.open(3);
     await site.must('host add db --network red');
     await site.node.write(
       'PUT',
@@ -282,7 +282,7 @@ describe('a released host', () => {
     [3, `host edit db --address ${BLUE}`],
     [4, { hosts: { db: { addresses: [BLUE] } } }],
   ] as const)('leaves its network like one with a lease: level %i, %j', async ([level, move]) => {
-    const site = await Site.open(level);
+    const site = await InProcessSite.open(level);
     await site.must('host add db --network red', `host bind db ${RED}`, `host release db ${RED}`);
     const output = await site.must(typeof move === 'string' ? move : `apply --yes ${site.fileWith(move)}`);
     expect(output).toMatch(/networks of host db +red → blue\n/);
@@ -290,7 +290,7 @@ describe('a released host', () => {
   });
 
   test('keeps its network when it gets a further address', async () => {
-    const site = await Site.open();
+    const site = await InProcessSite.open();
     await site.must(`host add db ${RED}`, `host release db ${RED}`, `host add db ${BLUE}`);
     expect((await site.manage('/v1/hosts/db')).networks).toEqual(['blue', 'red']);
   });
@@ -298,7 +298,7 @@ describe('a released host', () => {
 
 describe('a new lease', () => {
   async function restricted(other: string, level = 4) {
-    const site = await Site.open(level);
+    const site = await InProcessSite.open(level);
     await site.must(`put ${SECRET} s`, 'put /other x', `host add web ${other} ${RED} --path role=/roles/web`);
     await site.must(`host edit ${RED} --forbid ${SECRET}`);
     return site;

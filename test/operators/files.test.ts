@@ -2,12 +2,12 @@ import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { Site, warningsIn } from './site.ts';
+import { InProcessSite, warningsIn } from './site.ts';
 
 // Folders and tables that an operator has edited, or got from elsewhere.
 
 /** A name that ends in a slash is an empty folder. */
-function folderOf(site: Site, files: Readonly<Record<string, string>> = {}): string {
+function folderOf(site: InProcessSite, files: Readonly<Record<string, string>> = {}): string {
   const folder = site.folderWith('README.md', '');
   for (const [name, text] of Object.entries(files)) {
     mkdirSync(dirname(join(folder, `${name}x`)), { recursive: true });
@@ -16,10 +16,10 @@ function folderOf(site: Site, files: Readonly<Record<string, string>> = {}): str
   return folder;
 }
 
-const tableOf = (site: Site, text: string) => join(site.folderWith('hosts.csv', text), 'hosts.csv');
+const tableOf = (site: InProcessSite, text: string) => join(site.folderWith('hosts.csv', text), 'hosts.csv');
 
 test('an excluded value never passes to another item of its list', async () => {
-  const site = await Site.open();
+  const site = await InProcessSite.open();
   const [web, cron] = [
     { name: 'web', shell: 'sh' },
     { name: 'cron', shell: 'none' },
@@ -64,8 +64,8 @@ test('an excluded value never passes to another item of its list', async () => {
 
 const APP = 'app: {addresses: 10.2.0.5}';
 
-async function filledSite(): Promise<Site> {
-  const site = await Site.open();
+async function filledSite(): Promise<InProcessSite> {
+  const site = await InProcessSite.open();
   const fleet = site.fileWith({
     data: { roles: { web: { port: '80' }, '.old': { port: '81' } } },
     hosts: {
@@ -124,7 +124,7 @@ test('a table prunes only hosts of its network, alone and in a folder, and undo 
 });
 
 test("a table's network also gets its hosts without an address", async () => {
-  const site = await Site.open();
+  const site = await InProcessSite.open();
   const apply = `apply ${tableOf(site, 'VM,IP\napp,10.2.0.5\noff,\n')} --network red --yes`;
   await site.must(apply);
   expect(await site.manage('/v1/hosts/off')).toMatchObject({ networks: ['red'] });
@@ -136,7 +136,7 @@ test("a table's network also gets its hosts without an address", async () => {
 });
 
 test.for(['10.2.0.5', 'DHCP'])("a table does not take another network's host by its name: %s", async (ip) => {
-  const site = await Site.open();
+  const site = await InProcessSite.open();
   const apply = (network: string) =>
     `apply ${tableOf(site, `VM,IP,Owner\ndb,${ip},${network}\n`)} --network ${network} --yes`;
   await site.must(apply('red'));
@@ -153,7 +153,7 @@ test.for(['10.2.0.5', 'DHCP'])("a table does not take another network's host by 
 });
 
 test('a table warns before it gives a host to what may be another machine', async () => {
-  const site = await Site.open();
+  const site = await InProcessSite.open();
   const apply = async (addresses: string) =>
     warningsIn(await site.must(`apply ${tableOf(site, `VM,IP\ndb,${addresses}\n`)} --yes`));
   expect(await apply('10.2.0.5')).toEqual([]);
@@ -164,14 +164,14 @@ test('a table warns before it gives a host to what may be another machine', asyn
 });
 
 test('each host that several rows make gets its warning', async () => {
-  const site = await Site.open();
+  const site = await InProcessSite.open();
   const rows = Array.from({ length: 24 }, (_, at) => `vm${at % 12},10.2.0.${at + 1}`);
   const output = await site.must(`apply ${tableOf(site, `VM,IP\n${rows.join('\n')}`)} --dry-run`);
   expect(warningsIn(output)).toEqual(Array(12).fill(expect.stringContaining('are merged into the host')));
 });
 
 test('hosts lose an address that turns out to be shared, and keep the others', async () => {
-  const site = await Site.open();
+  const site = await InProcessSite.open();
   await site.must('host add a 10.2.0.5 172.18.0.1', 'host add b 10.2.0.6 172.19.0.1');
   const table = tableOf(site, 'VM,IP\na,10.2.0.5 172.18.0.1\nb,172.19.0.1\nc?,172.18.0.1 172.19.0.1\n');
   await site.must(`apply ${table} --skip-invalid --yes`);
@@ -180,7 +180,7 @@ test('hosts lose an address that turns out to be shared, and keep the others', a
 });
 
 test('the plan shows the names that it makes', async () => {
-  const site = await Site.open();
+  const site = await InProcessSite.open();
   const table = tableOf(site, 'VM,IP,Tenant\ndb,10.2.0.5,Red\x9b Ltd\ndb,10.3.0.5,blue\n');
   const apply = `apply ${table} --name-prefix-column tenant --fix-names --yes`;
   expect(await site.must(apply)).toContain('hosts.csv:2: "Red\\u{9b} Ltd-db" becomes Red-Ltd-db\n');
@@ -189,7 +189,7 @@ test('the plan shows the names that it makes', async () => {
 });
 
 test('two tenants load inventories with the same addresses', async () => {
-  const site = await Site.open();
+  const site = await InProcessSite.open();
   for (const network of ['red', 'blue'])
     await site.must(
       `apply ${tableOf(site, `Guest,IP,Owner,Notes\n${network}-1,10.2.0.5/24,${network},x`)} --network ${network} --data-column owner --yes`,
@@ -202,7 +202,7 @@ test('two tenants load inventories with the same addresses', async () => {
 });
 
 test('the plan lists all refusals with their files, and nothing is written', async () => {
-  const site = await Site.open();
+  const site = await InProcessSite.open();
   const large = 'x'.repeat(1024 * 1024 + 1);
   const folder = folderOf(site, {
     'hosts.yaml': 'a: {addresses: 10.2.0.1}\nb: {}\nc: {}\nd:\n  cloudInit:\n    meta-data: "- list"',
@@ -240,7 +240,7 @@ test('the plan names each row whose address belongs to another host', async () =
 });
 
 test('each boot file gets its warning once, however many there are', async () => {
-  const site = await Site.open();
+  const site = await InProcessSite.open();
   const names = Array.from({ length: 40 }, (_, at) => `vm${at + 10}`);
   const folder = folderOf(site, {
     'hosts.yaml': names.map((name) => `${name}: {}`).join('\n'),
@@ -261,7 +261,7 @@ test('export tells Git to keep the line ends of boot files', async () => {
 });
 
 test('a mounted ConfigMap and a folder named readme are read, and a hidden folder gets a warning', async () => {
-  const site = await Site.open();
+  const site = await InProcessSite.open();
   const mounted = '..2031_05_04_10_20_30.123456789';
   const folder = folderOf(site, {
     [`${mounted}/hosts.csv`]: 'name,ip\napp,10.2.0.5',
@@ -279,7 +279,7 @@ test('a mounted ConfigMap and a folder named readme are read, and a hidden folde
 });
 
 test('a table of host list changes nothing, whatever white space its values have', async () => {
-  const site = await Site.open();
+  const site = await InProcessSite.open();
   const data = { banner: 'a\r\nb\n', indent: '  c ', sum: '\t=2*3', quote: "'-1" };
   await site.must(`apply ${site.fileWith({ hosts: { app: { addresses: '10.2.0.5', data } } })} --yes`);
   const listed = await site.must(`host list --format csv --column ${Object.keys(data).join(' --column ')}`);
@@ -291,7 +291,7 @@ test('a table of host list changes nothing, whatever white space its values have
 });
 
 test('an inventory keeps text as text, and merges no columns or networks', async () => {
-  const site = await Site.open();
+  const site = await InProcessSite.open();
   const data = { on: 'off', tpl: '{{ x }}', 'disk-gb': '010', disk_gb: '1.50', цех: 'a', дом: 'b' };
   const hosts = { app: { addresses: '10.2.0.5@a-b', data }, db: { addresses: '10.2.0.5@a.b' } };
   await site.must(`apply ${site.fileWith({ hosts })} --yes`);
@@ -322,7 +322,7 @@ test('brackets over lines without indentation are read, in meta-data from featur
     'network-config':
       'version: 2\nethernets:\n  eth0:\n    match: {macaddress: "52:54:00:00:00:05"}\n    addresses: [\n    10.2.0.5/24\n    ]\n',
   };
-  const [site, earlier] = [await Site.open(), await Site.open(3)];
+  const [site, earlier] = [await InProcessSite.open(), await InProcessSite.open(3)];
   const command = `host add app 10.2.0.5 --cloud-init ${folderOf(site, files)}`;
   expect(warningsIn(await site.must(command))).toEqual([]);
   expect(await site.read('10.2.0.5', '/latest/meta-data/tags')).toBe('web\nshop');
@@ -343,7 +343,7 @@ test.for([
   ['network-data.json', NOVA.slice(0, -1), 'network_data.json'],
   ['network-data.json', '', 'network_data.json'],
 ] as const)('a boot file %s with %j is the %s', async ([name, content, meant]) => {
-  const site = await Site.open();
+  const site = await InProcessSite.open();
   const folder = folderOf(site, {
     [name]: content,
     'user-data': '#!/bin/sh\n',
@@ -363,7 +363,7 @@ test.for([
 });
 
 test('networkdata goes with network_data.json, but not with network-config', async () => {
-  const site = await Site.open();
+  const site = await InProcessSite.open();
   const folder = folderOf(site, {
     networkdata: NETPLAN,
     'network-config': NETPLAN,

@@ -2,14 +2,14 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { MACS_LEVEL } from '@metad/kv-store/internal';
 import { expect, test } from 'vitest';
-import { Site, warningsIn } from './site.ts';
+import { InProcessSite, warningsIn } from './site.ts';
 
 // An operator knows machines by their NICs.
 
 const [MAC, OTHER] = ['52:54:00:00:00:1a@lan', '52:54:00:00:00:1b@lan'];
 
-async function siteWithGateway(): Promise<Site> {
-  const site = await Site.open();
+async function siteWithGateway(): Promise<InProcessSite> {
+  const site = await InProcessSite.open();
   site.addGateway('lan');
   return site;
 }
@@ -48,7 +48,7 @@ test.for([
   '52-54-00-00-00-1a',
   '52540000001a',
 ])('each command and each search takes the spelling %s', async (spelled) => {
-  const site = await Site.open();
+  const site = await InProcessSite.open();
   site.addGateway('lan', 'default');
   const stored = spelled.includes('@') ? MAC : MAC.replace('@lan', '');
   await site.must('put /nodes/web/key k', `host add web 10.0.0.5 ${spelled}`, `host add db ${OTHER}`);
@@ -81,7 +81,7 @@ test.for([
 });
 
 test("a host's name wins over a MAC address without colons", async () => {
-  const site = await Site.open();
+  const site = await InProcessSite.open();
   await site.must('host add web 525400000013', 'host add 52-54-00-00-00-13 10.0.0.5');
   expect(await site.must('host show 52-54-00-00-00-13 -o value')).toBe('10.0.0.5\n');
   expect(await site.must('host show 52:54:00:00:00:13 -o value')).toBe('52:54:00:00:00:13\n');
@@ -126,7 +126,7 @@ test('files keep the MAC addresses that they omit, and an export restores them',
 });
 
 test('below its feature level, a MAC address is refused and nothing is written', async () => {
-  const site = await Site.open(MACS_LEVEL - 1);
+  const site = await InProcessSite.open(MACS_LEVEL - 1);
   const { version } = site;
   for (const line of [
     `host add web ${MAC}`,

@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { Site } from './site.ts';
+import { InProcessSite } from './site.ts';
 
 test('metadctl turns merge on and off, shows the parts, and keeps it in an export', async () => {
-  const site = await Site.open();
+  const site = await InProcessSite.open();
   const file = (word: string) =>
     `--cloud-init ${join(site.folderWith('user-data', `#cloud-config\nruncmd: [run-${word}]\n`), 'user-data')}`;
   const served = async () => String(await site.read('10.0.0.1', '/nocloud/user-data')).match(/(?<=run-)\w+/g);
@@ -30,7 +30,7 @@ test('metadctl turns merge on and off, shows the parts, and keeps it in an expor
 });
 
 test('--merge and --no-merge exclude each other', async () => {
-  const site = await Site.open();
+  const site = await InProcessSite.open();
   await site.must('host add web-1 10.0.0.1');
   for (const line of ['profile set web', 'host add web-2 10.0.0.2', 'host edit web-1'])
     expect(await site.run(`${line} --merge --no-merge`), line).toMatchObject({ code: 2 });

@@ -2,7 +2,7 @@ import { allAddressesOf, allNetworksOf } from '@metad/kv-store/internal';
 import type { ManagedHost, ManagedNetwork } from '@metad/metad-api/client';
 import { expect } from 'vitest';
 import { ADDRESSES, GUARDED } from './random-commands.ts';
-import type { Site } from './site.ts';
+import type { InProcessSite } from './site.ts';
 
 interface Grant {
   readonly mapping: object;
@@ -27,7 +27,7 @@ export interface Sight {
 
 export const GUARDED_VALUE = 'the-guarded-value';
 
-export async function look(site: Site): Promise<Sight> {
+export async function look(site: InProcessSite): Promise<Sight> {
   const texts = new Map<string, string>();
   const held: string[] = [];
   for (const address of ADDRESSES) {
@@ -49,7 +49,7 @@ export async function look(site: Site): Promise<Sight> {
 }
 
 /** A booting machine must wait exactly if it has no host, and its network holds unregistered guests. */
-async function addressesToHold(site: Site, hosts: Sight['hosts']): Promise<string[]> {
+async function addressesToHold(site: InProcessSite, hosts: Sight['hosts']): Promise<string[]> {
   const networks: ManagedNetwork[] = (await site.manage('/v1/networks?hold=true')).networks;
   return ADDRESSES.filter(
     (address) =>

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
 import { ManagePort } from '../../packages/metad-api/test/support/manage-port.ts';
-import { Site, warningsIn } from './site.ts';
+import { InProcessSite, warningsIn } from './site.ts';
 
 const RED = '10.0.0.5@red';
 
@@ -11,7 +11,7 @@ const suggested = (output: string): string => `${/metadctl (undo \d+)\./.exec(ou
 test.for(['old', 'a', 'z'])(
   'the undo that a takeover by %s suggests works, and so does its own',
   async (name) => {
-    const site = await Site.open();
+    const site = await InProcessSite.open();
     await site.must(
       `host add m ${RED} --forbid /nodes/m/key`,
       'host add old 10.0.0.1@red',
@@ -29,14 +29,14 @@ test.for(['old', 'a', 'z'])(
 );
 
 test('a takeover is not undone after its new owner has changed', async () => {
-  const site = await Site.open();
+  const site = await InProcessSite.open();
   const taken = await site.must(`host add old ${RED}`, `host add new ${RED} --take-over`);
   await site.must('host edit new --allow /more');
   expect(await site.run(`${suggested(taken)} --overwrite --expose`)).toEqual(NEW_OWNER);
 });
 
 test('at level 3, a takeover suggests no undo', async () => {
-  const site = await Site.open(3);
+  const site = await InProcessSite.open(3);
   const output = await site.must(`host add old ${RED}`, `host add new ${RED} --take-over`);
   expect(output).toMatch(
     /Done\. This can't be undone yet: returning an address to its previous owner needs feature level 4\.\n$/,
@@ -47,7 +47,7 @@ test('at level 3, a takeover suggests no undo', async () => {
 test.for([3, 4])(
   'an address that its key node takes from a host is listed, and its undo is true at level %i',
   async (level) => {
-    const site = await Site.open(level);
+    const site = await InProcessSite.open(level);
     const output = await site.must(
       'host add web 10.0.0.1 10.0.0.2',
       'host edit 10.0.0.1 --path node=/nodes/other',
@@ -59,7 +59,7 @@ test.for([3, 4])(
 );
 
 test('a dry run has the warnings of the cluster', async () => {
-  const site = await Site.open();
+  const site = await InProcessSite.open();
   await site.must('host add first 10.0.0.1 --instance-id i-1');
   const line = `host add web 10.0.0.2 --instance-id i-1 --forbid /a/key* --cloud-init ${site.folderWith('user-data', 'users: []')}`;
   const foreseen = warningsIn(await site.must(`${line} --dry-run`));
@@ -77,7 +77,7 @@ test.for([
   ['a bind', () => 'host bind strict 10.0.0.2@red', 4],
   [
     'a network and its host in one plan',
-    (site: Site) =>
+    (site: InProcessSite) =>
       `apply --yes ${site.fileWith({ networks: { blue: { neutron: true } }, hosts: { web: { addresses: ['10.0.0.5@blue'], session: 'required' } } })}`,
     4,
   ],
@@ -85,12 +85,12 @@ test.for([
   ['a large value', () => `put /large ${'x'.repeat(2 * 1024 * 1024)}`, 1],
   [
     'a plan',
-    (site: Site) =>
+    (site: InProcessSite) =>
       `apply --yes ${site.fileWith({ hosts: { web: { addresses: [RED], session: 'required' } } })}`,
     4,
   ],
 ] as const)('a dry run has the refusal of %s', async ([, lineOf, code]) => {
-  const site = await Site.open();
+  const site = await InProcessSite.open();
   await site.must('network set red --neutron true', 'host add strict 10.0.0.1 --session required');
   const [line, version] = [lineOf(site), site.version];
   const foreseen = await site.run(`${line} --dry-run`);
@@ -101,7 +101,7 @@ test.for([
 });
 
 test('the preview of an undo starts from the present value, and is refused like the undo', async () => {
-  const site = await Site.open();
+  const site = await InProcessSite.open();
   await site.must('put /a 1', 'put /a 2');
   const undo = `undo ${site.version} --dry-run`;
   await site.must('put /a 3');
@@ -110,7 +110,7 @@ test('the preview of an undo starts from the present value, and is refused like 
 });
 
 test('a dry run lists the changes that only the cluster knows', async () => {
-  const site = await Site.open();
+  const site = await InProcessSite.open();
   const files = site.folderWith('meta-data', 'instance-id: i-new\n');
   await site.must(`host add db ${RED} --instance-id i-old`);
   expect(await site.must(`host edit db --cloud-init ${files} --dry-run`)).toMatch(

@@ -1,14 +1,14 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { Site, warningsIn } from './site.ts';
+import { InProcessSite, warningsIn } from './site.ts';
 
 const config = (text: string) => `#cloud-config\n${text}\n`;
-const fileOf = (site: Site, name: string, text: string) => join(site.folderWith(name, text), name);
+const fileOf = (site: InProcessSite, name: string, text: string) => join(site.folderWith(name, text), name);
 
 /** The host web-1 has the profiles base and web. */
-async function siteWithProfiles(): Promise<Site> {
-  const site = await Site.open();
+async function siteWithProfiles(): Promise<InProcessSite> {
+  const site = await InProcessSite.open();
   await site.must(
     `profile set base --cloud-init ${fileOf(site, 'vendor-data', config('timezone: UTC'))}`,
     `profile set base --cloud-init ${fileOf(site, 'meta-data', 'zone: a\n')}`,
@@ -18,7 +18,7 @@ async function siteWithProfiles(): Promise<Site> {
   return site;
 }
 
-async function metaDataOf(site: Site, host: string): Promise<string> {
+async function metaDataOf(site: InProcessSite, host: string): Promise<string> {
   return await (await site.node.manage('GET', `/v1/hosts/${host}/files/meta-data`)).text();
 }
 
@@ -62,7 +62,7 @@ test.for([
   ['{"a": 1, "b": 2, "c": 3}', 'a= c= d=4', '{"d": "4", "b": 2}'],
   ['a: &one 1\nb: &one 2\n<<: {c: 3}\n', 'c=', null],
 ] as const)('--meta changes %j with %s, and nothing else', async ([before, values, after]) => {
-  const site = await Site.open();
+  const site = await InProcessSite.open();
   await site.must(`host add a 10.0.0.1 --cloud-init ${fileOf(site, 'meta-data', before)}`);
   const { code } = await site.run(`host edit a --meta ${values.replaceAll(' ', ' --meta ')}`);
   expect([code, await metaDataOf(site, 'a')]).toEqual(after === null ? [1, before] : [0, after]);
@@ -119,7 +119,7 @@ test('a dry run shows only the values that the rules let a host read', async () 
 });
 
 test('concurrent values all arrive, and the instance id and the other files stay', async () => {
-  const site = await Site.open();
+  const site = await InProcessSite.open();
   await site.must(
     `host add a 10.0.0.1 --cloud-init ${fileOf(site, 'meta-data', 'instance-id: old\n')} --cloud-init ${fileOf(site, 'user-data', config('a: 1'))}`,
     'host edit a --instance-id new',
@@ -132,7 +132,7 @@ test('concurrent values all arrive, and the instance id and the other files stay
   });
 });
 
-async function exportOf(site: Site): Promise<{ folder: string; files: Record<string, string> }> {
+async function exportOf(site: InProcessSite): Promise<{ folder: string; files: Record<string, string> }> {
   const folder = site.folderWith('README.md', '');
   await site.must(`export ${folder}`);
   const files = readdirSync(folder, { recursive: true, withFileTypes: true })
@@ -143,7 +143,7 @@ async function exportOf(site: Site): Promise<{ folder: string; files: Record<str
 }
 
 test('an export changes nothing, mends drift, and fills another cluster', async () => {
-  const [site, other] = [await siteWithProfiles(), await Site.open()];
+  const [site, other] = [await siteWithProfiles(), await InProcessSite.open()];
   const file = fileOf(site, 'user-data', config('a: 1'));
   await site.must(
     `host add profiles 10.0.0.2 --cloud-init ${file}`,
@@ -175,7 +175,7 @@ test('an export changes nothing, mends drift, and fills another cluster', async 
 });
 
 test.for([2, 1100])('one apply creates, and one removes, a profile with %i hosts', async (count) => {
-  const site = await Site.open();
+  const site = await InProcessSite.open();
   const hosts = Object.fromEntries(
     Array.from({ length: count }, (_, i) => [
       `h${i}`,
@@ -253,7 +253,7 @@ test('a heading that is no key of meta-data is named, and a plan shows the keys 
 });
 
 test('an edit of many hosts gives each warning on tenants once', async () => {
-  const site = await Site.open();
+  const site = await InProcessSite.open();
   await site.must('profile set web --tenant red');
   for (let at = 10; at < 22; at++)
     await site.node.write('PUT', `/v1/hosts/h${at}`, { addresses: [`10.0.0.${at}`], tenant: 'red' });
@@ -291,7 +291,7 @@ test('the history shows and undoes the change of a profile', async () => {
 });
 
 test('below the level of profiles, everything else works', async () => {
-  const site = await Site.open(6);
+  const site = await InProcessSite.open(6);
   await site.must('host add a 10.0.0.1 --profile= --meta a=1', 'put /profiles/a/b 1');
   const { folder, files } = await exportOf(site);
   expect(files['hosts/a.yaml']).not.toContain('profiles');

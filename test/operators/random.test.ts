@@ -9,7 +9,7 @@ import { isLong, seeds } from '../effort.ts';
 import { waitFor } from '../wait-for.ts';
 import { expectMoved, GUARDED_VALUE, look, Restrictions, Secrets, type Sight } from './oracles.ts';
 import { type Command, commands, GUARDED, IPS, NETWORKS, openings } from './random-commands.ts';
-import { headersOf, Site, warningsIn } from './site.ts';
+import { headersOf, InProcessSite, warningsIn } from './site.ts';
 
 // Two tenants' operators and a DHCP hook run random commands. After each: its dry run has foretold it, no secret or guarded
 // value has reached a machine without a warning, and every watching client has what a plain read gives.
@@ -18,7 +18,7 @@ const SEEDS = seeds(Number(process.env.OPERATOR_SEEDS ?? (isLong ? 200 : 12)));
 const STEPS = 30;
 
 /** A typed client for each IP address, which follows `/self`. */
-async function watchAll(site: Site): Promise<() => Promise<void>> {
+async function watchAll(site: InProcessSite): Promise<() => Promise<void>> {
   const { port } = await listening(site.node.apps.metadataListener);
   const watchers = IPS.map((address) => {
     const client = new MetadClient({ endpoints: [`http://127.0.0.1:${port}`], headers: headersOf(address) });
@@ -47,7 +47,7 @@ async function watchAll(site: Site): Promise<() => Promise<void>> {
 }
 
 class Model {
-  readonly #site: Site;
+  readonly #site: InProcessSite;
   readonly #secrets = new Secrets();
   readonly #restrictions = new Restrictions();
   readonly #paths = new Map<string, string>();
@@ -56,7 +56,7 @@ class Model {
   #sight: Sight = { hosts: [], texts: new Map() };
   #count = 0;
 
-  constructor(site: Site) {
+  constructor(site: InProcessSite) {
     this.#site = site;
   }
 
@@ -170,7 +170,7 @@ function sorted<Item extends { readonly place: string }>(items: readonly Item[])
 test.for(SEEDS)(
   'no missed change, no crossed secret, no surprise after a preview (seed %i)',
   async (seed) => {
-    const site = await Site.open();
+    const site = await InProcessSite.open();
     site.addGateway(...NETWORKS);
     await site.must(`put ${GUARDED} ${GUARDED_VALUE}`);
     const [model, expectCurrent] = [new Model(site), await watchAll(site)];

@@ -1,13 +1,13 @@
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { connectGateway, guideVm, VM_UUID } from '../../packages/metad-api/test/support/test-gateway.ts';
-import { Site, warningsIn } from './site.ts';
+import { InProcessSite, warningsIn } from './site.ts';
 
 const NIC = '52:54:00:00:00:13@red';
 const NOVA = 'OpenStack Nova';
 
 async function open() {
-  const site = await Site.open();
+  const site = await InProcessSite.open();
   site.addGateway('red', 'blue');
   const file = (script: string) => join(site.folderWith('user-data', `#!/bin/${script}`), 'user-data');
   const warningsOf = async (line: string) => warningsIn(await site.must(line));
@@ -106,7 +106,7 @@ describe('host show and host list', () => {
 });
 
 describe('a VM that runs before its registration', () => {
-  const ask = (site: Site, client: string) =>
+  const ask = (site: InProcessSite, client: string) =>
     site.node.metadata('/openstack', {
       client,
       headers: { 'x-metad-gateway-vm': 'web', 'x-metad-gateway-uuid': VM_UUID },

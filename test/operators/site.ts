@@ -10,13 +10,13 @@ import { settle, TestNode } from '../../packages/metad-api/test/support/test-nod
 import { metadctl, type Ran } from '../harness/metadctl.ts';
 
 /** One node with a real store in this process, with `metadctl` for its operators, and guests in the networks red and blue. */
-export class Site {
+export class InProcessSite {
   readonly node = new TestNode();
   readonly #folder = mkdtempSync(join(tmpdir(), 'site-'));
   #endpoint = '';
 
-  static async open(level = MAX_FEATURE_LEVEL): Promise<Site> {
-    const site = new Site();
+  static async open(level = MAX_FEATURE_LEVEL): Promise<InProcessSite> {
+    const site = new InProcessSite();
     site.node.replica.applyAll([{ type: 'setFeatureLevel', level }]);
     site.#endpoint = `127.0.0.1:${(await listening(site.node.apps.manage.listener)).port}`;
     onTestFinished(async () => {

@@ -4,14 +4,14 @@ import { text } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
 import { listening } from '../../packages/metad-api/test/support/listening.ts';
 import { metadctl, type Ran } from '../harness/metadctl.ts';
-import { Site, warningsIn } from './site.ts';
+import { InProcessSite, warningsIn } from './site.ts';
 
 // metadctl acts on the details of errors and warnings, so a release may change their words.
 
 const REWORDED = 'other words';
 
 /** Runs a command through a proxy that replaces the text of each error and warning that has details. */
-async function runReworded(site: Site, line: string): Promise<Ran> {
+async function runReworded(site: InProcessSite, line: string): Promise<Ran> {
   const node = await listening(site.node.apps.manage.listener);
   const reword = (warnings: string[], details: unknown[]) =>
     warnings.map((warning, i) => (details[i] ? REWORDED : warning));
@@ -34,7 +34,7 @@ async function runReworded(site: Site, line: string): Promise<Ran> {
 }
 
 test('host bind and undo name their own flags', async () => {
-  const site = await Site.open();
+  const site = await InProcessSite.open();
   await site.must('host add db 10.0.0.1', 'host add web 10.0.0.2', 'put /a 1', 'delete /a');
   const deleted = site.version;
   await site.must('put /a 2', 'host edit web --allow /a');
@@ -51,7 +51,7 @@ test('host bind and undo name their own flags', async () => {
 });
 
 test('apply finds the file and the line of each refusal', async () => {
-  const site = await Site.open();
+  const site = await InProcessSite.open();
   const large = 'x'.repeat(1024 * 1024 + 1);
   // The refused value is not the largest, which apply would blame without a path.
   const folder = site.folderWith('data.yaml', `a:\n  first: ${large}\n  second: ${large}x\nb: fine\n`);
@@ -66,7 +66,7 @@ test('apply finds the file and the line of each refusal', async () => {
 });
 
 test('apply warns of an empty target only if no part of the plan fills it', async () => {
-  const site = await Site.open();
+  const site = await InProcessSite.open();
   const many = Object.fromEntries(Array.from({ length: 1200 }, (_, i) => [`branch-${i}`, { key: '1' }]));
   const file = site.fileWith({
     data: { ...many, filled: { key: '1' } },
@@ -81,7 +81,7 @@ test('apply warns of an empty target only if no part of the plan fills it', asyn
 });
 
 test('a write does not say that there are more warnings after its preview has listed them', async () => {
-  const site = await Site.open();
+  const site = await InProcessSite.open();
   const hosts = Array.from({ length: 30 }, (_, i) => [
     `web-${i}`,
     { addresses: [`10.0.1.${i + 1}`], cloudInit: { 'user-data': 'no header' } },
@@ -95,7 +95,7 @@ test('a write does not say that there are more warnings after its preview has li
 });
 
 test('JSON output has only the place and the contents of a change', async () => {
-  const site = await Site.open();
+  const site = await InProcessSite.open();
   await site.must('host add web 10.0.0.2', 'put /a 1');
   const file = site.fileWith({ data: { b: '1' } });
   for (const line of [

@@ -9,7 +9,7 @@ import { GO_LIMIT_MS } from '../../harness/go.ts';
 import { whyNoHypervisor } from '../../harness/hypervisor.ts';
 import { metadctl, metadctlOk } from '../../harness/metadctl.ts';
 import { skipFor } from '../../skips.ts';
-import { type Gateway, type Guest, Site } from './site.ts';
+import { type Gateway, type Guest, TwoHypervisorSite } from './site.ts';
 
 // Seeded faults hit real nodes and real gateways. After each one, metadctl must come to tell what the guests get: a gateway
 // whose guests get no answer has a warning or is off, and the guests of all others have their own newest values.
@@ -23,7 +23,7 @@ const PAUSE_MS = 400;
 const WARNINGS = { silent: /is silent/, key: /revoked/, duplicate: /two hypervisors/ };
 
 const cluster = useCluster();
-const site = new Site(cluster);
+const site = new TwoHypervisorSite(cluster);
 
 type Step = readonly [name: string, take: () => Promise<unknown>];
 

@@ -32,7 +32,7 @@ export interface Gateway {
 const macOf = ({ number }: Guest): string => `52:54:00:00:00:0${number}`;
 
 /** Three voters and two hypervisors with a guest of each tenant. Each action also notes what should follow from it. */
-export class Site {
+export class TwoHypervisorSite {
   readonly gateways: Gateway[] = [];
   /** The newest value of each host. It begins with the host's name. */
   readonly values = new Map<string, string>();

@@ -3,7 +3,7 @@ import { existsSync, readdirSync, symlinkSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { LONG_ONLY } from '../../skips.ts';
 import { Lab, NEEDS_ROOT, OPERATOR } from './lab.ts';
-import { PACKAGE, SHARE, Site } from './site.ts';
+import { InstalledSite, PACKAGE, SHARE } from './site.ts';
 
 const THREE = ['10.0.0.1', '10.0.0.2', '10.0.0.3'];
 const SLOW = { ...NEEDS_ROOT, timeout: 600_000 };
@@ -25,7 +25,7 @@ function daysAgo(days: number): string {
 
 test('one command revives an expired cluster of 0.6.0, and one upgrades it', SLOW, async () => {
   const lab = await Lab.open();
-  const site = new Site(lab);
+  const site = new InstalledSite(lab);
   lab.buildOldRelease();
   await site.ok(`apt-get install old.deb; ${daysAgo(400)} metadctl cert ca --dir pki`);
   await site.ok(`metadctl init ${THREE.join(' ')} --ssh admin --package old.deb`);
@@ -69,7 +69,7 @@ test('one command revives an expired cluster of 0.6.0, and one upgrades it', SLO
 });
 
 test('all machines are lost, and one command restores the cluster at other addresses', SLOW, async () => {
-  const site = await Site.open();
+  const site = await InstalledSite.open();
   const { lab } = site;
   expect(daysLeft(lab.read('10.0.0.1', 'etc/metad/node-1.crt'))).toBe(3650);
   expect(await site.ok(`metadctl cluster add-learner 10.0.0.6 ${PACKAGE}`)).toContain(
@@ -129,7 +129,7 @@ test('all machines are lost, and one command restores the cluster at other addre
 });
 
 test('a single machine needs no SSH to schedule, move, upgrade and restore', SLOW, async () => {
-  const site = new Site(await Lab.open('10.0.0.1'), '10.0.0.1');
+  const site = new InstalledSite(await Lab.open('10.0.0.1'), '10.0.0.1');
   await site.ok('metadctl setup');
   await site.addGuests();
   await site.ok(
@@ -165,7 +165,7 @@ test('a single machine needs no SSH to schedule, move, upgrade and restore', SLO
 });
 
 test('a command that is refused changes no machine and no key', SLOW, async () => {
-  const site = await Site.open('10.0.0.1 10.0.0.2');
+  const site = await InstalledSite.open('10.0.0.1 10.0.0.2');
   const { lab } = site;
   await lab.ok('10.0.0.3', 'apt-get install; metadctl setup --address 10.0.0.3');
   await lab.ok('10.0.0.4', 'apt-get install; mkdir /var/lib/metad; touch /var/lib/metad/state.db');
@@ -207,7 +207,7 @@ test('a command that is refused changes no machine and no key', SLOW, async () =
 });
 
 test('all voters have lost their addresses, and their learner follows the move', SLOW, async () => {
-  const site = await Site.open();
+  const site = await InstalledSite.open();
   await site.ok(
     `metadctl cluster add-learner 10.0.0.6 ${PACKAGE} --reports; metadctl cluster add-learner 10.0.0.6`,
   );
@@ -226,7 +226,7 @@ test('all voters have lost their addresses, and their learner follows the move',
 });
 
 test('the member commands keep the keys and the context true', LONG, async () => {
-  const site = await Site.open();
+  const site = await InstalledSite.open();
   symlinkSync('10.0.0.2', site.lab.path('10.0.0.42'));
   await site.ok(
     'metadctl cert node --dir pki --id 2 --address 10.0.0.2,10.0.0.42 --force; metadctl cluster renew 10.0.0.2',
@@ -241,7 +241,7 @@ test('the member commands keep the keys and the context true', LONG, async () =>
 });
 
 test("a lost pki is made anew by the manual's recipe", LONG, async () => {
-  const site = await Site.open('10.0.0.1');
+  const site = await InstalledSite.open('10.0.0.1');
   const etc = site.lab.path('10.0.0.1', 'etc/metad');
   await site.ok(`rm -r pki; mkdir pki; cp ${etc}/ca.crt ${etc}/cluster-token ${etc}/manage-token pki
     metadctl cert ca --dir pki-new; cat pki-new/ca.crt >> ${etc}/ca.crt; cat pki-new/ca.crt >> pki/ca.crt

@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { isLong, seeds } from '../../effort.ts';
 import { NEEDS_ROOT } from './lab.ts';
-import { PACKAGE, SHARE, Site } from './site.ts';
+import { InstalledSite, PACKAGE, SHARE } from './site.ts';
 
 // Runs the `cluster` commands in a random order on a cluster of release 0.6.0. Each is killed at a random moment, with or
 // without the scripts that it has started, and must then complete. Whenever it has, the guests must read the last write.
@@ -27,7 +27,7 @@ test.for(seeds(isLong ? 3 : 1))(
   'each command completes after a kill (seed %i)',
   { ...NEEDS_ROOT, timeout: 1_200_000 },
   async (seed) => {
-    const site = await Site.open(undefined, 'old.deb');
+    const site = await InstalledSite.open(undefined, 'old.deb');
     const [order = []] = fc.sample(fc.shuffledSubarray([...ACTS], { minLength: ACTS.length }), {
       seed,
       numRuns: 1,

@@ -3,7 +3,7 @@ import { symlinkSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { LONG_ONLY } from '../../skips.ts';
 import { NEEDS_ROOT, OPERATOR } from './lab.ts';
-import { PACKAGE, SHARE, Site } from './site.ts';
+import { InstalledSite, PACKAGE, SHARE } from './site.ts';
 
 // The `cluster` commands when the operator's picture of the cluster is wrong.
 
@@ -13,7 +13,7 @@ const SLOW = { ...NEEDS_ROOT, timeout: 600_000 };
 const LONG = { ...SLOW, ...LONG_ONLY };
 const COPY = '--dir copy --context copy';
 
-async function expectRefusal(site: Site, args: string, text: RegExp, code = 4): Promise<void> {
+async function expectRefusal(site: InstalledSite, args: string, text: RegExp, code = 4): Promise<void> {
   expect(await site.run(`metadctl cluster ${args}`), args).toEqual({
     code,
     output: expect.stringMatching(text),
@@ -21,7 +21,7 @@ async function expectRefusal(site: Site, args: string, text: RegExp, code = 4): 
 }
 
 /** Restarts a node with a manage port that the operator does not reach, as behind a firewall. */
-async function hideManagePort({ lab }: Site, address: string): Promise<void> {
+async function hideManagePort({ lab }: InstalledSite, address: string): Promise<void> {
   await lab.ok(
     address,
     'systemctl kill; sed -i s/:9611/:9612/ /etc/metad/metad.yaml; systemctl enable metad',
@@ -32,7 +32,7 @@ async function hideManagePort({ lab }: Site, address: string): Promise<void> {
   );
 }
 
-async function takeBackup(site: Site): Promise<string> {
+async function takeBackup(site: InstalledSite): Promise<string> {
   return /checksum +(\w+)/.exec(await site.ok('metadctl backup first.backup'))?.[1] ?? '';
 }
 
@@ -40,7 +40,7 @@ test(
   'a restore spares a node that runs, names newer data, can be abandoned, and retires for good',
   SLOW,
   async () => {
-    const site = await Site.open(ONE);
+    const site = await InstalledSite.open(ONE);
     const { lab } = site;
     const restore = `restore first.backup 10.0.0.4 ${PACKAGE} --checksum ${await takeBackup(site)}`;
     await site.ok('cp -a pki copy; cp copy/cluster-token copy/manage-token');
@@ -86,7 +86,7 @@ test(
 );
 
 test('a node that a restore has not reached is not forgotten', SLOW, async () => {
-  const site = await Site.open(ONE);
+  const site = await InstalledSite.open(ONE);
   const { lab } = site;
   await takeBackup(site);
   await site.ok('cp -a pki copy');
@@ -115,7 +115,7 @@ test('a node that a restore has not reached is not forgotten', SLOW, async () =>
 });
 
 test('a restore is abandoned as advised, without SSH to its first machine', SLOW, async () => {
-  const site = await Site.open(ONE);
+  const site = await InstalledSite.open(ONE);
   const { lab } = site;
   await takeBackup(site);
   await site.ok('cp -a pki "a copy"');
@@ -138,7 +138,7 @@ test('a restore is abandoned as advised, without SSH to its first machine', SLOW
 });
 
 test('a fault is named before it replaces what works', SLOW, async () => {
-  const site = await Site.open(ONE);
+  const site = await InstalledSite.open(ONE);
   const { lab } = site;
   await site.ok(`metadctl cluster schedule-backups ${SHARE}`);
   const before = await site.files(ONE);
@@ -187,7 +187,7 @@ test('a fault is named before it replaces what works', SLOW, async () => {
 });
 
 test('dry runs and unanswered questions change nothing', LONG, async () => {
-  const site = await Site.open();
+  const site = await InstalledSite.open();
   const { lab } = site;
   await site.ok(`metadctl cluster schedule-backups ${SHARE}; age-keygen -o other.key`);
   symlinkSync(ONE, lab.path('10.0.0.41'));
@@ -270,7 +270,7 @@ test(
   'a restore that has emptied voters is abandoned, and the old cluster has all its writes',
   LONG,
   async () => {
-    const site = await Site.open();
+    const site = await InstalledSite.open();
     await takeBackup(site);
     await site.write();
     await site.lab.crash(
@@ -294,7 +294,7 @@ test(
   "a restore needs no ca.key, takes any spelling of data_dir, and finds metadctl's own backups",
   LONG,
   async () => {
-    const site = await Site.open(ONE);
+    const site = await InstalledSite.open(ONE);
     await takeBackup(site);
     await site.lab.ok(ONE, `systemctl kill; sed -i 's|^data_dir.*|&/|' /etc/metad/metad.yaml`);
     const etc = site.lab.path(ONE, 'etc/metad');
@@ -319,7 +319,7 @@ test(
 );
 
 test('after the feature level has risen, a restore goes back to the old release', LONG, async () => {
-  const site = await Site.open(ONE, 'old.deb');
+  const site = await InstalledSite.open(ONE, 'old.deb');
   await site.ok(`metadctl cluster upgrade ${PACKAGE}`);
   await site.lab.ok(ONE, 'systemctl stop metad; apt-get install old.deb');
   await site.ok('metadctl cluster restore pki/backups --yes');

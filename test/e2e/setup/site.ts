@@ -15,7 +15,7 @@ interface Recorded {
 }
 
 /** A cluster that `init` has made in a lab, with two guests. */
-export class Site {
+export class InstalledSite {
   readonly lab: Lab;
   readonly machine: string;
   /** What the guests must read. */
@@ -27,8 +27,8 @@ export class Site {
     this.machine = machine;
   }
 
-  static async open(addresses = '10.0.0.1 10.0.0.2 10.0.0.3', file = 'metad.deb'): Promise<Site> {
-    const site = new Site(await Lab.open());
+  static async open(addresses = '10.0.0.1 10.0.0.2 10.0.0.3', file = 'metad.deb'): Promise<InstalledSite> {
+    const site = new InstalledSite(await Lab.open());
     if (file === 'old.deb') {
       site.lab.buildOldRelease();
       await site.ok('apt-get install old.deb');

@@ -22,7 +22,7 @@ export interface Releases {
 }
 
 /** Three voters and a learner whose links can fail, and real relays. */
-export class Site implements AsyncDisposable {
+export class FaultySite implements AsyncDisposable {
   readonly cluster: Cluster;
   readonly network = new PeerNetwork();
   readonly slow: SlowNodes;

@@ -8,7 +8,7 @@ import { waitUntil } from '../../harness/wait-until.ts';
 import { SLOW_CAUSES, type Slowness } from '../causes/slow-nodes.ts';
 import { type Address, type History, type Route, showsState } from './checker.ts';
 import { Guest, META_DATA_KEYS } from './guest.ts';
-import { LEARNER, type Site, TENANTS, VOTERS } from './site.ts';
+import { type FaultySite, LEARNER, TENANTS, VOTERS } from './site.ts';
 
 const ROUTES: readonly Route[] = ['direct', 'nginx', 'haproxy', 'gateway'];
 /** The gateway prefers this voter and the learner. So the voter's crash sends its guests to the learner. */
@@ -29,7 +29,7 @@ export const FAULTS = [
 export type Fault = (typeof FAULTS)[number];
 
 /** Lets guests live through the faults while their addresses change owners, and returns what they got. */
-export async function play(site: Site, faults: readonly Fault[], seed: number): Promise<History> {
+export async function play(site: FaultySite, faults: readonly Fault[], seed: number): Promise<History> {
   const { cluster } = site;
   await using cleanUp = new AsyncDisposableStack();
   const behindProxies = [1, PREFERRED, LEARNER].map((id) => cluster.node(id).ports.metadata);
@@ -45,7 +45,7 @@ export async function play(site: Site, faults: readonly Fault[], seed: number): 
 }
 
 interface Stage {
-  readonly site: Site;
+  readonly site: FaultySite;
   readonly relay: GuestFleet;
   readonly proxies: Readonly<Record<'nginx' | 'haproxy', ExampleProxy>>;
 }

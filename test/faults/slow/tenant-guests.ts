@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type GuestFleet, macOf } from '../../harness/guest-fleet.ts';
 import { send } from '../../harness/http.ts';
-import { type Site, TENANTS } from '../guests/site.ts';
+import { type FaultySite, TENANTS } from '../guests/site.ts';
 import { BOOT_FILE, serverOf } from './observations.ts';
 
 /** So many that each of four nodes almost certainly gets some. Both tenants use the same MAC addresses. */
@@ -12,11 +12,11 @@ const WRITE_PAUSE_MS = 150;
 export class TenantGuests {
   /** Each response so far that was not the guest's own, latest boot file. */
   readonly wrongResponses: string[] = [];
-  readonly #site: Site;
+  readonly #site: FaultySite;
   readonly #guests: { readonly name: string; readonly nic: string; readonly port: number }[] = [];
   #edition = 0;
 
-  constructor(site: Site) {
+  constructor(site: FaultySite) {
     this.#site = site;
   }
 

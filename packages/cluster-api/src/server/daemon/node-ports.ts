@@ -3,7 +3,7 @@ import { Connections } from '../api/ports/connections.ts';
 import { listen } from '../api/ports/listener.ts';
 import { answerStarting } from '../api/ports/refusals.ts';
 import type { ServerPort } from '../api/ports/server-port.ts';
-import { HttpThread } from '../api/worker/http-thread.ts';
+import { HttpThreadHandle } from '../api/worker/http-thread-handle.ts';
 import type { HttpPorts, ReloadedSettings } from '../api/worker/messages.ts';
 import type { NodeConfig } from '../config/node-config.ts';
 import type { ClusterCredentials } from '../peers/handshake/cluster-credentials.ts';
@@ -30,7 +30,7 @@ export interface BoundPorts extends HttpPorts {
  * other two respond with 503 "starting".
  */
 export class NodePorts {
-  readonly http: HttpThread;
+  readonly http: HttpThreadHandle;
   readonly bound: BoundPorts;
   /** Connections to the cluster port. */
   readonly connections: Connections;
@@ -65,7 +65,7 @@ export class NodePorts {
               take: (request, socket, head) => handlers()?.handlePeer(request, socket, head),
             },
           });
-    const http = new HttpThread({ config, onFault });
+    const http = new HttpThreadHandle({ config, onFault });
     try {
       const { metadata, manage } = await http.listening();
       ports = new NodePorts(

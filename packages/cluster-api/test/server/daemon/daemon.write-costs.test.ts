@@ -6,7 +6,7 @@ import { hostOf } from '../../../../../examples/learner-capacity/fleet.ts';
 import { reservePorts } from '../../../../../test/harness/ports.ts';
 import { recordStatements } from '../../../../../test/statements.ts';
 import { waitFor } from '../../../../../test/wait-for.ts';
-import { HttpThread } from '../../../src/server/api/worker/http-thread.ts';
+import { HttpThreadHandle } from '../../../src/server/api/worker/http-thread-handle.ts';
 import { loadConfig } from '../../../src/server/config/load-config.ts';
 import { WriteTrace } from '../../../src/server/node/metrics/write-trace.ts';
 import { type Member, NodeCluster } from '../../support/node-cluster.ts';
@@ -34,7 +34,10 @@ async function serve({ node, store }: Member) {
     {},
   );
   assert(outcome.type === 'config', JSON.stringify(outcome));
-  const thread = new HttpThread({ config: outcome.config, onFault: (error) => assert.fail(String(error)) });
+  const thread = new HttpThreadHandle({
+    config: outcome.config,
+    onFault: (error) => assert.fail(String(error)),
+  });
   onTestFinished(() => thread.stop());
   await thread.listening();
   await thread.serve({

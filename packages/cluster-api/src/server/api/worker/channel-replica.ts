@@ -37,7 +37,7 @@ import { PeerQueryChannel } from './peer-query-channel.ts';
 
 /**
  * The `Replica` on which metad-api's apps run in the HTTP thread. It reads the state through its own database
- * connection, and sends everything else over the channel to the consensus thread, where `HttpThread` handles it.
+ * connection, and sends everything else over the channel to the consensus thread, where `HttpThreadHandle` handles it.
  */
 export class ChannelReplica implements Replica {
   readonly state: StateSource = {

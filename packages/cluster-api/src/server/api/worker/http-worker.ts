@@ -40,7 +40,7 @@ import type { HttpPorts, HttpThreadData, ServeMessage, ToConsensus, ToHttp } fro
 import { accessLog, answerPeerQueries } from './request-log.ts';
 import { logStaleness, stalenessMetrics } from './staleness.ts';
 
-// The entry point of the HTTP thread. `HttpThread` in http-thread.ts starts it, and messages.ts lists what the two
+// The entry point of the HTTP thread. `HttpThreadHandle` in http-thread-handle.ts starts it, and messages.ts lists what the two
 // threads exchange.
 
 /**

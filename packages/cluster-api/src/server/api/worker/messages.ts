@@ -8,7 +8,7 @@ import type { DebugTask, NodeTask } from '../routes/operator-routes.ts';
 import type { PackedBatch, PackedProposals } from './packing.ts';
 import type { PeerQueryMessage } from './peer-query-channel.ts';
 
-// The messages on the channel between the consensus thread (`HttpThread`) and the HTTP thread (`ChannelReplica`).
+// The messages on the channel between the consensus thread (`HttpThreadHandle`) and the HTTP thread (`ChannelReplica`).
 
 /** The start data of the HTTP thread. With it the thread can open its ports, but not serve yet. */
 export interface HttpThreadData {

@@ -77,7 +77,7 @@ export interface ServedNode {
  * The HTTP thread (http-worker.ts) serves the metadata and the manage port, and reads `state.db` by itself. So even a
  * flood of reads never delays a heartbeat. The two threads ping each other, and each reports when the other is stuck.
  */
-export class HttpThread {
+export class HttpThreadHandle {
   readonly #options: HttpThreadOptions;
   readonly #worker: Worker;
   readonly #channel: MessagePort;
