@@ -13,7 +13,7 @@ import (
 
 var (
 	errUnknown   = errors.New("the node has no metadata for this machine")
-	errForbidden = errors.New("this machine is locked out: its rules allow nothing of its mapping")
+	errForbidden = errors.New("this machine is locked out: its access rules forbid every path in its mapping")
 )
 
 // recordRegistration stores that this machine is a registered host, so that the agent notices if that host is removed.
@@ -22,7 +22,7 @@ func (a *Agent) recordRegistration(access client.Access) {
 		return
 	}
 	if err := a.registration.Save(); err != nil {
-		a.log.Warn("a restart would forget that this machine has had a host; pass a writable -state-dir", "error", err)
+		a.log.Warn("cannot record that this machine is a registered host, so a restarted agent may not notice the host's removal; pass a writable -state-dir", "error", err)
 	}
 }
 
@@ -35,7 +35,7 @@ func (t *target) accessError() error {
 		case s.state.Access == client.AccessForbidden:
 			return errForbidden
 		case s.state.Access == client.AccessRange && registration.Exists():
-			return fmt.Errorf("this machine has lost its host; to follow its range instead, remove %s and send SIGHUP", registration.File)
+			return fmt.Errorf("this machine is no longer a registered host; to use the metadata of its address range instead, remove %s and send SIGHUP", registration.File)
 		}
 	}
 	return nil
@@ -50,7 +50,7 @@ func (t *target) suspectedAccessError(values snapshot) error {
 		case isWithin(self, s.path) && t.lacksSelf(values):
 			return fmt.Errorf("%w at %s", errUnknown, self)
 		case s.state.Value == nil:
-			return fmt.Errorf("%s is empty, or hidden from this machine; a node before 0.6.0 does not tell which", s.path)
+			return fmt.Errorf("%s is empty, or hidden from this machine; nodes older than 0.6.0 return the same response in both cases", s.path)
 		}
 	}
 	return nil

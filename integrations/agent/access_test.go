@@ -30,7 +30,7 @@ func (g *guest) expectContents(a, b, c string) {
 }
 
 func TestALossOfAccessKeepsTheFiles(t *testing.T) {
-	for access, reason := range map[string]string{"forbidden": "allow nothing", "none": "no metadata", "range": "lost its host"} {
+	for access, reason := range map[string]string{"forbidden": "forbid every path", "none": "no metadata", "range": "no longer a registered host"} {
 		t.Run(access, func(t *testing.T) {
 			g := newGuestWithDefaults(t, "own")
 			stop := g.watch()

@@ -133,8 +133,8 @@ func (a *Agent) markAllDue() {
 func (a *Agent) load(ctx context.Context) {
 	folder, err := config.LoadFolder(a.settings)
 	if err != nil {
-		a.log.Error("keeping the previous resources", "error", err)
-		// A broken conf.d counts as a failure of this version only if some resource writes resource files.
+		a.log.Error("cannot load conf.d; keeping the previous resources", "error", err)
+		// A broken conf.d is treated as a failure of this version only if some resource writes resource files.
 		if !slices.ContainsFunc(a.folder.Resources, a.folder.IsWrittenBy) {
 			err = nil
 		}
@@ -157,7 +157,7 @@ func (a *Agent) use(folder config.Folder) {
 		}
 	}
 	if folder.Broken != nil {
-		a.log.Error("skipping a resource file that another resource has written", "error", folder.Broken)
+		a.log.Error("skipping an invalid resource file that another resource generated", "error", folder.Broken)
 	}
 	a.finish(&a.loading, failedAt(client.Render, folder.Broken))
 	targets, sources := a.targets, a.sources

@@ -37,7 +37,7 @@ func (a *Agent) apply(ctx context.Context) {
 }
 
 func (a *Agent) handleSIGHUP() {
-	a.log.Info("reading the resources again")
+	a.log.Info("received SIGHUP; reading the resources again")
 	a.markAllDue()
 }
 

@@ -95,7 +95,7 @@ func TestAFailedCheckHoldsBackNoSharedReload(t *testing.T) {
 	g.mustFail(g.once())
 	g.expectFile("reloads", "out/a\nout/a out/b\n")
 	g.expectClaims("/self check 1")
-	g.untilLog("a file with the same reload has failed")
+	g.untilLog("another file that shares this command could not be updated")
 }
 
 func TestAStopWaitsForAReloadThatDoesNotRestartTheAgent(t *testing.T) {

@@ -98,7 +98,7 @@ func TestASlowCheckKeepsOtherRunsAwayAndOutlastsAStop(t *testing.T) {
 	stop := g.watch()
 	g.untilFile("out/b", "1")
 	stopOther := g.watch()
-	g.untilLog("another run works on the file")
+	g.untilLog("another agent process has locked the file")
 	stopOther()
 	time.AfterFunc(50*time.Millisecond, func() { os.Remove("a.closed") })
 	stop()

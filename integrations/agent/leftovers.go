@@ -19,7 +19,7 @@ const (
 	// os.CreateTemp appends a random number to it.
 	stagedSuffix   = ".staged"
 	rejectedSuffix = ".rejected"
-	// Leaves room for a suffix, within the 255 bytes of a file name.
+	// Leaves space for a suffix, within the 255 bytes of a file name.
 	maxHiddenBytes = 230
 )
 
@@ -83,9 +83,9 @@ func (a *Agent) removeCopies(dest string, listings map[string][]os.DirEntry) {
 			continue
 		}
 		if err := os.Remove(name); err == nil {
-			a.log.Info("removed a staged copy of an earlier run", "file", name)
+			a.log.Info("removed a temporary file left by an earlier run", "file", name)
 		} else if !os.IsNotExist(err) {
-			a.log.Warn("cannot remove a staged copy of an earlier run", "error", err)
+			a.log.Warn("cannot remove a temporary file left by an earlier run", "error", err)
 		}
 	}
 	_ = a.staged.Remove(dest)

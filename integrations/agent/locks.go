@@ -45,7 +45,7 @@ func (l *locks) take(kind state.LockKind, dests []string) (file *os.File, isAcqu
 	}
 	if err != nil && !l.hasWarned {
 		l.hasWarned = true
-		l.log.Warn("cannot lock the files against other runs; pass a writable -state-dir", "error", err)
+		l.log.Warn("cannot lock the destination files, so concurrent agent processes may overwrite each other's changes; pass a writable -state-dir", "error", err)
 	}
 	return file, true
 }

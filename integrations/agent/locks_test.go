@@ -22,7 +22,7 @@ func TestASlowRunBesideTheServiceTurnsNoFileBack(t *testing.T) {
 	g.node.Set(selfAt(2, `{"x":"2"}`))
 	g.settings.Once, g.settings.StateDir = false, "other"
 	g.watch()
-	g.untilLog("another run works on the file")
+	g.untilLog("another agent process has locked the file")
 	if staged, _ := filepath.Glob("out/*"); len(staged) != 1 {
 		t.Fatalf("the folder has %q", staged)
 	}

@@ -217,7 +217,7 @@ func (a *Agent) start(ctx context.Context, r *reload) {
 	if i := slices.IndexFunc(r.targets, (*target).needsRetry); i >= 0 {
 		// Reload anyway. Otherwise one broken file would block all others with this command, and its check may even need this
 		// reload.
-		a.log.Warn("reloading although a file with the same reload has failed", "dest", ended.dests[0], "failed", r.targets[i].Dest)
+		a.log.Warn("running reload_cmd although another file that shares this command could not be updated", "dest", ended.dests[0], "failed", r.targets[i].Dest)
 	}
 	if dests := a.takeStarted(r); dests != nil {
 		a.log.Warn("the outcome of the previous reload is unknown; reloading because a file has changed", "dest", dests[0])
@@ -226,13 +226,13 @@ func (a *Agent) start(ctx context.Context, r *reload) {
 		// Replace the markers before the command starts, so that it is not repeated after a crash either.
 		for _, dest := range ended.dests {
 			if err := a.started.Add(dest); err != nil {
-				a.log.Warn("a restart would hide a failure of this reload; pass a writable -state-dir", "dest", dest, "error", err)
+				a.log.Warn("cannot record that reload_cmd has started, so its failure would go unreported after an agent restart; pass a writable -state-dir", "dest", dest, "error", err)
 			}
 			run.Markers = append(run.Markers, a.started.File(dest))
 			a.clearReload(dest)
 		}
 		if err := durable.SyncFolder(a.settings.StateDir); err != nil {
-			a.log.Warn("a power failure may repeat this reload", "dest", ended.dests[0], "error", err)
+			a.log.Warn("cannot sync the state folder, so reload_cmd may run again after a power failure", "dest", ended.dests[0], "error", err)
 		}
 	}
 	r.startedAt, r.isDue = time.Now(), false
@@ -251,7 +251,7 @@ func (a *Agent) endReload(ended endedReload) {
 		ended.err = nil
 	}
 	if errors.Is(ended.err, command.ErrLeftRunning) {
-		a.log.Info("the reload goes on without the agent", about...)
+		a.log.Info("the agent is stopping; reload_cmd continues in the background", about...)
 		// The command keeps the lock, so the next agent process waits for its outcome.
 		r.lock.Close()
 		r.lock, r.startedAt = nil, time.Time{}
@@ -285,6 +285,6 @@ func (a *Agent) endReload(ended endedReload) {
 func (a *Agent) clearReload(dest string) {
 	a.stops.Clear(dest)
 	if err := a.dueReloads.Remove(dest); err != nil {
-		a.log.Warn("a restart may repeat this reload", "dest", dest, "error", err)
+		a.log.Warn("cannot clear the pending reload marker, so reload_cmd may run again after an agent restart", "dest", dest, "error", err)
 	}
 }

@@ -171,9 +171,9 @@ func (a *Agent) poll(ctx context.Context, until time.Time) {
 		forEachParallel(sources, func(s *source) {
 			defer cancel()
 			if polls.Err() == nil {
-				// End the poll at any answer, even one without a change, in three cases. While work is unfinished, the
-				// old claim may not hold for the answer's version. If the path has no claim, or was last read before
-				// another path changed, the answer may make a new claim possible.
+				// End the poll at any response, even one without a change, in three cases. While work is unfinished, the
+				// old claim may not hold for the response's version. If the path has no claim, or was last read before
+				// another path changed, the response may make a new claim possible.
 				s.wait(polls, claims[s], until, !isSettled || claims[s].Version == 0 || slices.Contains(behind, s))
 			}
 		})

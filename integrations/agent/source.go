@@ -18,12 +18,12 @@ type source struct {
 	agent *Agent
 	path  string
 	watch *client.Watch
-	// Its version is 0 before the first answer.
+	// Its version is 0 before the first response.
 	state    client.State
 	hasState bool
 	// The first version at which the agent saw this value.
 	changedAt uint64
-	// Whether a current node (one with up-to-date data) has answered since the start, or since the last readAgain. From
+	// Whether a current node (one with up-to-date data) has responded since the start, or since the last readAgain. From
 	// then on, the state can't be older than the files on disk.
 	wasCurrent bool
 	// Events that handleSourceUpdates has not handled yet. hasChanged: the value or the access differs. hasRecovered:
@@ -40,7 +40,7 @@ func findSource(sources []*source, path string) *source {
 	return nil
 }
 
-// wait long-polls the path until it has an update, the time `until` comes, or the context ends. Any answer ends the
+// wait long-polls the path until it has an update, the time `until` comes, or the context ends. Any response ends the
 // wait if anyAnswer is set, or if another agent process has replaced a file. It also returns when requests begin or
 // cease to fail, because that changes which claims the other paths may send.
 func (s *source) wait(ctx context.Context, claim client.Claim, until time.Time, anyAnswer bool) {
@@ -74,10 +74,10 @@ func (s *source) accept(state client.State, err error) {
 		return
 	}
 	if s.problem != "" {
-		s.agent.log.Info("a node answers again", "path", s.path, "version", state.Version)
+		s.agent.log.Info("the metadata is readable again", "path", s.path, "version", state.Version)
 	}
 	isChange := !s.hasState || !reflect.DeepEqual(state.Value, s.state.Value)
-	// A node before 0.6.0 does not report the access. Keep the known one, so that its answer does not end a lock-out.
+	// A node before 0.6.0 does not report the access. Keep the known one, so that its response does not end a lock-out.
 	if !isChange && state.Access == "" {
 		state.Access = s.state.Access
 	}
@@ -101,7 +101,7 @@ func (s *source) isBehind(other *source) bool {
 	return s.state.Version < other.changedAt
 }
 
-// read asks for the state of these paths.
+// read requests the state of these paths.
 func (a *Agent) read(ctx context.Context, sources []*source) {
 	forEachParallel(sources, func(s *source) {
 		if state, err := s.watch.Read(ctx, client.Claim{}); ctx.Err() == nil {

@@ -76,7 +76,7 @@ func (a *Agent) maybePostpone(r *reload, dest string) bool {
 	}
 	r.release()
 	r.hasQuickRetry, a.retries = false, max(a.retries, stops-2)
-	a.finish(&r.task, &failure{client.Reload, fmt.Errorf("%d attempts in a row have failed after a stop of the agent", stops)})
+	a.finish(&r.task, &failure{client.Reload, fmt.Errorf("reload_cmd is postponed, because the agent was stopped during %d attempts in a row and none succeeded", stops)})
 	a.logFailure(&r.task, "dest", dest)
 	return true
 }

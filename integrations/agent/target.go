@@ -20,9 +20,9 @@ import (
 const maxReplacements = 10
 
 var (
-	errNoAnswer = keepFileError{errors.New("no node has answered")}
-	errStale    = keepFileError{errors.New("no current node has answered yet, and the file may be newer")}
-	errCycle    = keepFileError{fmt.Errorf("one version has replaced it %d times; resources write each other in a cycle", maxReplacements)}
+	errNoAnswer = keepFileError{errors.New("no node has responded")}
+	errStale    = keepFileError{errors.New("no up-to-date node has responded yet, and the existing file may be newer than the data of a stale node")}
+	errCycle    = keepFileError{fmt.Errorf("the file was replaced %d times for one metadata version; check for resources that write each other's templates or resource files in a cycle", maxReplacements)}
 )
 
 // target keeps the destination file of one resource (a file in conf.d) up to date.
@@ -62,7 +62,7 @@ func (t *target) markDue() {
 }
 
 // lacksMetadata tells whether the target has failed for lack of metadata, as when a machine boots before it is registered. A
-// later answer may then help.
+// later response may then help.
 func (t *target) lacksMetadata() bool {
 	isEmpty := slices.ContainsFunc(t.sources, func(s *source) bool { return s.state.Value == nil })
 	return t.failure != nil && t.failure.err != errCycle && (t.failure.keepsFile() || (t.failure.step == client.Render && isEmpty))
@@ -88,7 +88,7 @@ func (t *target) finish(f *failure) {
 	switch {
 	case f == nil || f.err == errNoAnswer:
 	case f.keepsFile():
-		t.agent.log.Warn("keeping the file", "dest", t.Dest, "reason", f.err)
+		t.agent.log.Warn("keeping the file unchanged", "dest", t.Dest, "reason", f.err)
 	default:
 		t.agent.logFailure(&t.task, "dest", t.Dest, "version", t.version())
 	}
@@ -180,12 +180,12 @@ func (t *target) replace(c *change) *failure {
 	}
 	// Use a fixed name, because a failed check is retried many times.
 	if kept := hiddenName(t.Dest) + rejectedSuffix; a.settings.KeepStageFile && os.Rename(d.staged, kept) == nil {
-		a.log.Info("keeping the staged file", "file", kept)
+		a.log.Info("keeping the staged file for inspection", "file", kept)
 	}
 	// Retry at once if another task has succeeded during the check, because that may have removed the cause. If the content
 	// has changed meanwhile, %v drops ErrTimeLimit from the error, so that the new content is tried even after a time-out.
 	if t.hasQuickRetry = t.hasQuickRetry || d.progress < a.progress; !d.equals(&c.wanted) {
-		d.failure.err = fmt.Errorf("for an earlier content: %v", d.failure.err)
+		d.failure.err = fmt.Errorf("for an earlier rendering of the file: %v", d.failure.err)
 	}
 	return d.failure
 }
@@ -196,7 +196,7 @@ func (t *target) install(staged string, c *change) error {
 	isMarkerNew := t.reload != nil && !t.skipsReload(c.wanted, c.old) && !a.dueReloads.Has(t.Dest)
 	if isMarkerNew {
 		if err := a.dueReloads.Add(t.Dest); err != nil {
-			a.log.Warn("a restart would forget this reload; pass a writable -state-dir", "dest", t.Dest, "error", err)
+			a.log.Warn("cannot record the pending reload, so it would be skipped if the agent restarts first; pass a writable -state-dir", "dest", t.Dest, "error", err)
 		}
 	}
 	if !a.isWatching() {

@@ -25,7 +25,7 @@ type task struct {
 }
 
 type failure struct {
-	// The step that has failed. Empty if the agent had no usable answer to apply; it then claims nothing.
+	// The step that has failed. Empty if the agent had no usable response to apply; it then claims nothing.
 	step client.Step
 	err  error
 }

@@ -15,10 +15,10 @@ const (
 	Reload  Step = "reload"
 )
 
-// Claim tells a node what the client has done with an answer for the same path. The zero value claims nothing.
+// Claim tells a node what the client has done with a response for the same path. The zero value claims nothing.
 type Claim struct {
 	Version uint64
-	// Failed is the step that has failed. It is empty if the client has applied the answer.
+	// Failed is the step that has failed. It is empty if the client has applied the response.
 	Failed Step
 }
 

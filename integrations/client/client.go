@@ -20,7 +20,7 @@ import (
 const (
 	connectTimeout = 3 * time.Second
 	maxHeaderBytes = 64 << 10
-	// The largest answer of a node, and room for the JSON envelope around it (see envelopedState).
+	// The largest response of a node, and space for the JSON envelope around it (see envelopedState).
 	maxAnswerBytes = 64<<20 + 1<<10
 )
 
@@ -51,7 +51,7 @@ type Client struct {
 // New checks the options. It sends no request.
 func New(options Options) (*Client, error) {
 	if len(options.Nodes) == 0 {
-		return nil, errors.New("no node is given")
+		return nil, errors.New("at least one node URL is required")
 	}
 	nodes := make([]*url.URL, len(options.Nodes))
 	for i, text := range options.Nodes {
@@ -104,7 +104,7 @@ type request struct {
 	hold time.Duration
 	// Whether it is a long poll that a gateway will keep open.
 	isIdle bool
-	// The longest pause within the body of the answer. 0 allows any.
+	// The longest pause within the body of the response. 0 allows any.
 	maxPause time.Duration
 }
 
@@ -116,7 +116,7 @@ type response struct {
 
 func (c *Client) exchange(ctx context.Context, node *url.URL, r request) (response, error) {
 	limit := r.hold + c.options.AttemptTimeout
-	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("no answer within %s", limit))
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, fmt.Errorf("no response within %s", limit))
 	defer cancel()
 	ctx, abort := context.WithCancelCause(ctx)
 	defer abort(nil)
@@ -134,7 +134,7 @@ func (c *Client) exchange(ctx context.Context, node *url.URL, r request) (respon
 	defer incoming.Body.Close()
 	var source io.Reader = incoming.Body
 	if r.maxPause > 0 {
-		timer := time.AfterFunc(r.maxPause, func() { abort(fmt.Errorf("the answer has stopped for %s", r.maxPause)) })
+		timer := time.AfterFunc(r.maxPause, func() { abort(fmt.Errorf("the response body stalled for %s", r.maxPause)) })
 		defer timer.Stop()
 		source = notifyingReader{source, func() { timer.Reset(r.maxPause) }}
 	}
@@ -143,7 +143,7 @@ func (c *Client) exchange(ctx context.Context, node *url.URL, r request) (respon
 		return response{}, err
 	}
 	if len(body) > maxAnswerBytes {
-		return response{}, fmt.Errorf("the answer is larger than %d MiB", maxAnswerBytes>>20)
+		return response{}, fmt.Errorf("the response is larger than %d MiB", maxAnswerBytes>>20)
 	}
 	return response{incoming.StatusCode, incoming.Header, body}, nil
 }

@@ -99,7 +99,7 @@ func NewManage(options ManageOptions) (*Manage, error) {
 	if options.AttemptTimeout == 0 {
 		options.AttemptTimeout = min(max(options.Timeout/2, minAttemptTimeout), maxAttemptTimeout)
 		if len(options.Nodes) > 1 {
-			// A node may answer its probes, but not the request. Leave time to try the next node.
+			// A node may respond to its probes, but not the request. Leave time to try the next node.
 			options.AttemptTimeout = min(options.AttemptTimeout, options.Timeout/2)
 		}
 	}
@@ -155,7 +155,7 @@ func (m *Manage) Write(ctx context.Context, write Write) (Answer, error) {
 
 func (m *Manage) call(ctx context.Context, r request, isVersioned bool) (Answer, error) {
 	if r.query == nil && hasQuery(r.path) {
-		return Answer{}, fmt.Errorf("the path %q has a query; pass it in Write.Query or to Manage.Query, or pass an empty one if this is a name", r.path)
+		return Answer{}, fmt.Errorf("the path %q has a query string; pass the parameters in Write.Query or to Manage.Query, or pass empty url.Values if the question mark is part of a name", r.path)
 	}
 	ctx, cancel := context.WithTimeout(ctx, m.timeout)
 	defer cancel()
@@ -244,7 +244,7 @@ func (m *Manage) attempt(ctx context.Context, node *url.URL, r request) (Answer,
 	case reply.status != http.StatusOK:
 		return Answer{}, refusalOf(reply)
 	case err != nil:
-		return Answer{}, errors.New("answered without X-Metad-Version: a proxy has made this answer, or hides the header")
+		return Answer{}, errors.New("responded without X-Metad-Version: a proxy generated the response or removed the header")
 	}
 	answer := Answer{Found: true, Version: version, Body: reply.body}
 	if text := reply.header.Get("X-Metad-Warning"); text != "" && json.Unmarshal([]byte(text), &answer.Warnings) != nil {
@@ -272,7 +272,7 @@ func (m *Manage) admit(ctx context.Context, node *url.URL, maxPause time.Duratio
 	case reply.status == http.StatusNotFound || json.Unmarshal(reply.body, &status) != nil:
 		return wrongNode(fmt.Sprintf("%s is not a manage port; by default that is port 9611", node.Host))
 	case status.Ok.Cluster == "":
-		return errors.New("the node is in no cluster yet")
+		return errors.New("the node has not joined a cluster yet")
 	default:
 		m.cluster.CompareAndSwap(nil, &status.Ok.Cluster)
 		if known := *m.cluster.Load(); known != status.Ok.Cluster {
@@ -284,7 +284,7 @@ func (m *Manage) admit(ctx context.Context, node *url.URL, maxPause time.Duratio
 	return nil
 }
 
-// expectOneCluster fails if the nodes that answer quickly belong to different clusters. A write would reach only one of those.
+// expectOneCluster fails if the nodes that respond quickly belong to different clusters. A write would reach only one of those.
 func (m *Manage) expectOneCluster(ctx context.Context) error {
 	if len(m.client.nodes) == 1 || m.isOneCluster.Load() {
 		return nil
@@ -304,7 +304,7 @@ func (m *Manage) expectOneCluster(ctx context.Context) error {
 	return nil
 }
 
-// commonDenial returns a 401 or 403 only if every node has given one. A node that has not answered may still know the
+// commonDenial returns a 401 or 403 only if every node has given one. A node that has not responded may still know the
 // credential.
 func commonDenial(failures []error) (denial error) {
 	for _, err := range failures {

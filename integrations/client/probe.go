@@ -14,7 +14,7 @@ const (
 	// call's timeout, but at most this. Within maxPatience, a stale node refuses a write by itself, so that the outcome
 	// is known.
 	maxPatience = 7 * time.Second
-	// The node that replaces a hung one gets this many times the patience. If it stops answering too, the request itself is
+	// The node that replaces a hung one gets this many times the patience. If it stops responding too, the request itself is
 	// the likely cause.
 	replacementFactor = 4
 )
@@ -44,7 +44,7 @@ func (m *Manage) probe(ctx context.Context, index int, limit time.Duration) heal
 	defer cancel()
 	reply, err := m.client.exchange(ctx, m.client.nodes[index], request{method: http.MethodGet, path: "/current", header: m.header})
 	switch {
-	// A proxy answers 502 or 504 if its node does not answer.
+	// A proxy returns 502 or 504 if its node does not respond.
 	case err != nil || reply.status == http.StatusBadGateway || reply.status == http.StatusGatewayTimeout:
 		return unresponsive
 	case reply.status == http.StatusOK:
@@ -53,7 +53,7 @@ func (m *Manage) probe(ctx context.Context, index int, limit time.Duration) heal
 	return notCurrent
 }
 
-// findBest probes all other nodes at once. It returns the first that proves current, or else the first that answers.
+// findBest probes all other nodes at once. It returns the first that proves current, or else the first that responds.
 func (m *Manage) findBest(ctx context.Context, except int) (int, health) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -90,9 +90,9 @@ func (m *Manage) watchNode(ctx context.Context, index int, patience time.Duratio
 			continue
 		}
 		if replacement, found := m.findBest(ctx, index); found > own {
-			reason := "does not answer"
+			reason := "does not respond"
 			if own == notCurrent {
-				reason = "is stale, and has not answered"
+				reason = "is stale, and did not respond to the request in time"
 			}
 			leave(replacedNode{errors.New(reason), replacement})
 			return
@@ -107,7 +107,7 @@ type uninformedDenial struct {
 }
 
 func (d uninformedDenial) Error() string {
-	return "refuses the sender, but is wiped or out of touch, so it may not know the credential"
+	return "denied access, but may not know the credential, because the node was wiped or is out of contact with the cluster"
 }
 
 // isUninformedDenial tells whether a node has refused the sender, but may not know the cluster's credentials.

@@ -71,5 +71,5 @@ func (w wrongNode) Error() string {
 	return string(w)
 }
 
-// otherCluster is an endpoint in another cluster than the first one that has answered.
+// otherCluster is an endpoint in another cluster than the first one that has responded.
 type otherCluster struct{ wrongNode }

@@ -62,7 +62,7 @@ func (c *Client) send(ctx context.Context, node *url.URL, r request) (response, 
 	return c.exchange(ctx, node, c.withToken(r))
 }
 
-// renew asks for a new session token. It fails only if the node does not answer. A refusal is normal if sessions are off, and
+// renew requests a new session token. It fails only if the node does not respond. A refusal is normal if sessions are off, and
 // behind OpenStack's metadata proxy.
 func (c *Client) renew(ctx context.Context, node *url.URL) (response, error) {
 	header := http.Header{"X-Metad-Token-Ttl-Seconds": {strconv.Itoa(int(tokenLifetime.Seconds()))}}

@@ -17,7 +17,7 @@ type State struct {
 	Version uint64
 	// Value is a string or a Tree. It is nil if the path is missing, or hidden from this client.
 	Value any
-	// Stale is set if no current node has answered. The state may then miss writes.
+	// Stale is set if no current node has responded. The state may then miss writes.
 	Stale bool
 	// Access is empty if the node does not send it. Nodes before release 0.6.0 never do.
 	Access Access
@@ -37,11 +37,11 @@ const (
 	AccessNone Access = "none"
 )
 
-// errHandover means that the node has ended an open request because the guest's address got another owner. The answer has no
+// errHandover means that the node has ended an open request because the guest's address got another owner. The response has no
 // state.
-var errHandover = errors.New("the address has changed hands")
+var errHandover = errors.New("this machine's address was reassigned while the request was open")
 
-// Every node would tell this guest to wait for its registration, so the client asks no other.
+// Every node would tell this guest to wait for its registration, so the client tries no other node.
 var errUnregistered = errors.New("this machine is not registered yet")
 
 // Tree is a branch of the metadata. Each member is a string or a Tree.
@@ -64,7 +64,7 @@ func (r response) state() (State, error) {
 	case isJSON:
 		return r.envelopedState()
 	}
-	return State{}, fmt.Errorf("answered %d without a version: a proxy has made this answer, or hides the headers of an older node", r.status)
+	return State{}, fmt.Errorf("responded with status %d but no version: a proxy generated the response, or removed the headers of an older node", r.status)
 }
 
 // envelopedState reads an envelope: a JSON body with the version beside the value, for proxies that drop response headers.
@@ -78,7 +78,7 @@ func (r response) envelopedState() (State, error) {
 	err := json.Unmarshal(r.body, &envelope)
 	isMissing := r.status == http.StatusNotFound
 	if err != nil || envelope.Version == nil || envelope.Stale == nil || isMissing != (envelope.Value == nil) {
-		return State{}, fmt.Errorf("answered %d with a body that is not an envelope", r.status)
+		return State{}, fmt.Errorf("responded with status %d, but the body is not the expected JSON envelope with a version and a value", r.status)
 	}
 	if !isMissing && !isValue(envelope.Value) {
 		return State{}, errNoValue
@@ -93,7 +93,7 @@ func (r response) envelopedState() (State, error) {
 	return state, nil
 }
 
-// plainState reads the answer of a node that knows no envelope.
+// plainState reads the response of a node that knows no envelope.
 func (r response) plainState(isJSON bool) (State, error) {
 	version, err := strconv.ParseUint(r.header.Get("X-Metad-Version"), 10, 64)
 	if err != nil {
@@ -111,7 +111,7 @@ func (r response) plainState(isJSON bool) (State, error) {
 	return state, nil
 }
 
-var errNoValue = errors.New("sent a value that is not a tree of strings")
+var errNoValue = errors.New("sent a value that is neither a string nor nested objects of strings")
 
 func isValue(value any) bool {
 	tree, isTree := value.(Tree)
@@ -125,5 +125,5 @@ func isValue(value any) bool {
 }
 
 func (r response) refusal() error {
-	return fmt.Errorf("answered %d: %q", r.status, bytes.TrimSpace(r.body[:min(len(r.body), maxQuotedBytes)]))
+	return fmt.Errorf("responded with status %d: %q", r.status, bytes.TrimSpace(r.body[:min(len(r.body), maxQuotedBytes)]))
 }

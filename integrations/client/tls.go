@@ -27,7 +27,7 @@ func LoadTLS(read func(name string) (string, error), ca, cert, key PEMFile) (*tl
 		}
 	}
 	if (cert.Name == "") != (key.Name == "") {
-		return nil, fmt.Errorf("%s and %s: set both", cert.Setting, key.Setting)
+		return nil, fmt.Errorf("%s and %s: set both or neither", cert.Setting, key.Setting)
 	}
 	if cert.Name != "" {
 		certText, certErr := read(cert.Name)

@@ -13,10 +13,10 @@ import (
 // While no node is current, a watch looks for one this often.
 const staleWait = 5 * time.Second
 
-// Lets a gateway answer a long poll with 204, which means that nothing has changed so far.
+// Lets a gateway respond to a long poll with 204, which means that nothing has changed so far.
 const renewHeader = "X-Metad-Renew"
 
-// Watch follows one path through the nodes of a cluster. Its versions never decrease, unless the cluster is founded anew.
+// Watch follows one path through the nodes of a cluster. Its versions never decrease, unless the cluster is bootstrapped again.
 // It is not safe for concurrent use.
 type Watch struct {
 	client *Client
@@ -45,7 +45,7 @@ func (w *Watch) Doubt() {
 	w.isProven = false
 }
 
-// Read asks each node at most once, and returns the state of the first current one. Without one, it returns the newest stale state.
+// Read queries each node at most once, and returns the state of the first current one. Without one, it returns the newest stale state.
 func (w *Watch) Read(ctx context.Context, claim Claim) (State, error) {
 	var best *State
 	var problems []error
@@ -56,7 +56,7 @@ func (w *Watch) Read(ctx context.Context, claim Claim) (State, error) {
 		if err != nil {
 			problems = append(problems, fmt.Errorf("%s: %w", nodes[node], err))
 			if errors.Is(err, errUnregistered) {
-				// Drop the answers of stale nodes: they may still know a host that has been removed.
+				// Drop the responses of stale nodes: they may still know a host that has been removed.
 				best, w.node = nil, node
 				break
 			}
@@ -74,7 +74,7 @@ func (w *Watch) Read(ctx context.Context, claim Claim) (State, error) {
 		return State{}, errors.Join(problems...)
 	}
 	if best.Stale && !w.last.Stale {
-		w.client.options.Log.Warn("no node is current", "path", w.path, "version", best.Version)
+		w.client.options.Log.Warn("no node is up to date, so the metadata may be stale", "path", w.path, "version", best.Version)
 	}
 	w.last = *best
 	return *best, nil
@@ -92,7 +92,7 @@ func (w *Watch) readFrom(ctx context.Context, node *url.URL, claim Claim) (State
 		r.query.Set("consistency", "linearizable")
 		if proven, err := w.ask(ctx, node, r); err == nil {
 			if proven.Version < w.last.Version {
-				w.client.options.Log.Warn("following a new cluster", "path", w.path, "version", proven.Version, "before", w.last.Version)
+				w.client.options.Log.Warn("the version has decreased, which means that the cluster was replaced; following the new cluster", "path", w.path, "version", proven.Version, "before", w.last.Version)
 			}
 			w.isProven, proven.Stale = true, false
 			return proven, nil
@@ -134,7 +134,7 @@ func (w *Watch) next(ctx context.Context, claim Claim, atMost time.Duration, ren
 			return state, nil
 		}
 	}
-	// The first fail-over has no pause.
+	// The first failover has no pause.
 	Sleep(ctx, w.client.options.Backoff.After(w.failures-1))
 	// Send no claim, because its version may belong to an earlier cluster.
 	state, err := w.Read(ctx, Claim{})
@@ -166,10 +166,10 @@ func (w *Watch) wait(ctx context.Context, claim Claim, atMost time.Duration, ren
 		return State{}, err
 	}
 	if state.Version < w.last.Version {
-		return State{}, fmt.Errorf("the node has only version %d", state.Version)
+		return State{}, fmt.Errorf("the node has only version %d, which is older than a version that the client has already seen", state.Version)
 	}
 	if state.Version == w.last.Version {
-		// A proxy or a stopping node may answer a long poll at once. Pause, so that the watch does not spin.
+		// A proxy or a stopping node may respond to a long poll at once. Pause, so that the watch does not spin.
 		Sleep(ctx, min(r.hold, w.client.options.Backoff.First)-time.Since(asked))
 	}
 	w.failures = 0

@@ -83,16 +83,16 @@ func TestRefusesAnswersThatAreNoState(t *testing.T) {
 	const contentType, json = "Content-Type", "application/json"
 	elsewhere := fakenode.Start(t, at(1, "a"))
 	for part, state := range map[string]fakenode.State{
-		"404 without a version": answering(404, "<html>"),
-		"200 without a version": {Version: 1, Root: `{"self":"a"}`, NoEnvelope: true, Neutron: true},
-		"404 with a body":       answering(404, `{"message":"not found"}`, contentType, json),
-		"200 with a body":       answering(200, `{"version":1,"stale":false,"value":null}`, contentType, json),
-		"tree of strings":       answering(200, `{"version":1,"stale":false,"value":{"a":1}}`, contentType, json),
-		"not a number":          answering(200, `"a"`, "X-Metad-Version", "-1"),
-		`503: "a\nb"`:           answering(503, "a\nb\n"),
-		"302":                   answering(302, "", "Location", elsewhere.URL+"/self"),
-		"larger than 64 MiB":    answering(200, strings.Repeat(" ", maxAnswerBytes+1)),
-		"session token":         answering(401, ""),
+		"404 but no version": answering(404, "<html>"),
+		"200 but no version": {Version: 1, Root: `{"self":"a"}`, NoEnvelope: true, Neutron: true},
+		"404, but the body":  answering(404, `{"message":"not found"}`, contentType, json),
+		"200, but the body":  answering(200, `{"version":1,"stale":false,"value":null}`, contentType, json),
+		"objects of strings": answering(200, `{"version":1,"stale":false,"value":{"a":1}}`, contentType, json),
+		"not a number":       answering(200, `"a"`, "X-Metad-Version", "-1"),
+		`503: "a\nb"`:        answering(503, "a\nb\n"),
+		"302":                answering(302, "", "Location", elsewhere.URL+"/self"),
+		"larger than 64 MiB": answering(200, strings.Repeat(" ", maxAnswerBytes+1)),
+		"session token":      answering(401, ""),
 	} {
 		t.Run(part, func(t *testing.T) { expectError(t, watchOf(t, fakenode.Start(t, state)), part) })
 	}

@@ -29,7 +29,7 @@ func (g *gateway) followAssignment() {
 	applied.Refused = append(g.relay.SetAssignedPrefer(now.Prefer), applied.Refused...)
 	g.applied = applied.Abridged()
 	if now != before && now.Cluster != "" {
-		g.Log.Info("applying an assignment", "cluster", now.Cluster, "revision", now.Revision, "networks", len(now.Networks), "refused", len(applied.Refused))
+		g.Log.Info("applying an assignment of networks from the cluster", "cluster", now.Cluster, "revision", now.Revision, "networks", len(now.Networks), "refused", len(applied.Refused))
 	}
 }
 
@@ -45,7 +45,7 @@ func (g *gateway) deferUnguarded(nics []discovery.NIC) {
 	isInstalled, unguarded := g.guard.Guard.State().Installed, g.guard.Unguarded()
 	for i, nic := range nics {
 		if isNew(nic) && (!isInstalled || slices.Contains(unguarded, nic.Index)) {
-			nics[i].MarkUnserved("the guard does not cover it yet; if this lasts, restart metad-gateway-guard")
+			nics[i].MarkUnserved("the guard's nftables rules do not protect this tap yet; if this persists, restart metad-gateway-guard")
 		}
 	}
 }
@@ -82,6 +82,7 @@ func (a AssignmentStatus) print(table io.Writer) {
 		printRow(table, "waiting:", sentence)
 	}
 	if len(a.Waiting) > 0 {
-		printRow(table, "waiting:", "another cluster answers, as after a restore; correct its assignment with `metadctl gateway assign`, or see what `metadctl gateway assign NAME --accept --dry-run` would change")
+		printRow(table, "waiting:", "the gateway is connected to a different cluster, for example after a restore, and keeps its previous assignment; "+
+			"correct the cluster's assignment with `metadctl gateway assign`, or see what `metadctl gateway assign NAME --accept --dry-run` would change")
 	}
 }

@@ -15,7 +15,7 @@ import (
 
 // This file connects the gateway to the relay, which forwards the guests' requests to the cluster.
 
-// NewRelay makes a relay from the gateway's file. It fails if the node URLs, the CA or the key are invalid.
+// NewRelay creates a relay from the gateway's file. It fails if the node URLs, the CA or the key are invalid.
 func NewRelay(c *config.Config, log *slog.Logger) (*relay.Relay, error) {
 	return relay.New(relay.Config{Nodes: c.Nodes, Prefer: c.Prefer, HasFixedNodes: c.FixedNodes, MemoryFile: stateFile("members.json"),
 		CA: []byte(c.CA), Key: []byte(c.Key), Log: log})

@@ -21,7 +21,7 @@ const writeAccess = unix.LANDLOCK_ACCESS_FS_WRITE_FILE | unix.LANDLOCK_ACCESS_FS
 // The first version of Landlock that can forbid truncate(2).
 const truncateVersion = 3
 
-// confineService acts only under systemd, which has made the folders. Like dropSysAdmin, it waits for all threads.
+// confineService acts only under systemd, which has created the folders. Like dropSysAdmin, it waits for all threads.
 func confineService(runFolder string, log *slog.Logger) {
 	if os.Getenv("RUNTIME_DIRECTORY") != runFolder {
 		return

@@ -27,7 +27,7 @@ const (
 	controlTimeout = 30 * time.Second
 )
 
-// ErrNotRunning means that no service listens on the control socket, or that the service has answered with a status
+// ErrNotRunning means that no service listens on the control socket, or that the service has responded with a status
 // other than 200. It does that while it stops, and for a new file that needs a restart.
 var ErrNotRunning = errors.New("the gateway is not running; see `systemctl status metad-gateway`")
 
@@ -139,7 +139,7 @@ func (g *gateway) handleStatus(w http.ResponseWriter, r *http.Request, syncFirst
 	json.NewEncoder(w).Encode(status)
 }
 
-// ReadStatus asks the service, which asks the nodes for the host of each port.
+// ReadStatus queries the service, which queries the nodes for the host of each port.
 func ReadStatus(ctx context.Context, runFolder string) (Status, error) {
 	return askService(ctx, runFolder, http.MethodGet, "/status", nil)
 }
@@ -170,9 +170,9 @@ func askService(ctx context.Context, runFolder, method, path string, body io.Rea
 	case errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ECONNREFUSED):
 		return status, ErrNotRunning
 	case errors.Is(err, fs.ErrPermission):
-		return status, errors.New("only root may ask the gateway")
+		return status, errors.New("only root may connect to the gateway's control socket")
 	case err != nil:
-		return status, fmt.Errorf("the gateway does not answer: %w", errors.Unwrap(err))
+		return status, fmt.Errorf("the gateway does not respond: %w", errors.Unwrap(err))
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {

@@ -1,4 +1,4 @@
-// Package gateway is the program metad-gateway. It runs on a hypervisor, answers its VMs at 169.254.169.254, and forwards their
+// Package gateway is the program metad-gateway. It runs on a hypervisor, serves its VMs at 169.254.169.254, and forwards their
 // requests to the nodes of a metad cluster. It identifies a VM by its tap device, not by its IP address.
 //
 // The package uses these terms, which DESIGN.md explains further:
@@ -174,6 +174,6 @@ type throttledLog struct {
 func (f *throttledLog) log(log *slog.Logger, err error) {
 	if err != nil && (err.Error() != f.text || time.Since(f.at) > time.Minute) {
 		*f = throttledLog{err.Error(), time.Now()}
-		log.Error("will try again", "error", err)
+		log.Error("can't update the gateway's ports, rules or state files; will try again", "error", err)
 	}
 }

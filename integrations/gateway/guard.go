@@ -55,7 +55,7 @@ func (g *guard) check(open map[int]*port) error {
 	if g.isUnguarded = taps != nil && time.Since(g.unguardedSince) >= unguardedGrace; !g.isUnguarded {
 		return nil
 	}
-	return fmt.Errorf("the guard leaves %s alone; restart metad-gateway-guard and metad-gateway", slices.Min(taps))
+	return fmt.Errorf("the guard's nftables rules do not protect %s from spoofed metadata traffic; restart metad-gateway-guard and metad-gateway", slices.Min(taps))
 }
 
 func newGuard(ctx context.Context, log *slog.Logger) (g *guard, err error) {
@@ -73,7 +73,7 @@ func newGuard(ctx context.Context, log *slog.Logger) (g *guard, err error) {
 func (g *guard) sync(exempt topology.Exempt) error {
 	restored, err := g.Sync(exempt)
 	if restored {
-		g.log.Warn("another program removed an nftables table metad-gateway; it is back in place")
+		g.log.Warn("another program removed an nftables table metad-gateway; the table has been restored")
 	}
 	return err
 }

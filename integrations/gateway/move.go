@@ -67,7 +67,7 @@ func (g *gateway) move(tap, network string) error {
 	if err := g.discovery.CheckMove(g.topology, time.Now(), nic.Index, network); err != nil {
 		return fmt.Errorf("%s was not moved, because it would not be served: %w", tap, err)
 	}
-	g.Log.Info("the operator moves a held tap", "tap", tap, "vm", nic.VM, "from", nic.PinnedNetwork, "to", network)
+	g.Log.Info("moving a tap to its new network at the operator's request", "tap", tap, "vm", nic.VM, "from", nic.PinnedNetwork, "to", network)
 	g.follower.Forget(nic.Index)
 	g.discovery.Repin(nic.Index, network)
 	g.syncNow()

@@ -41,17 +41,17 @@ func SetList(ctx context.Context, c *config.Config, list string, urls []string, 
 		return err
 	}
 	if _, err = askService(ctx, options.Folders.Run, http.MethodPut, "/config", bytes.NewReader(text)); errors.Is(err, ErrNotRunning) {
-		fmt.Fprintln(out, "Restarting the gateway, because it is stopped, is of an older release, or has other settings than its file.")
+		fmt.Fprintln(out, "Restarting the gateway, because it is stopped, runs an older release, or runs with settings that differ from its configuration file.")
 		err = systemctl("restart", gatewayUnit)
 	}
 	if err != nil {
-		return fmt.Errorf("%s has the new list, but the gateway does not use it yet: %w", config.DefaultPath, err)
+		return fmt.Errorf("the new list was saved in %s, but the gateway does not use it yet: %w", config.DefaultPath, err)
 	}
 	fmt.Fprintf(out, "The gateway now has %s: %v.\n", list, urls)
 	return nil
 }
 
-// handleNodeLists applies new lists `nodes` and `prefer` without a restart. It answers 409 if any other setting has changed.
+// handleNodeLists applies new lists `nodes` and `prefer` without a restart. It returns 409 if any other setting has changed.
 func (g *gateway) handleNodeLists(w http.ResponseWriter, r *http.Request) {
 	text, _ := io.ReadAll(r.Body)
 	if next, err := config.Parse(text); err == nil {
@@ -62,5 +62,5 @@ func (g *gateway) handleNodeLists(w http.ResponseWriter, r *http.Request) {
 			return
 		}
 	}
-	http.Error(w, "this file needs a restart", http.StatusConflict)
+	http.Error(w, "the gateway must be restarted to apply this configuration", http.StatusConflict)
 }

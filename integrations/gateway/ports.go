@@ -49,7 +49,7 @@ func newPorts(wires *datapath.Wires, nodes *relay.Relay, log *slog.Logger) *port
 	return &ports{wires: wires, relay: nodes, log: log, open: map[int]*port{}}
 }
 
-// serve opens and closes ports to match the list. Any change of a NIC, except of its tags or proof, gives it a new wire, and ends its
+// serve opens and closes ports to match the list. Any change of a NIC, except of its tags or fingerprint, gives it a new wire, and ends its
 // requests.
 func (p *ports) serve(nics []discovery.NIC) error {
 	wanted := make(map[discovery.NIC]bool, len(nics))
@@ -102,7 +102,7 @@ func factsOf(nics []discovery.NIC) map[string]relay.Facts {
 func (p *ports) add(nic discovery.NIC, facts relay.Facts) error {
 	if nic.NeedsGroup {
 		if err := topology.SetGroup(nic.Index, topology.GuardedGroup); err != nil {
-			return fmt.Errorf("can't move it into the guard's device group: %w", err)
+			return fmt.Errorf("can't move the tap into the device group that the guard's nftables rules protect: %w", err)
 		}
 	}
 	mac, _ := net.ParseMAC(nic.MAC)
@@ -123,9 +123,9 @@ func relayNIC(nic discovery.NIC) relay.NIC {
 func (p *ports) close(open *port) {
 	open.Close()
 	delete(p.open, open.nic.Index)
-	p.log.Info("no longer serving", "tap", open.nic.Tap, "nic", open.nic.Name(), "vm", open.nic.VM)
+	p.log.Info("no longer serving a NIC", "tap", open.nic.Tap, "nic", open.nic.Name(), "vm", open.nic.VM)
 	if err := p.wires.Close(open.wire); err != nil {
-		p.log.Error("can't remove a wire", "wire", open.wire.Name, "error", err)
+		p.log.Error("can't remove the veth pair of a NIC that is no longer served", "wire", open.wire.Name, "error", err)
 	}
 }
 

@@ -42,7 +42,7 @@ func Setup(ctx context.Context, c *config.Config, nodes *relay.Relay, options Se
 		fmt.Fprintf(out, "The network %s is on %s.\n", network.Name, network.BridgeSpec())
 	}
 	if len(c.ManagedBridges) > 0 {
-		fmt.Fprintf(out, "The cluster may assign networks on %s. The guard blocks any other metadata service there, on all VLANs.\n", strings.Join(c.ManagedBridges, ", "))
+		fmt.Fprintf(out, "The cluster may assign networks on %s. The gateway's nftables rules block any other metadata service on those bridges, on all VLANs.\n", strings.Join(c.ManagedBridges, ", "))
 	}
 	if err := checkNodes(ctx, c, nodes, out); err != nil {
 		return err
@@ -66,7 +66,7 @@ func Setup(ctx context.Context, c *config.Config, nodes *relay.Relay, options Se
 	found := warnings(t, c.Networks)
 	for _, link := range t.Links {
 		if c.ManagedBridges.Match(link.Name) && hasRecipe(t, config.Network{Bridge: link.Name}) {
-			found = append(found, "the recipe is active on the managed bridge "+link.Name+", and the gateway blocks it")
+			found = append(found, "the HAProxy recipe (metad-guests) is active on the managed bridge "+link.Name+", and the gateway blocks it")
 		}
 	}
 	// A missing or damaged file has nothing to keep.
@@ -87,10 +87,11 @@ func Setup(ctx context.Context, c *config.Config, nodes *relay.Relay, options Se
 		return slices.ContainsFunc(c.Networks, func(n config.Network) bool { return n.Name == port.Network && hasRecipe(t, n) })
 	})
 	if replacesRecipe && !options.Force {
-		return errors.New("running VMs would lose the metadata that the recipe gives them; give their hosts the NICs above, or pass --force")
+		return errors.New("running VMs would lose the metadata that they now get through the HAProxy recipe (metad-guests); " +
+			"add the NICs listed above to their hosts, or pass --force")
 	}
 	if len(losses) > 0 && !options.Force && options.Confirm != nil && !options.Confirm("Install the file anyway?") {
-		return errors.New("nothing has changed")
+		return errors.New("setup was canceled; nothing has changed")
 	}
 	if err := install(c); err != nil {
 		return err
@@ -113,7 +114,9 @@ func lossesOf(ports []Port) (losses []string) {
 // function carries metrics_listen over. It returns a warning for each other setting or network that would be lost.
 func carryOverSettings(c, installed *config.Config, assigned ...relay.AssignedNetwork) (losses []string) {
 	c.MetricsListen = cmp.Or(c.MetricsListen, installed.MetricsListen)
-	lacks := func(what string) { losses = append(losses, "the new file lacks "+what+", which the installed one has") }
+	lacks := func(what string) {
+		losses = append(losses, "the new file is missing "+what+", which the installed one has")
+	}
 	for _, node := range installed.Nodes {
 		if c.FixedNodes && !slices.Contains(c.Nodes, node) {
 			lacks("the node " + node)
@@ -168,9 +171,9 @@ func chooseBridges(c *config.Config, t *topology.Topology, option string) error 
 	case len(unassigned) == 1 && len(bridges) == 1:
 		unassigned[0].Bridge = bridges[0]
 	case len(unassigned) == 1:
-		return fmt.Errorf("the file names no bridge for %s; pass --bridge (%s)", unassigned[0].Name, hint)
+		return fmt.Errorf("the file specifies no bridge for the network %s; pass --bridge (%s)", unassigned[0].Name, hint)
 	case option != "" && !slices.ContainsFunc(c.Networks, func(n config.Network) bool { return n.Bridge == option }):
-		return fmt.Errorf("--bridge %s: each network in the file has its bridge already; edit the file to change one", option)
+		return fmt.Errorf("--bridge %s: every network in the file already has a bridge; edit the file to change one", option)
 	}
 	for _, network := range c.Networks {
 		if !slices.Contains(bridges, network.Bridge) {
@@ -214,7 +217,7 @@ func printPlan(out io.Writer, ports []Port) (withoutMetadata []Port) {
 	}
 	if len(withoutMetadata) > 0 {
 		fmt.Fprintf(out, "Running NICs that get no metadata: %d. Behind a gateway, a host is known by its NIC, not by its IP address.\n", len(withoutMetadata))
-		fmt.Fprintln(out, "In a network with enrollment, a VM gets a host when it next asks for boot files. Otherwise, use `metadctl host add`.")
+		fmt.Fprintln(out, "In a network with enrollment, a VM is registered as a host when it next requests its cloud-init files. Otherwise, use `metadctl host add`.")
 	}
 	return withoutMetadata
 }

@@ -55,7 +55,7 @@ func TestANewFileKeepsTheMetricsAndNamesWhatItLacks(t *testing.T) {
 		t.Fatalf("got %q, %q", next.MetricsListen, losses)
 	}
 	if got := fmt.Sprint(carryOverSettings(&config.Config{}, &config.Config{Nodes: []string{"a"}, Prefer: []string{"p"}, FixedNodes: true})); got !=
-		"[the new file lacks the preferred node p, which the installed one has the new file lacks fixed_nodes, which the installed one has]" {
+		"[the new file is missing the preferred node p, which the installed one has the new file is missing fixed_nodes, which the installed one has]" {
 		t.Fatalf("got %q", got)
 	}
 	managed := &config.Config{ManagedBridges: config.Patterns{"br1"}}

@@ -47,7 +47,7 @@ type Status struct {
 // Port is a NIC with its host in the cluster, and the last response that it got.
 type Port struct {
 	discovery.NIC
-	// Host is empty if no host has the NIC. If no node answers, it is the host of the last answer.
+	// Host is empty if no host has the NIC. If no node responds, it is the host of the last response.
 	Host       string  `json:"host,omitempty"`
 	LastAnswer *Answer `json:"lastAnswer,omitempty"`
 }
@@ -56,7 +56,7 @@ type Port struct {
 type Answer struct {
 	Time   time.Time `json:"time"`
 	Status int       `json:"status"`
-	// Why the gateway answered by itself. Empty if the response came from a node.
+	// Why the gateway responded by itself. Empty if the response came from a node.
 	Problem string `json:"problem,omitempty"`
 }
 
@@ -78,7 +78,7 @@ func (g *gateway) status() Status {
 	return status
 }
 
-// addHosts asks the nodes for the host of each served port. It returns one of the errors.
+// addHosts queries the nodes for the host of each served port. It returns one of the errors.
 func addHosts(ctx context.Context, nodes *relay.Relay, ports []Port) error {
 	ctx, cancel := context.WithTimeout(ctx, lookupsTimeout)
 	defer cancel()
@@ -92,11 +92,11 @@ func addHosts(ctx context.Context, nodes *relay.Relay, ports []Port) error {
 					if answer, failures[i] = nodes.Ask(ctx, &nic); failures[i] == nil {
 						ports[i].Host = answer.Host
 					}
-					// The nodes refuse an assigned segment that has changed since. That is an answer: the NIC gets no metadata.
+					// The nodes refuse an assigned segment that has changed since. That is a valid result: the NIC gets no metadata.
 					if nic.Segment != "" && relay.IsDenied(failures[i]) {
 						ports[i].Host, failures[i] = "", nil
 					}
-					// The reason of the last answer is out of date once the NIC has a host.
+					// The reason of the last response is out of date once the NIC has a host.
 					if ports[i].Host != "" {
 						ports[i].Reason = ""
 					}
@@ -126,14 +126,14 @@ func warnings(t *topology.Topology, networks []config.Network) []string {
 		bridge, exists := t.ByName(network.Bridge)
 		switch {
 		case network.Bridge == "":
-			found = append(found, fmt.Sprintf("%s has no bridge, so it has only attached taps", network.Name))
+			found = append(found, fmt.Sprintf("the network %s has no bridge, so it serves only taps added with `metad-gateway attach`", network.Name))
 		case !exists:
-			found = append(found, fmt.Sprintf("the bridge %s of %s does not exist", network.Bridge, network.Name))
+			found = append(found, fmt.Sprintf("the bridge %s of the network %s does not exist", network.Bridge, network.Name))
 		case bridge.Kind != "bridge":
-			found = append(found, fmt.Sprintf("%s of %s is not a Linux bridge", network.Bridge, network.Name))
+			found = append(found, fmt.Sprintf("%s of the network %s is not a Linux bridge", network.Bridge, network.Name))
 		case hasRecipe(t, network):
-			found = append(found, fmt.Sprintf("the recipe (metad-guests@%s) is active, and the gateway blocks its DHCP server: "+
-				"move the guests to another DHCP server and remove the recipe before their leases end", network.Bridge))
+			found = append(found, fmt.Sprintf("the HAProxy recipe (metad-guests@%s) is active, and the gateway blocks its DHCP server: "+
+				"move the guests to another DHCP server and remove the recipe before their leases expire", network.Bridge))
 		}
 	}
 	return found
@@ -152,7 +152,7 @@ func (s Status) Print(w io.Writer, now time.Time) {
 	if s.Guard.Installed && s.Guard.WithstandsFlush {
 		guard = "in place; withstands `nft flush ruleset`"
 	} else if s.Guard.Installed {
-		guard = "in place; put back after `nft flush ruleset`"
+		guard = "in place; restored automatically after `nft flush ruleset`"
 	}
 	table := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	printRow(table, "gateway:", fmt.Sprintf("%s, key %.12s, version %s", s.Name, s.Key, s.Version))
@@ -179,10 +179,10 @@ func (s Status) Print(w io.Writer, now time.Time) {
 	})
 }
 
-// driveHints say why a VM with a cloud-init drive has not asked.
+// driveHints say why a VM with a cloud-init drive has sent no request.
 var driveHints = map[discovery.Drive]string{
-	discovery.PlainDrive:   ": it boots from its cloud-init drive, and will never ask for boot files; give it the snippet of docs/operations/drives.md",
-	discovery.UnknownDrive: ": if it boots from a cloud-init drive, it needs the snippet of docs/operations/drives.md",
+	discovery.PlainDrive:   ": the VM boots from its cloud-init drive, and will never request boot files; add the vendor-data snippet from docs/operations/drives.md",
+	discovery.UnknownDrive: ": if the VM boots from a cloud-init drive, it needs the vendor-data snippet from docs/operations/drives.md",
 }
 
 func describeNode(node relay.NodeState) string {
@@ -246,7 +246,7 @@ func (g *gateway) handleMetrics(w http.ResponseWriter, r *http.Request) {
 		return "metad_gateway_" + name
 	}
 	fmt.Fprintf(w, "%s{version=%q} 1\n", describe("build_info", "gauge", "Version of the gateway."), g.Version)
-	name := describe("ports", "gauge", "NICs of running VMs, by what the gateway does with them.")
+	name := describe("ports", "gauge", "NICs of running VMs, by state: served, unserved or ignored.")
 	for _, state := range []discovery.State{discovery.Served, discovery.Unserved, discovery.Ignored} {
 		fmt.Fprintf(w, "%s{state=%q} %d\n", name, state, counts[state])
 	}
@@ -254,8 +254,8 @@ func (g *gateway) handleMetrics(w http.ResponseWriter, r *http.Request) {
 	if guard.Installed {
 		installed = 1
 	}
-	fmt.Fprintln(w, describe("guard_installed", "gauge", "Whether the rule for the bridges is in place."), installed)
-	name = describe("dropped_frames_total", "counter", "Frames to or from a metadata address that a bridge's guard or a port's limits dropped.")
+	fmt.Fprintln(w, describe("guard_installed", "gauge", "1 if the nftables rules that block metadata traffic on the bridges are installed."), installed)
+	name = describe("dropped_frames_total", "counter", "Frames to or from a metadata address that were dropped by the bridge rules (guard) or by the limits of one NIC (port).")
 	fmt.Fprintf(w, "%s{by=\"guard\"} %d\n%[1]s{by=\"port\"} %[3]d\n", name, guard.DroppedFrames, dropped)
 	g.relay.WriteMetrics(w)
 }

@@ -23,7 +23,7 @@ const (
 	guardUnit   = "metad-gateway-guard.service"
 )
 
-// dropSysAdmin gives up CAP_SYS_ADMIN, which is needed only to make the namespace. Call it before serving any guest.
+// dropSysAdmin gives up CAP_SYS_ADMIN, which is needed only to create the namespace. Call it before serving any guest.
 func dropSysAdmin() error {
 	header := unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}
 	var sets [2]unix.CapUserData

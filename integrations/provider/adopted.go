@@ -7,10 +7,10 @@ import (
 
 // adopted records the parts of a host or a profile that an import or a refresh has put into the state. If the configuration omits
 // such a part, the provider leaves it unmanaged, and does not delete it. For example, an imported host keeps its boot files although
-// its configuration names none. An update clears the record, except for the parts that `after` keeps.
+// its configuration specifies none. An update clears the record, except for the parts that `after` keeps.
 type adopted struct {
 	Data bool `json:"data,omitempty"`
-	// Files stays set across updates until the configuration names boot files, because the state keeps their checksums.
+	// Files stays set across updates until the configuration specifies boot files, because the state keeps their checksums.
 	Files     bool     `json:"files,omitempty"`
 	Addresses []string `json:"addresses,omitempty"`
 }

@@ -76,5 +76,5 @@ func (b batch) send(ctx context.Context, api *client.Manage) (client.Answer, err
 }
 
 func addressError(taken error) error {
-	return fmt.Errorf("%s. Nothing was written. Release the address there first", causeOf(taken))
+	return fmt.Errorf("%s. Nothing was written. Release the address from its current owner first", causeOf(taken))
 }

@@ -50,7 +50,7 @@ func bootFilesOf(config object) (bootFiles, error) {
 				continue
 			}
 			if _, isRepeated := files.byName[name]; isRepeated {
-				return files, fmt.Errorf("%s: another attribute has %s too; keep one", attribute, name)
+				return files, fmt.Errorf("%s: %s is also set in another boot_files attribute; set it in only one", attribute, name)
 			}
 			file := bootFile{content: []byte(asString(value)), isKnown: plain.IsKnown(value), isWriteOnly: strings.HasSuffix(attribute, "_wo")}
 			if strings.Contains(attribute, "base64") {
@@ -72,7 +72,7 @@ func checkNoIgnoredFile(plan, config, prior object) error {
 	planned, present := asObject(plan[checksumsAttributeName]), asObject(prior[checksumsAttributeName])
 	for _, name := range slices.Sorted(maps.Keys(files.byName)) {
 		if planned[name] == nil && (files.byName[name].isWriteOnly || present[name] != nil) {
-			return fmt.Errorf("ignore_changes can't keep %s, because the state has only its checksum. Nothing was written. Don't ignore its attribute", name)
+			return fmt.Errorf("ignore_changes can't keep %s, because the state has only its checksum. Nothing was written. Remove the file's attribute from ignore_changes", name)
 		}
 	}
 	return err

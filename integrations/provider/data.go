@@ -24,7 +24,7 @@ var dataKind = kind{
 	name: "data",
 	key:  "path",
 	schema: schema.Schema{
-		Description: "A value, or a branch with everything below it",
+		Description: "Manages one path of the metadata tree: a single value, or a subtree",
 		Attributes: map[string]schema.Attribute{
 			"path":              keyAttribute("The path of the data, such as /roles/web"),
 			"value":             schema.DynamicAttribute{Required: true, Description: "A string, number, boolean, list or object. It replaces everything at the path"},
@@ -63,7 +63,7 @@ func checkPath(text string) error {
 
 func normalizeOwnedPath(value any, _ object) (any, error) {
 	if value == "/" {
-		return nil, errors.New("a resource can't own the root; give each branch its own")
+		return nil, errors.New("a resource can't own the root path; use a separate metad_data resource for each top-level path")
 	}
 	return value, checkPath(asString(value))
 }
@@ -84,7 +84,7 @@ func readTree(ctx context.Context, api *client.Manage, path string) (*remote, er
 	}
 	tree, err := plain.Parse(answer.Body)
 	if err != nil {
-		return nil, fmt.Errorf("the answer for %s is not JSON", path)
+		return nil, fmt.Errorf("the response for %s is not JSON", path)
 	}
 	return &remote{attributes: object{"value": tree}, version: answer.Version}, nil
 }
@@ -192,7 +192,7 @@ func readIfFree(ctx context.Context, api *client.Manage, path, own string) (*rem
 		isFree = isFree && len(branch) == 1 && tree != nil
 	}
 	if !isFree {
-		return nil, refusal{error: fmt.Errorf("%s has data beside %s. Nothing was written. To manage them here, import %[1]s", path, own)}
+		return nil, refusal{error: fmt.Errorf("%s contains other data besides %s. Nothing was written. To manage that data with this resource, import %[1]s", path, own)}
 	}
 	return data, nil
 }

@@ -20,7 +20,7 @@ func addError(diagnostics *diag.Diagnostics, summary string, err error) {
 	_, isUntrusted := errors.AsType[x509.UnknownAuthorityError](err)
 	switch {
 	case errors.Is(err, client.ErrUnknownOutcome):
-		detail += "\n\nThe next plan shows the result. If a new resource was created, the state lacks it: import it."
+		detail += "\n\nRun a new plan to see whether the write was applied. If it created a resource, that resource is missing from the state, so import it."
 	case client.HasStatus(err, http.StatusUnauthorized):
 		detail = "The token or certificate is missing, wrong or expired. Set token_file or token, or cert and key."
 	case isUntrusted:

@@ -142,9 +142,9 @@ func (l *lifecycle) dryRunInPlan(ctx context.Context, self *owner, w plannedWrit
 		if err := l.owners.recordFailure(self, refused); err != nil {
 			return err
 		}
-		addWarnings(diagnostics, []string{fmt.Sprintf("as the cluster is now, the apply would fail for %s: %v", self.after, refused)})
+		addWarnings(diagnostics, []string{fmt.Sprintf("in the cluster's current state, the apply would fail for %s: %v", self.after, refused)})
 	case err != nil && !isRefused && rejectionIn(err) == nil && !l.isUnreachable.Swap(true):
-		addWarnings(diagnostics, []string{"the cluster can't be reached, so it has not checked the planned writes"})
+		addWarnings(diagnostics, []string{"the cluster can't be reached, so the planned writes were not validated and may fail during the apply"})
 	}
 	return nil
 }
@@ -156,12 +156,12 @@ func (l *lifecycle) checkSuccessor(ctx context.Context, prior, successor object)
 		return nil
 	}
 	if successor[l.key] == nil {
-		return fmt.Errorf("it stays, because the %s of its replacement is not known yet. Run `tofu untaint` for it, or first "+
-			"apply the resources that it depends on, with -target", l.key)
+		return fmt.Errorf("the resource was not removed, because the %s of its replacement is not known yet. "+
+			"Run `tofu untaint` for it, or first apply the resources that it depends on, with -target", l.key)
 	}
 	if err := l.dryRun(ctx, plannedWrite{config: successor, prior: prior, isNew: true}); err != nil {
 		// %v, not %w: a preview writes nothing, so the caller must not see ErrUnknownOutcome.
-		return fmt.Errorf("it stays, because %s could not replace it: %v", l.describe(successor), err)
+		return fmt.Errorf("the resource was not removed, because %s could not replace it: %v", l.describe(successor), err)
 	}
 	return nil
 }

@@ -39,14 +39,15 @@ const withoutDataSuffix = "/without-data"
 func (o fileOwner) withSharedAttributes(attributes map[string]schema.Attribute) map[string]schema.Attribute {
 	maps.Copy(attributes, map[string]schema.Attribute{
 		"name":                 keyAttribute("Name of the " + o.tree),
-		"data":                 schema.DynamicAttribute{Optional: true, Description: "The content of " + o.dataPathOf("NAME") + ". Without this attribute, that path is left to others"},
-		"boot_files":           schema.MapAttribute{Optional: true, ElementType: types.StringType, Description: "Boot files as text, by name: user-data, vendor-data, meta-data, network-config or network_data.json"},
-		"boot_files_base64":    schema.MapAttribute{Optional: true, ElementType: types.StringType, Description: "Boot files by name, in base64"},
-		"boot_files_wo":        schema.MapAttribute{Optional: true, WriteOnly: true, ElementType: types.StringType, Description: "Like boot_files, but in neither the state nor the plan"},
-		"boot_files_base64_wo": schema.MapAttribute{Optional: true, WriteOnly: true, ElementType: types.StringType, Description: "Like boot_files_base64, but in neither the state nor the plan"},
+		"data":                 schema.DynamicAttribute{Optional: true, Description: "The metadata to store at " + o.dataPathOf("NAME") + ". If omitted, the provider does not manage that path"},
+		"boot_files":           schema.MapAttribute{Optional: true, ElementType: types.StringType, Description: "cloud-init files as text, by name: user-data, vendor-data, meta-data, network-config or network_data.json"},
+		"boot_files_base64":    schema.MapAttribute{Optional: true, ElementType: types.StringType, Description: "Like boot_files, but with base64-encoded contents"},
+		"boot_files_wo":        schema.MapAttribute{Optional: true, WriteOnly: true, ElementType: types.StringType, Description: "Like boot_files, but write-only: the contents are not stored in the state or the plan"},
+		"boot_files_base64_wo": schema.MapAttribute{Optional: true, WriteOnly: true, ElementType: types.StringType, Description: "Like boot_files_base64, but write-only: the contents are not stored in the state or the plan"},
 		"boot_files_sha256":    schema.MapAttribute{Computed: true, ElementType: types.StringType, Description: "The SHA-256 checksum of each boot file, by name"},
-		"merge":                schema.BoolAttribute{Optional: true, Description: "Whether its user-data and vendor-data add to those of earlier profiles, instead of replacing them. Without this attribute, the setting is left to others"},
-		hiddenAttributeName:    hiddenAttribute,
+		"merge": schema.BoolAttribute{Optional: true, Description: "Whether this resource's user-data and vendor-data are merged with those of earlier profiles, " +
+			"instead of replacing them. If omitted, the provider does not manage this setting"},
+		hiddenAttributeName: hiddenAttribute,
 	})
 	return attributes
 }
@@ -78,7 +79,7 @@ func (fileOwner) imported(id string) object {
 }
 
 func adviceToKeepData(noun string, prior object) string {
-	return fmt.Sprintf("To leave the data of the %s to others, run `tofu state rm` for it, and import it as %q", noun, asString(prior["name"])+withoutDataSuffix)
+	return fmt.Sprintf("To stop managing the data of the %s without deleting it, run `tofu state rm` for the resource, and import it as %q", noun, asString(prior["name"])+withoutDataSuffix)
 }
 
 func (o fileOwner) plan(config, prior object, a adopted) (computed object, warnings []string, err error) {
@@ -93,16 +94,16 @@ func (o fileOwner) plan(config, prior object, a adopted) (computed object, warni
 	}
 	subject := place{o.tree, asString(prior["name"])}
 	if config["merge"] == nil && prior["merge"] == true {
-		warnings = append(warnings, fmt.Sprintf("%s still merges its boot files; to end that, set merge = false", subject))
+		warnings = append(warnings, fmt.Sprintf("%s still merges its boot files, because removing the attribute does not reset it; to turn merging off, set merge = false", subject))
 	}
 	if a.keepsFiles(config) && len(asObject(prior[checksumsAttributeName])) > 0 {
 		computed[checksumsAttributeName] = prior[checksumsAttributeName]
 		warnings = append(warnings, fmt.Sprintf("%s keeps its imported boot files; to remove them, set boot_files = {}", subject))
 	}
 	if path := o.dataPathOf(asString(prior["name"])); config["data"] == nil && a.Data {
-		warnings = append(warnings, fmt.Sprintf("%s leaves its imported data to others, so %s stays", subject, path))
+		warnings = append(warnings, fmt.Sprintf("%s has no data attribute, so its imported data at %s is kept but no longer managed", subject, path))
 	} else if config["data"] == nil && prior["data"] != nil {
-		warnings = append(warnings, fmt.Sprintf("removing data from %s deletes %s. %s", subject, path, adviceToKeepData(o.tree, prior)))
+		warnings = append(warnings, fmt.Sprintf("removing the data attribute from %s deletes %s. %s", subject, path, adviceToKeepData(o.tree, prior)))
 	}
 	return computed, warnings, nil
 }
@@ -224,7 +225,7 @@ func (o fileOwner) preview(w plannedWrite, add recordAdder) client.Write {
 		// A preview does not read the record, so the lists of the state stand in for the stored ones.
 		c.before = &remote{attributes: w.prior, document: object{"macs": w.prior["macs"], "profiles": w.prior["profiles"], "merge": w.prior["merge"]}}
 	}
-	// Ignore both errors. The plan has already refused invalid files, and `add` fails only for items that the state lacks.
+	// Ignore both errors. The plan has already refused invalid files, and `add` fails only for items that the state does not have.
 	files, _ := bootFilesOf(w.config)
 	_ = add(c, files, &b)
 	if w.config["data"] != nil {
@@ -269,7 +270,7 @@ func (o fileOwner) addData(ctx context.Context, api *client.Manage, c change, b 
 			if !reflect.DeepEqual(data.attributes["value"], wanted) {
 				return nil, o.refuseOtherData(ctx, api, c)
 			}
-			warnings = append(warnings, fmt.Sprintf("%s already had these data; from now on they are removed with the %s", path, o.tree))
+			warnings = append(warnings, fmt.Sprintf("%s already contained the configured data; from now on, removing the %s also deletes that data", path, o.tree))
 		}
 	}
 	b.require(inData, path, data)
@@ -291,5 +292,5 @@ func (o fileOwner) refuseOtherData(ctx context.Context, api *client.Manage, c ch
 }
 
 func otherDataError(path string) error {
-	return fmt.Errorf("%s has other data, which the plan has not shown. Nothing was written. Copy them into data, or delete them", path)
+	return fmt.Errorf("%s already contains different data, which the plan did not show. Nothing was written. Copy that data into the data attribute, or delete it", path)
 }

@@ -20,11 +20,11 @@ import (
 
 var (
 	mappingAttribute = schema.DynamicAttribute{
-		Optional: true, Description: "An object with the keys of /self. Each has a path, a list of paths as layers, or an object with more keys",
+		Optional: true, Description: "Defines what a guest sees under /self. Each key maps to a data path, a list of paths that are merged as layers, or an object with more keys",
 	}
 	rulesAttribute = schema.MapAttribute{
 		Optional: true, ElementType: types.StringType,
-		Description: `"allow" or "forbid" by path. Without rules, the targets of the mapping are readable`,
+		Description: `Access rules: "allow" or "forbid" for each data path. If omitted, the guest can read every path in the mapping`,
 	}
 )
 

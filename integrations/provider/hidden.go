@@ -25,7 +25,8 @@ const hiddenAttributeName = "hidden_sha256"
 
 var hiddenAttribute = schema.MapAttribute{
 	Computed: true, ElementType: types.StringType,
-	Description: "A random text, by path, for each value that a branch hides in the data. It changes with that value. A change of the data deletes these values",
+	Description: "The hidden values in the data, by path. A value is hidden from guests while keys exist below its path. " +
+		"Each entry is a random token that changes with the value. Changing the data deletes the hidden values",
 }
 
 // withholdChecksums replaces the checksums of hidden values with random tokens. A plan prints the attribute, and with a checksum
@@ -94,7 +95,7 @@ func watchHiddenAbove(ctx context.Context, api *client.Manage, path string) func
 		}
 		for _, hidden := range slices.Sorted(maps.Keys(after)) {
 			if _, wasHidden := before[hidden]; !wasHidden && isAncestor(hidden, path) {
-				warnings = append(warnings, fmt.Sprintf("%s hides the value of %s, until everything below that is deleted", path, hidden))
+				warnings = append(warnings, fmt.Sprintf("%s hides the value of %s from guests until all keys below that value's path are deleted", path, hidden))
 			}
 		}
 		return warnings
@@ -105,7 +106,7 @@ func isAncestor(upper, path string) bool {
 	return strings.HasPrefix(path, upper+"/")
 }
 
-// readHiddenPage returns nil from a node before 0.4.0, which lacks the route.
+// readHiddenPage returns nil from a node before 0.4.0, which does not have the route.
 func readHiddenPage(ctx context.Context, api *client.Manage, path, cursor string) (object, error) {
 	query := url.Values{}
 	if cursor != "" {

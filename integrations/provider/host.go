@@ -49,29 +49,29 @@ var hostSchema = schema.Schema{
 		},
 		"macs": schema.SetAttribute{
 			Optional: true, ElementType: types.StringType,
-			Description: "The MAC addresses by which a gateway knows the host, each as MAC or MAC@NETWORK. Without this attribute, they are left to others",
+			Description: "The MAC addresses by which a gateway identifies the host, each as MAC or MAC@NETWORK. If omitted, the provider does not manage them",
 		},
 		"profiles": schema.ListAttribute{
 			Optional: true, ElementType: types.StringType,
-			Description: "The profiles whose boot files and data the host gets. Later ones win. Without this attribute, they are left to others",
+			Description: "The profiles whose boot files and data the host inherits. Later profiles take precedence. If omitted, the provider does not manage the list",
 		},
 		"networks": schema.SetAttribute{Optional: true, ElementType: types.StringType, Description: "The networks in which a DHCP server may give the host an address"},
-		"tenant":   schema.StringAttribute{Optional: true, Description: "The tenant, or the OpenStack project"},
+		"tenant":   schema.StringAttribute{Optional: true, Description: "The tenant or OpenStack project that owns the host"},
 		"mapping":  mappingAttribute,
 		"rules":    rulesAttribute,
-		"session":  schema.StringAttribute{Optional: true, Description: `Session mode: "off", "reported" or "required". Default: that of the network`},
+		"session":  schema.StringAttribute{Optional: true, Description: `Whether the host must send session tokens: "off", "reported" or "required". Default: the network's setting`},
 		"identity": schema.SingleNestedAttribute{
-			Optional: true, Description: "Lets the host ask for identity tokens",
+			Optional: true, Description: "Allows the host to request identity tokens (JWTs that identify it to other services)",
 			Attributes: map[string]schema.Attribute{
-				"audiences": schema.SetAttribute{Required: true, ElementType: types.StringType, Description: "The host may ask for a token for each of these"},
-				"claims":    schema.MapAttribute{Optional: true, ElementType: types.StringType, Description: "Further claims of its tokens"},
+				"audiences": schema.SetAttribute{Required: true, ElementType: types.StringType, Description: "The audiences for which the host may request an identity token"},
+				"claims":    schema.MapAttribute{Optional: true, ElementType: types.StringType, Description: "Additional JWT claims in the host's identity tokens"},
 			},
 		},
-		"instance_id": schema.StringAttribute{Optional: true, Computed: true, Description: "cloud-init's instance-id. Default: that in meta-data, or a random one"},
-		"id":          schema.StringAttribute{Computed: true, Description: "The id of the host. A host that is removed and added again gets another"},
+		"instance_id": schema.StringAttribute{Optional: true, Computed: true, Description: "cloud-init's instance-id. Default: the instance-id in the meta-data boot file, or a random id"},
+		"id":          schema.StringAttribute{Computed: true, Description: "The id of the host. A host that is removed and added again gets a new id"},
 		"differs": schema.MapAttribute{
 			Computed: true, ElementType: types.StringType,
-			Description: "Addresses that were given another mapping or other rules than the host's. An apply makes them equal again",
+			Description: "The host's addresses whose mapping or rules differ from the host's own. An apply resets them to the host's mapping and rules",
 		},
 	}),
 }
@@ -126,7 +126,7 @@ func importedHost(id string) object {
 
 func planHost(config, prior object, a adopted) (computed object, warnings []string, err error) {
 	if config["addresses"] == nil && config["macs"] == nil && config["networks"] == nil {
-		return nil, nil, errors.New("set addresses, or the networks in which a DHCP server gives the host its address, or macs")
+		return nil, nil, errors.New("set at least one of addresses, macs and networks (the networks in which the host gets its address by DHCP)")
 	}
 	if computed, warnings, err = hosts.plan(config, prior, a); err != nil {
 		return nil, nil, err

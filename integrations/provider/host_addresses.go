@@ -148,8 +148,8 @@ func addressesAfter(c change) ([]string, error) {
 			result = append(result, address)
 		// Releasing this address would surprise the user: the plan has not shown it, and the host stays in its network.
 		case slices.ContainsFunc(wanted, isInSameNetwork):
-			return nil, fmt.Errorf("it has the address %s, which the plan has not shown. Nothing was written. "+
-				"List it in addresses, or its network in networks, or release it", address)
+			return nil, fmt.Errorf("the host has the address %s, which the plan did not show. Nothing was written. "+
+				"Add the address to addresses, add its network to networks, or release it with `metadctl host release`", address)
 		}
 	}
 	slices.Sort(result)
@@ -173,7 +173,7 @@ func addressWarnings(config, prior object, a adopted) (warnings []string) {
 		}
 	}
 	if len(kept) > 0 {
-		warnings = append(warnings, fmt.Sprintf("the host %q keeps its addresses as leases: %s; `metadctl host release` releases one",
+		warnings = append(warnings, fmt.Sprintf("the host %q keeps these addresses as DHCP leases: %s; to release one, run `metadctl host release`",
 			prior["name"], strings.Join(kept, ", ")))
 	}
 	if len(left) > 0 {

@@ -37,7 +37,7 @@ func (l optionalList) addTo(document object, c change) error {
 	wanted := l.itemsOf(c.config[l.name])
 	for _, item := range present {
 		if !slices.Contains(wanted, item) && !slices.Contains(shown, item) {
-			return fmt.Errorf("it has the %s %q, which the plan has not shown. Nothing was written. List it in %s, or take it from the host", l.singular, item, l.name)
+			return fmt.Errorf("the host has the %s %q, which the plan did not show. Nothing was written. Add it to %s, or remove it from the host", l.singular, item, l.name)
 		}
 	}
 	if !slices.Equal(present, wanted) {

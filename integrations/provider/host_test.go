@@ -67,7 +67,7 @@ func TestAHostKeepsOnlyTheLeasesInItsNetworks(t *testing.T) {
 		"another address":            {connected(static, "red"), connected("10.0.0.2", "red"), static + " " + lease, "10.0.0.2 " + lease, "", ""},
 		"no more leases":             {connected(static, "red"), connected(static, "-"), static + " " + lease, static, "released: red", ""},
 		"a listed address goes":      {connected(lease, "red"), connected("", "red"), lease, "", "", ""},
-		"addresses are left to DHCP": {connected(static+" "+lease, "-"), connected("-", "red"), static + " " + lease, lease, "keeps its addresses", ""},
+		"addresses are left to DHCP": {connected(static+" "+lease, "-"), connected("-", "red"), static + " " + lease, lease, "keeps these addresses", ""},
 		"addresses are added":        {connected("-", "red"), connected(static, "red"), lease, static + " " + lease, "", ""},
 		"a foreign address":          {connected(static, "-"), connected(static, "-"), static + " " + lease, static, "", ""},
 		"drift becomes a lease":      {connected(static, "-"), connected(static, "red"), static + " " + lease, static + " " + lease, "keeps", ""},
@@ -142,7 +142,7 @@ func TestAnImportLeavesToOthersWhatTheConfigurationLacks(t *testing.T) {
 	plan.plan(host)
 	plan.plan(&instance{kind: dataKind, state: storedAt("/nodes/web"), config: dataAt("/nodes/web")})
 	expectText(t, "the plan", plan.errors, "")
-	expectText(t, "the plan", plan.warnings, "/nodes/web stays")
+	expectText(t, "the plan", plan.warnings, "/nodes/web is kept")
 	start(t, node).apply(host)
 	if sent := sentHost(node); sent == nil || sent["cloudInit"] != nil || host.state["data"] != nil {
 		t.Fatal(node.written())

@@ -44,7 +44,7 @@ func addHost(c change, files bootFiles, b *batch) error {
 }
 
 // hostDocument returns the host for the API. It omits an unchanged session mode, identity or set of boot files, because
-// the credential may lack the scope to write them.
+// the credential may not have the scope to write them.
 func hostDocument(c change, files bootFiles) object {
 	before := object{}
 	if c.before != nil {
@@ -76,7 +76,7 @@ func readIDs(ctx context.Context, api *client.Manage, c change, files bootFiles,
 	}
 	host, err := readDocument(ctx, api, hosts.route+c.key)
 	if err == nil && host == nil {
-		err = errors.New("it was removed at once")
+		err = errors.New("another client removed the host immediately after it was written")
 	}
 	if err == nil {
 		computed["id"], computed["instance_id"] = host.document["id"], host.document["instanceId"]

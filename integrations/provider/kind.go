@@ -184,7 +184,7 @@ func documentOf(path string, answer client.Answer) (*remote, error) {
 	value, err := plain.Parse(answer.Body)
 	document, ok := value.(object)
 	if err != nil || !ok {
-		return nil, fmt.Errorf("the answer for %s is not a JSON object", path)
+		return nil, fmt.Errorf("the response for %s is not a JSON object", path)
 	}
 	return &remote{document: document, version: answer.Version}, nil
 }
@@ -202,7 +202,7 @@ func putDocument(ctx context.Context, api *client.Manage, c change, route string
 	}
 	removed, err := writeDocument(ctx, api, change{before: c.before}, client.Write{Path: route + c.priorKey})
 	if err != nil {
-		result.incomplete = fmt.Errorf("%q may still exist, and is in no state; remove it with metadctl. The cause: %v", c.priorKey, err)
+		result.incomplete = fmt.Errorf("%q may still exist in the cluster, but is no longer tracked in the state; remove it with metadctl. The cause: %v", c.priorKey, err)
 	}
 	result.warnings = append(result.warnings, removed.warnings...)
 	return result, nil

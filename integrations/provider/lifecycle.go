@@ -28,7 +28,7 @@ const maxAttempts = 5
 
 var attemptBackoff = client.Backoff{First: 50 * time.Millisecond, Max: time.Second}
 
-var errExists = errors.New("it exists. Nothing was written. To manage it here, import it")
+var errExists = errors.New("it already exists. Nothing was written. To manage it with this resource, import it")
 
 // lifecycle implements the plugin framework's resource interface for any kind.
 type lifecycle struct {
@@ -175,8 +175,8 @@ func (l *lifecycle) plannedConfig(plan, config, prior object) (object, error) {
 	for name, value := range plan {
 		if (name == "value" || name == "data") && plain.IsKnown(value) {
 			if at := plain.UnexpectedNull(value, config[name], prior[name]); at != "" {
-				return nil, fmt.Errorf("ignore_changes can't keep %s%s, because its type can't hold what the cluster has. "+
-					"Nothing was written. Correct the data there, or ignore all of %[1]s", name, at)
+				return nil, fmt.Errorf("ignore_changes can't keep %s%s, because the value in the cluster does not fit the configured type. "+
+					"Nothing was written. Correct the value in the cluster, or ignore all of %[1]s", name, at)
 			}
 		}
 		if l.schema.Attributes[name].IsWriteOnly() || !plain.IsKnown(value) {
@@ -250,19 +250,19 @@ func (l *lifecycle) apply(ctx context.Context, prior, config object) (result wri
 			}
 		}
 	}
-	return writeResult{}, errors.New("others keep changing it. Nothing was written. Apply again")
+	return writeResult{}, errors.New("other clients keep changing the resource concurrently. Nothing was written. Apply again")
 }
 
 func (l *lifecycle) checkUnchanged(prior object, fresh *remote) error {
-	const advice = "Nothing was written. Make a new plan, which shows the change"
+	const advice = "Nothing was written. Run a new plan to see the change"
 	if fresh == nil {
-		return errors.New("it was removed after the plan. " + advice)
+		return errors.New("the resource was removed after the plan was created. " + advice)
 	}
 	// When OpenTofu removes a tainted resource, it does not pass the private state. The withheld values are then unknown, so
 	// assume that they are unchanged.
 	prior = asObject(plain.FillTokensFrom(prior, fresh.attributes))
 	if changed := slices.Sorted(maps.Keys(l.differences(prior, fresh.attributes))); len(changed) > 0 {
-		return fmt.Errorf("it has changed after the plan: %s. %s", strings.Join(changed, ", "), advice)
+		return fmt.Errorf("these attributes changed in the cluster after the plan was created: %s. %s", strings.Join(changed, ", "), advice)
 	}
 	return nil
 }

@@ -24,35 +24,38 @@ var networkKind = kind{
 	schema: schema.Schema{
 		Description: "The settings of a network",
 		Attributes: map[string]schema.Attribute{
-			"name":    keyAttribute(`Name of the network; "default" for addresses without one`),
-			"proxies": schema.SetAttribute{Optional: true, ElementType: types.StringType, Description: "Addresses and ranges of the proxies that may ask for its clients"},
-			"max_lag": schema.NumberAttribute{Optional: true, Description: "Seconds that a node may be behind and still serve the network"},
-			"session": schema.StringAttribute{Optional: true, Description: `Session mode of its clients: "off", "reported" or "required"`},
-			"neutron": falseByDefault("Whether OpenStack's metadata proxy may ask for its hosts"),
-			"reports": falseByDefault("Whether its hosts may report their boot, SSH host keys and password"),
+			"name":    keyAttribute(`Name of the network. Addresses without @NETWORK belong to the network "default"`),
+			"proxies": schema.SetAttribute{Optional: true, ElementType: types.StringType, Description: "Addresses and ranges of the proxies that may send requests on behalf of the network's clients"},
+			"max_lag": schema.NumberAttribute{Optional: true, Description: "Maximum replication lag, in seconds, at which a node still serves the network's clients"},
+			"session": schema.StringAttribute{Optional: true, Description: `Whether the network's clients must send session tokens: "off", "reported" or "required"`},
+			"neutron": falseByDefault("Whether OpenStack's metadata proxy may send requests on behalf of the network's hosts"),
+			"reports": falseByDefault("Whether the network's hosts may report that they have booted, and post their SSH host keys and password"),
 			"hold_unregistered": schema.BoolAttribute{
 				Optional:    true,
-				Description: "Whether a guest without a host gets 503 at its boot, and so waits. Without this attribute, the setting is left to others",
+				Description: "Whether an unregistered guest gets 503 while it boots, so that it waits until it is registered. If omitted, the provider does not manage this setting",
 			},
 			"enroll": schema.ListAttribute{
 				Optional: true, ElementType: types.StringType,
-				Description: "A new VM behind a gateway gets a host with these profiles. Later ones win. An empty list turns enrollment off. Without this attribute, the setting is left to others",
+				Description: "Profiles with which a new VM behind a gateway is automatically registered (enrolled) as a host. " +
+					"Later profiles take precedence. An empty list turns enrollment off. If omitted, the provider does not manage this setting",
 			},
 			"enroll_choices": schema.ListAttribute{
 				Optional: true, ElementType: types.StringType,
-				Description: "Further profiles that a new VM may choose by its tags. Later ones win. Without this attribute, the setting is left to others",
+				Description: "Additional profiles that a new VM may select with its hypervisor tags. " +
+					"Later profiles take precedence. If omitted, the provider does not manage this setting",
 			},
 			"enroll_fqdn": schema.BoolAttribute{
-				Optional:    true,
-				Description: "Whether a new VM named web1.example.com gets that FQDN, and the host name web1. Without this attribute, the setting is left to others",
+				Optional: true,
+				Description: "Whether a newly enrolled VM with a name such as web1.example.com gets that name as its FQDN, " +
+					"and web1 as its host name. If omitted, the provider does not manage this setting",
 			},
 			"tenant": schema.StringAttribute{
 				Optional:    true,
-				Description: "The owner of the network, which each newly enrolled host gets. Without this attribute, the setting is left to others",
+				Description: "The tenant that owns the network. Newly enrolled hosts belong to this tenant. If omitted, the provider does not manage this setting",
 			},
 			"enroll_limit": schema.NumberAttribute{
 				Optional:    true,
-				Description: "How many enrolled hosts the network may have; 1000 unless it is set. Without this attribute, the setting is left to others",
+				Description: "Maximum number of enrolled hosts in the network. The cluster's default is 1000. If omitted, the provider does not manage this setting",
 			},
 		},
 	},

@@ -131,16 +131,16 @@ func (o *owners) ownerOf(correlationID string, fresh *owner) *owner {
 	return o.byCorrelationID[correlationID]
 }
 
-// claim records the places that a configuration names. It fails if another resource claims one of them, or plans to remove one.
+// claim records the places that a configuration specifies. It fails if another resource claims one of them, or plans to remove one.
 // The places stay recorded even then, so that nothing removes them. If such a removal is already running, claim waits for its end.
 func (o *owners) claim(places []place, by *owner) error {
 	o.mutex.Lock()
 	defer o.mutex.Unlock()
 	o.claimed.add(places, by)
 	if p, other := o.claimed.find(places, func(other *owner) bool { return other != by }); other != nil {
-		advice := "Keep it in one resource"
+		advice := "Manage it in only one resource"
 		if p.tree == inData {
-			advice = "Put these data into one resource, or give each its own branch"
+			advice = "Put this data into one resource, or use paths that do not overlap"
 		}
 		return fmt.Errorf("%s overlaps with %s of another resource, so each apply would undo the other. %s", p, other.after, advice)
 	}
@@ -198,9 +198,9 @@ func (o *owners) addRemoval(places []place, by *owner) error {
 }
 
 func handoverError(p place, from, to *owner) error {
-	cause := fmt.Sprintf("removing it with %s would also take it from %s", from.before, to.after)
+	cause := fmt.Sprintf("removing it with %s would also remove it from %s", from.before, to.after)
 	if from.before == to.after {
-		cause = "the apply would remove it for the old one, although the new one names it"
+		cause = "the apply would delete it with the old resource, although the new resource manages it"
 	}
 	return fmt.Errorf("%s passes from one resource to another: %s. Nothing was written. %s", p, cause, from.advice)
 }
@@ -218,7 +218,7 @@ func (o *owners) checkRemovalWithFailure() error {
 	if o.failure == nil || o.remover == nil {
 		return nil
 	}
-	return fmt.Errorf("%w.\n\nThe plan is refused, because it also removes %s, or a part of it", o.failure, o.remover.before)
+	return fmt.Errorf("%w.\n\nThe plan is refused, because it also removes %s, or a part of it, and the apply could fail after that removal", o.failure, o.remover.before)
 }
 
 // recordRefreshed records the places of a resource that is refreshed.

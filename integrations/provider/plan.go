@@ -55,7 +55,8 @@ func (l *lifecycle) ownerOf(correlationID string, prior, config object) *owner {
 	case !plain.IsKnown(config[l.key]):
 		after = "a new metad_" + l.name
 	}
-	advice := "For a new label or index, add a moved block. Otherwise keep the content with a removed block or `tofu state rm`, and import the new resource"
+	advice := "If you changed the resource's label or index, add a moved block. " +
+		"Otherwise keep the content with a removed block or `tofu state rm`, and import the new resource"
 	if prior["data"] != nil {
 		advice += ". " + adviceToKeepData(l.name, prior)
 	}
@@ -85,8 +86,8 @@ func (l *lifecycle) ignoresAll(config object) bool {
 // planCreation plans a new resource, or the second half of a replacement. In that case, `self.prior` is the replaced resource.
 func (l *lifecycle) planCreation(ctx context.Context, self *owner, a adopted, config object, resp *resource.ModifyPlanResponse) error {
 	if self.prior != nil && !plain.IsKnown(config[l.key]) {
-		return fmt.Errorf("it would replace %s, and its %s can't be checked before that is removed. "+
-			"First apply the resources that it depends on, with -target", self.before, l.key)
+		return fmt.Errorf("this resource would replace %s, but its %s is not known yet, "+
+			"and so can't be checked before the old resource is removed. First apply the resources that it depends on, with -target", self.before, l.key)
 	}
 	if err := l.checkNewKey(config); err != nil {
 		return err
@@ -115,7 +116,7 @@ func (l *lifecycle) checkNewKey(config object) error {
 func (l *lifecycle) planMove(ctx context.Context, self *owner, prior, config object, resp *resource.ModifyPlanResponse) error {
 	if !plain.IsKnown(config[l.key]) {
 		// The computed attributes stay unknown, because the key may turn out to be the same.
-		addWarnings(&resp.Diagnostics, []string{fmt.Sprintf("if the %s of %s turns out to change, the update replaces it", l.key, self.before)})
+		addWarnings(&resp.Diagnostics, []string{fmt.Sprintf("the %s of %s is not known until the apply; if it changes, the update replaces the resource", l.key, self.before)})
 		return nil
 	}
 	if err := l.checkNewKey(config); err != nil {

@@ -61,7 +61,7 @@ func TestAPlanIsTheSameInEachOrder(t *testing.T) {
 		"a split":                      {[]instance{moved("/a", "/a/b"), created("/a/c")}, passes},
 		"two removals of one path":     {[]instance{removed("/a"), removed("/a")}, ""},
 		"a forced replacement":         {[]instance{{kind: dataKind, state: storedAt("/a"), config: dataAt("/a"), isForced: true}}, ""},
-		"a new label of a host":        {[]instance{host(bare, nil), host(nil, bare)}, "names it. Nothing was written. For a new label or index, add a moved block"},
+		"a new label of a host":        {[]instance{host(bare, nil), host(nil, bare)}, "manages it. Nothing was written. If you changed the resource's label or index, add a moved block"},
 		"a new label of a network":     {relabelled(networkKind, "red", "red"), passes},
 		"a new label of a range":       {relabelled(rangeKind, "FD00::/64@default", "fd00::/64"), passes},
 		"a range in another network":   {relabelled(rangeKind, "fd00::/64@red", "fd00::/64"), ""},
@@ -71,13 +71,13 @@ func TestAPlanIsTheSameInEachOrder(t *testing.T) {
 		"a host without data goes":     {[]instance{host(bare, nil), kept("/nodes/web")}, ""},
 		"one address twice":            {[]instance{host(nil, hostNamed("a", nil, "10.0.0.1")), host(nil, hostNamed("b", nil, "10.0.0.1@default"))}, overlaps},
 		"an address is passed on":      {[]instance{host(hostNamed("a", nil, "10.0.0.1"), nil), host(nil, hostNamed("b", nil, "10.0.0.1"))}, ""},
-		"a taken path, and a removal":  {[]instance{created("/taken"), removed("/a")}, "it exists"},
+		"a taken path, and a removal":  {[]instance{created("/taken"), removed("/a")}, "it already exists"},
 		"a taken path alone":           {[]instance{created("/taken"), created("/a")}, ""},
-		"a move to a taken path":       {[]instance{moved("/a", "/taken")}, "it exists"},
-		"a move up to others' data":    {[]instance{moved("/taken/a", "/taken")}, "/taken has data beside /taken/a"},
-		"a move up to a hidden value":  {[]instance{moved("/hiding/a", "/hiding")}, "/hiding has data beside /hiding/a"},
-		"a rename to a taken name":     {[]instance{host(web, hostNamed("taken", "1"))}, "it exists"},
-		"a rename to others' data":     {[]instance{host(web, hostNamed("filled", "1"))}, "/nodes/filled has other data"},
+		"a move to a taken path":       {[]instance{moved("/a", "/taken")}, "it already exists"},
+		"a move up to others' data":    {[]instance{moved("/taken/a", "/taken")}, "/taken contains other data besides /taken/a"},
+		"a move up to a hidden value":  {[]instance{moved("/hiding/a", "/hiding")}, "/hiding contains other data besides /hiding/a"},
+		"a rename to a taken name":     {[]instance{host(web, hostNamed("taken", "1"))}, "it already exists"},
+		"a rename to others' data":     {[]instance{host(web, hostNamed("filled", "1"))}, "/nodes/filled already contains different data"},
 	} {
 		node := newCannedNode(t, object{
 			"/v1/data/taken": object{"a": "1", "b": "2"}, "/v1/hosts/taken": object{}, "/v1/data/nodes/filled": "2",
@@ -166,12 +166,12 @@ func TestAReplacementKeepsItsDataIfTheNewPlaceIsTakenAfterThePlan(t *testing.T) 
 	node.set("/v1/data/b", "theirs")
 	apply := start(t, node)
 	apply.destroy(resource)
-	expectText(t, "errors", apply.errors, `it stays, because the data "/b" could not replace it: it exists`)
+	expectText(t, "errors", apply.errors, `the resource was not removed, because the data "/b" could not replace it: it already exists`)
 	expectText(t, "writes", node.written(), "")
 }
 
 func TestATaintedResourceGoesOnlyIfItsReplacementCanBeCreated(t *testing.T) {
-	for path, want := range map[any]string{"/a": "", "/free": "", "/taken": "it exists", plain.Unknown{}: "is not known yet"} {
+	for path, want := range map[any]string{"/a": "", "/free": "", "/taken": "it already exists", plain.Unknown{}: "is not known yet"} {
 		node := newCannedNode(t, object{"/v1/data/a": "1", "/v1/data/taken": "theirs"})
 		resource, plan, apply := &instance{kind: dataKind, config: dataAt(path)}, start(t, node), start(t, node)
 		plan.refresh(&instance{kind: dataKind, state: storedAt("/a")})
@@ -188,7 +188,7 @@ func TestATaintedResourceGoesOnlyIfItsReplacementCanBeCreated(t *testing.T) {
 func TestAKeyThatThePlanDoesNotKnowChangesByAnUpdate(t *testing.T) {
 	for path, want := range map[string]struct{ err, write string }{
 		"/a":     {},
-		"/taken": {err: "it exists"},
+		"/taken": {err: "it already exists"},
 		"/free": {write: `{"if":[{"path":"/a","tree":"data","version":7},{"absent":true,"path":"/free","tree":"data"}],` +
 			`"do":[{"delete":"/v1/data/a"},{"post":"/v1/data/free","value":"1"}]}`},
 	} {
@@ -218,7 +218,7 @@ func TestAStateHasNoChecksumOfAHiddenValue(t *testing.T) {
 		if plan.refreshAndPlan(resource); first == checksumOf([]byte("weak")) || first != asObject(resource.state[hiddenAttributeName])["/a"] {
 			t.Errorf("expected one token, not %v and %v", first, resource.state)
 		}
-		want := "it has changed after the plan: " + hiddenAttributeName
+		want := "these attributes changed in the cluster after the plan was created: " + hiddenAttributeName
 		if isTainted {
 			resource.plannedPrivate, want = nil, ""
 		}
@@ -232,7 +232,7 @@ func TestAStateHasNoChecksumOfAHiddenValue(t *testing.T) {
 func TestAForcedReplacementNeedsAKnownKey(t *testing.T) {
 	plan := start(t, newCannedNode(t, object{"/v1/data/a": "1"}))
 	plan.refreshAndPlan(&instance{kind: dataKind, state: storedAt("/a"), config: dataAt(plain.Unknown{}), isForced: true})
-	expectText(t, "errors", plan.errors, "its path can't be checked before that is removed")
+	expectText(t, "errors", plan.errors, "its path is not known yet, and so can't be checked before the old resource is removed")
 }
 
 func TestASavedPlanHasNoWriteOnlyFile(t *testing.T) {

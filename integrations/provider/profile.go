@@ -16,9 +16,9 @@ var profileKind = kind{
 	name: "profile",
 	key:  "name",
 	schema: schema.Schema{
-		Description: "Boot files and data that many hosts share. Writing its boot files needs the scope admin",
+		Description: "Boot files and data that many hosts share. Writing a profile's boot files requires the admin scope",
 		Attributes: profiles.withSharedAttributes(map[string]schema.Attribute{
-			"tenant": schema.StringAttribute{Optional: true, Description: "The tenant. Giving the profile to a host of another one warns"},
+			"tenant": schema.StringAttribute{Optional: true, Description: "The tenant that owns the profile. Assigning the profile to another tenant's host causes a warning"},
 		}),
 	},
 	normalizers: map[string]normalizer{"name": normalizeName, "tenant": normalizeTenant, "data": normalizeData, "boot_files": normalizeTextFiles},
@@ -46,8 +46,8 @@ func writeProfile(ctx context.Context, api *client.Manage, c change) (writeResul
 	if c.wanted == nil && client.HasStatus(err, http.StatusConflict) {
 		// If a host or a network has referred to the profile, OpenTofu starts its update only after this removal, so a retry can't help.
 		// Only create_before_destroy reverses that order, and a provider can't set it.
-		err = fmt.Errorf("%w. If this configuration does that, first apply those hosts or networks with -target=metad_host.LABEL or -target=metad_network.LABEL, and then apply again. "+
-			"To remove a profile in one apply, it must already have been applied with `lifecycle { create_before_destroy = true }`", err)
+		err = fmt.Errorf("%w. If this configuration already removes the profile from those hosts or networks, first apply them with -target=metad_host.LABEL or -target=metad_network.LABEL, "+
+			"and then apply again. To remove a profile in one apply, it must already have been applied with `lifecycle { create_before_destroy = true }`", err)
 	}
 	return result, err
 }

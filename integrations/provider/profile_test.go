@@ -52,7 +52,7 @@ func TestAnImportedProfileKeepsWhatTheConfigurationLacks(t *testing.T) {
 	plan.importAs(profile, "web")
 	plan.plan(profile)
 	expectText(t, "the plan", plan.warnings, `the profile "web" keeps its imported boot files`)
-	expectText(t, "the plan", plan.warnings, "/profiles/web stays")
+	expectText(t, "the plan", plan.warnings, "/profiles/web is kept")
 	start(t, node).apply(profile)
 	expectText(t, "the apply", node.written(), `"do":[{"put":"/v1/profiles/web","value":{"tenant":"shop"}}]`)
 }

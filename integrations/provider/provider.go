@@ -42,14 +42,14 @@ func (metadProvider) Schema(_ context.Context, _ provider.SchemaRequest, resp *p
 		return schema.StringAttribute{Optional: true, Description: description}
 	}
 	resp.Schema.Attributes = map[string]schema.Attribute{
-		"endpoints":  schema.ListAttribute{Optional: true, ElementType: types.StringType, Description: "Manage ports of the nodes (env: METADCTL_ENDPOINTS)"},
-		"context":    text("Name of a context of metadctl (env: METADCTL_CONTEXT)"),
+		"endpoints":  schema.ListAttribute{Optional: true, ElementType: types.StringType, Description: "Addresses of the nodes' manage ports, each as HOST:PORT or a URL (env: METADCTL_ENDPOINTS)"},
+		"context":    text("Name of a saved metadctl context to take the connection settings from (env: METADCTL_CONTEXT)"),
 		"token":      schema.StringAttribute{Optional: true, Sensitive: true, Description: "The manage token, or the token of a credential"},
 		"token_file": text("File with the token (env: METADCTL_TOKEN_FILE)"),
-		"ca":         text("File with the authorities that sign the certificates of the nodes (env: METADCTL_CA)"),
+		"ca":         text("File with the CA certificates for verifying the nodes (env: METADCTL_CA)"),
 		"cert":       text("File with a client certificate, instead of a token (env: METADCTL_CERT)"),
 		"key":        text("File with the private key of cert (env: METADCTL_KEY)"),
-		"insecure":   schema.BoolAttribute{Optional: true, Description: "Send the token without encryption to other machines (env: METADCTL_INSECURE)"},
+		"insecure":   schema.BoolAttribute{Optional: true, Description: "Allow sending the token over unencrypted HTTP to other machines (env: METADCTL_INSECURE)"},
 		"timeout":    text(`Time limit of one request with all its retries. Default: "30s"`),
 	}
 }

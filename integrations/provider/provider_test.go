@@ -31,11 +31,11 @@ func TestApplyWritesOnlyOverWhatThePlanHasSeen(t *testing.T) {
 		err        string
 	}{
 		"unchanged":                    {[]any{"80"}, []uint64{1}, ""},
-		"changed after the plan":       {[]any{"81"}, nil, "it has changed after the plan: value"},
-		"removed after the plan":       {[]any{nil}, nil, "it was removed after the plan"},
-		"changed after the read":       {[]any{"80", "81"}, []uint64{1}, "it has changed after the plan: value"},
+		"changed after the plan":       {[]any{"81"}, nil, "these attributes changed in the cluster after the plan was created: value"},
+		"removed after the plan":       {[]any{nil}, nil, "the resource was removed after the plan"},
+		"changed after the read":       {[]any{"80", "81"}, []uint64{1}, "these attributes changed in the cluster after the plan was created: value"},
 		"only its version has changed": {[]any{"80", "80"}, []uint64{1, 2}, ""},
-		"its version keeps changing":   {[]any{"80", "80", "80", "80", "80", "80"}, []uint64{1, 2, 3, 4, 5}, "others keep changing it"},
+		"its version keeps changing":   {[]any{"80", "80", "80", "80", "80", "80"}, []uint64{1, 2, 3, 4, 5}, "other clients keep changing the resource"},
 	} {
 		var version uint64
 		var conditions []uint64
@@ -87,7 +87,7 @@ func TestThePlanOfAHost(t *testing.T) {
 func TestErrorsOfBootFilesQuoteNoContent(t *testing.T) {
 	for want, config := range map[string]object{
 		"is not standard base64": {"boot_files_base64_wo": object{"user-data": "secret!"}},
-		"keep one":               {"boot_files": object{"user-data": ""}, "boot_files_wo": object{"user-data": "secret"}},
+		"set it in only one":     {"boot_files": object{"user-data": ""}, "boot_files_wo": object{"user-data": "secret"}},
 	} {
 		if _, err := bootFilesOf(config); err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret") {
 			t.Errorf("%s: %v", want, err)

@@ -18,7 +18,7 @@ var rangeKind = kind{
 	name: "range",
 	key:  "range",
 	schema: schema.Schema{
-		Description: "One mapping and one set of rules for the addresses of a range that have none of their own",
+		Description: "The default mapping and access rules for a CIDR range. They apply to the addresses in the range that have none of their own",
 		Attributes: map[string]schema.Attribute{
 			"range":   keyAttribute("A range such as 10.0.8.0/24 or 10.0.8.0/24@red"),
 			"mapping": mappingAttribute,
@@ -40,7 +40,7 @@ func normalizeRange(value any, _ object) (any, error) {
 		return nil, fmt.Errorf("%q is not a range; expected one such as 10.0.8.0/24 or 10.0.8.0/24@red", value)
 	}
 	if prefix != prefix.Masked() {
-		return nil, fmt.Errorf("%q has host bits set; the range around it is %s", value, prefix.Masked())
+		return nil, fmt.Errorf("%q has host bits set; the range that contains it is %s", value, prefix.Masked())
 	}
 	network := networkOf(asString(value))
 	return inNetwork(prefix.String(), network), checkNetworkName(network)

@@ -41,7 +41,7 @@ func (*dataSource) Metadata(_ context.Context, req datasource.MetadataRequest, r
 }
 
 func (*dataSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *datasource.SchemaResponse) {
-	resp.Schema.Description = "Reads a value, or a branch with everything below it"
+	resp.Schema.Description = "Reads one path of the metadata tree: a single value, or a subtree"
 	resp.Schema.Attributes = map[string]schema.Attribute{
 		"path":  schema.StringAttribute{Required: true, Description: "The path to read, such as /roles/web/port"},
 		"value": schema.DynamicAttribute{Computed: true, Description: "The data at the path: a string, or lists and objects of strings. It is not marked as sensitive"},
@@ -78,19 +78,19 @@ func (*hostSource) Schema(_ context.Context, _ datasource.SchemaRequest, resp *d
 	list := func(description string) schema.Attribute {
 		return schema.ListAttribute{Computed: true, ElementType: types.StringType, Description: description}
 	}
-	resp.Schema.Description = "Reads a host, and what its guest has reported. The attributes of a report are null until it arrives"
+	resp.Schema.Description = "Reads a host, and what its guest reported after booting. The reported attributes are null until the guest sends them"
 	resp.Schema.Attributes = map[string]schema.Attribute{
 		"name":               schema.StringAttribute{Required: true, Description: "Name of the host"},
 		"wait_for":           schema.StringAttribute{Optional: true, Description: `Wait until the host has reported its "boot" or its "password"`},
-		"timeout":            schema.StringAttribute{Optional: true, Description: `Time limit of the wait. Default: "10m"`},
-		"id":                 text("The id of the host. A host that is removed and added again gets another"),
+		"timeout":            schema.StringAttribute{Optional: true, Description: `Time limit for wait_for. Default: "10m"`},
+		"id":                 text("The id of the host. A host that is removed and added again gets a new id"),
 		"instance_id":        text("The instance-id for cloud-init"),
-		"tenant":             text("The tenant, or the OpenStack project"),
+		"tenant":             text("The tenant or OpenStack project that owns the host"),
 		"addresses":          list("The IP addresses of the host, each as ADDRESS or ADDRESS@NETWORK"),
 		"macs":               list("The MAC addresses of the host, each as MAC or MAC@NETWORK"),
 		"networks":           list("All networks of the host"),
-		"profiles":           list("The profiles of the host, of which later ones win"),
-		"booted_at":          text("The time at which the guest has reported its boot"),
+		"profiles":           list("The profiles of the host. Later profiles take precedence"),
+		"booted_at":          text("The time at which the guest reported that it had booted"),
 		"hostname":           text("The hostname that the guest has reported"),
 		"fqdn":               text("The FQDN that the guest has reported"),
 		"ssh_host_keys":      list("The SSH host keys that the guest has reported"),
@@ -132,10 +132,10 @@ func (s *hostSource) await(ctx context.Context, config object) (object, error) {
 				return hostWithReport(host, report), nil
 			}
 		} else if report["allowed"] != true {
-			return nil, errors.New("none of its networks allows reports; set reports = true in a metad_network, and depend on that")
+			return nil, errors.New("none of the host's networks allows reports; set reports = true in a metad_network, and add that resource to depends_on")
 		}
 		if time.Now().After(end) {
-			return nil, fmt.Errorf("it has not reported within %s; metadctl requests %s shows whether it has asked", timeout, name)
+			return nil, fmt.Errorf("the guest has not reported within %s; `metadctl requests %s` shows whether it has sent any requests", timeout, name)
 		}
 	}
 }

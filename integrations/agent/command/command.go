@@ -60,7 +60,7 @@ var (
 	// later if little time is left; see exitGrace.
 	ErrLeftRunning = errors.New("still running")
 	// ErrStopped means that the stop of the agent has also ended the command.
-	ErrStopped = errors.New("stopped together with the agent")
+	ErrStopped = errors.New("the command was terminated because the agent stopped")
 )
 
 // Command is a line for /bin/sh.

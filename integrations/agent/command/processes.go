@@ -80,7 +80,7 @@ func (c *child) kill() {
 	<-c.ended
 }
 
-// spawn starts a script in a process group; 0 makes a new one. The script gets the descriptors as 0, 1, 2 and so on.
+// spawn starts a script in a process group; 0 creates a new one. The script gets the descriptors as 0, 1, 2 and so on.
 func spawn(script string, args, variables []string, group int, descriptors ...int) (*child, error) {
 	StartReaper()
 	nothing, err := os.OpenFile(os.DevNull, os.O_RDWR, 0)

@@ -134,7 +134,7 @@ func (r Resource) check() error {
 		return err
 	}
 	if r.Src == "" && len(r.Keys) != 1 {
-		return fmt.Errorf("[template] has %d keys and no src; name a template, or exactly one key", len(r.Keys))
+		return fmt.Errorf("[template] has %d keys and no src; set src to a template, or list exactly one key to write its value to dest", len(r.Keys))
 	}
 	return nil
 }

@@ -61,7 +61,7 @@ func defaults() Settings {
 	}
 }
 
-// The settings of confd that the agent lacks, by their names in confd.toml.
+// The settings of confd that the agent does not support, by their names in confd.toml.
 var unsupportedSettings = []string{
 	"app_id", "auth_token", "auth_type", "basic_auth", "client_insecure", "file", "filter", "password", "path", "role_id",
 	"secret_id", "secret_keyring", "separator", "srv_domain", "srv_record", "table", "user_id", "username",
@@ -80,7 +80,7 @@ func (s *Settings) readFile(name string) error {
 	var problems []error
 	for _, key := range unknown {
 		if slices.Contains(unsupportedSettings, key) {
-			problems = append(problems, fmt.Errorf("%s: the agent lacks the setting %s; remove it", name, key))
+			problems = append(problems, fmt.Errorf("%s: the agent does not support the setting %s; remove it", name, key))
 		}
 	}
 	s.Ignored = unknown
@@ -97,7 +97,7 @@ func (s Settings) check() error {
 	_, isLevel := logLevels[strings.ToLower(cmp.Or(s.LogLevel, "info"))]
 	switch {
 	case s.Backend != "metad":
-		return fmt.Errorf("the agent lacks the backend %q; pass -backend metad", s.Backend)
+		return fmt.Errorf("the agent does not support the backend %q; pass -backend metad", s.Backend)
 	case !isLevel:
 		return fmt.Errorf("log-level: %q is not a level; pass debug, info, warn or error", s.LogLevel)
 	case !s.Once && !s.Watch && (s.IntervalSeconds < 1 || s.IntervalSeconds > maxIntervalSeconds):

@@ -61,7 +61,7 @@ func seq(first, last int) ([]int, error) {
 		return nil, nil
 	}
 	if uint(last-first) >= maxSequenceLength {
-		return nil, fmt.Errorf("%d to %d are more than %d numbers", first, last, maxSequenceLength)
+		return nil, fmt.Errorf("the sequence from %d to %d has more than %d numbers", first, last, maxSequenceLength)
 	}
 	numbers := make([]int, last-first+1)
 	for i := range numbers {

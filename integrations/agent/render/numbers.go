@@ -76,7 +76,7 @@ func divide(a, b any) (any, error) {
 func modulo(a, b any) (int, error) {
 	left, right, err := toNumbers(a, b)
 	if err != nil || !left.isInt || !right.isInt || right.asInt == 0 {
-		return 0, fmt.Errorf("expected an integer and an integer other than zero, not %v and %v", a, b)
+		return 0, fmt.Errorf("expected an integer and a nonzero integer divisor, not %v and %v", a, b)
 	}
 	return left.asInt % right.asInt, nil
 }

@@ -39,7 +39,7 @@ type limitedBuffer struct {
 
 func (b *limitedBuffer) Write(part []byte) (int, error) {
 	if b.buffer.Len()+len(part) > MaxBytes {
-		return 0, fmt.Errorf("the result is larger than %d MiB", MaxBytes>>20)
+		return 0, fmt.Errorf("the rendered file is larger than %d MiB", MaxBytes>>20)
 	}
 	return b.buffer.Write(part)
 }

@@ -31,7 +31,7 @@ func TestFailures(t *testing.T) {
 		`{{div 1 "0"}}`:      "division by zero",
 		`{{mod 1.5 2}}`:      "expected an integer",
 		`{{add "x" 1}}`:      "invalid syntax",
-		`{{map "a"}}`:        "expected a string and its value",
+		`{{map "a"}}`:        "expected a string key followed by a value",
 		`{{filter "a" "a"}}`: "expected a list",
 		`{{seq -9223372036854775807 9223372036854775807}}`:    "more than 1000000",
 		`{{range seq 1 100}}{{printf "%1000000s" ""}}{{end}}`: "larger than 64 MiB",

@@ -29,7 +29,7 @@ const (
 )
 
 // ErrLocked means that another agent process, or a command of an earlier one, has locked one of the destinations.
-var ErrLocked = errors.New("another run works on the file")
+var ErrLocked = errors.New("another agent process has locked the file")
 
 // Locks keeps simultaneous agent processes of one user from working on the same destination, even if they have different state
 // folders. Each lock is one byte of a shared file, which only that user can open. A lock on the destination's folder would let

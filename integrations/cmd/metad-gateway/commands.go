@@ -224,7 +224,7 @@ func attach(in *invocation) (err error) {
 		return err
 	}
 	if !device.IsTapOrVeth() {
-		return usagef("%s is neither a tap nor a veth; every machine behind it would get this NIC's data", a.Tap)
+		return usagef("%s is neither a tap nor a veth, so it cannot be attached: every machine behind it would get this NIC's metadata", a.Tap)
 	}
 	// The guard then protects the tap on any bridge or on none, also if the gateway is not running.
 	if a.Network != "" {
@@ -252,7 +252,7 @@ func attach(in *invocation) (err error) {
 			return fmt.Errorf("%s is attached, but not served: %s", a.Tap, port.Reason)
 		}
 	}
-	return fmt.Errorf("%s has disappeared", a.Tap)
+	return fmt.Errorf("%s was attached, but the device has since disappeared", a.Tap)
 }
 
 func detach(in *invocation) error {
@@ -273,7 +273,7 @@ func detach(in *invocation) error {
 		return fmt.Errorf("%s is detached, but %w", tap, err)
 	}
 	if err := device.SetGuarded(false); err != nil {
-		return fmt.Errorf("%s is detached, but still guarded: %w", tap, err)
+		return fmt.Errorf("%s is detached, but the gateway's nftables rules still block its metadata traffic: %w", tap, err)
 	}
 	fmt.Fprintf(in.stdout, "%s is detached.\n", tap)
 	return nil
@@ -286,7 +286,7 @@ func move(in *invocation) error {
 		return err
 	}
 	if !config.IsNetworkName(*network) {
-		return usagef("move needs --network with the name of the network that the tap's bridge or VLAN has now")
+		return usagef("move needs --network with the name of the network that the tap's bridge or VLAN now belongs to")
 	}
 	warning, err := gateway.Move(in.ctx, in.folders.Run, tap, *network)
 	if err != nil {
@@ -318,7 +318,7 @@ func outliveHangups(log *slog.Logger) {
 	signal.Notify(hangups, syscall.SIGHUP)
 	go func() {
 		for range hangups {
-			log.Warn("ignored SIGHUP; restart metad-gateway to apply a changed file")
+			log.Warn("ignored SIGHUP; restart metad-gateway to apply changes to its configuration file")
 		}
 	}()
 }

@@ -1,4 +1,4 @@
-// metad-gateway answers the metadata address on each VM's tap. See docs/operations/libvirt.md.
+// metad-gateway serves the metadata address on each VM's tap. See docs/operations/libvirt.md.
 package main
 
 import (
@@ -25,46 +25,46 @@ const (
 	exitBadUsage = 2
 )
 
-const help = `metad-gateway answers 169.254.169.254 and fe80::a9fe:a9fe for the VMs of this hypervisor.
-It asks the cluster under the name of each VM's NIC. All commands need root.
+const help = `metad-gateway serves metadata at 169.254.169.254 and fe80::a9fe:a9fe to the VMs of this hypervisor.
+It forwards requests to the cluster, and identifies each VM by its NIC. All commands need root.
 
 Usage:
   metad-gateway setup FILE [--bridge BRIDGE] [--dry-run] [--force]
-      Check the file of "metadctl gateway add", install it, and start the service.
-      --bridge    Bridge of the network that has none in the file (default: the machine's only bridge)
+      Check the configuration file from "metadctl gateway add", install it, and start the service.
+      --bridge    Bridge for a network that has no bridge in FILE (default: the machine's only bridge)
       --dry-run   Only list the running VMs, and whether they would get metadata
-      --force     Go on although VMs would lose the metadata of the recipe, and ask no question
+      --force     Skip the confirmation, and continue even if VMs served by the HAProxy recipe would lose metadata
 
   metad-gateway use URL[,URL...] [--dry-run] [--force]
   metad-gateway prefer URL[,URL...]|none [--dry-run] [--force]
-      Replace "nodes" or "prefer" in the installed file and in the running gateway.
+      Set the nodes to connect to (use) or to try first (prefer), in the configuration file and the running gateway.
       --dry-run   Only check the nodes
-      --force     Go on although none of these nodes accepts the gateway
+      --force     Continue even if none of these nodes accepts the gateway
 
   metad-gateway status [-o|--output json]
-      List the networks, the nodes, and each port with its VM, its host and its last answer.
+      List the networks, the nodes, and each tap with its VM, its host and the last response.
 
   metad-gateway attach TAP --mac MAC [--vm NAME] [--network NETWORK]
       Serve a tap of a hypervisor other than libvirt and Proxmox, until the tap is deleted or renamed.
       --mac       MAC address of the VM's NIC
       --vm        Name of the VM, shown in status and in the request log
-      --network   Network in the file, for a tap that is on none of the gateway's bridges
+      --network   Network from the configuration file, for a tap that is on none of the gateway's bridges
 
   metad-gateway detach TAP
-      Stop serving an attached tap, and end its open requests.
+      Stop serving an attached tap, and close its open requests.
 
   metad-gateway move TAP --network NETWORK
-      Serve a held tap in the new network of its bridge or VLAN. Its VM can then get that network's data.
-      --network   The network that the tap's bridge or VLAN has now
+      Resume serving a tap whose bridge or VLAN changed networks. The VM can then read the new network's data.
+      --network   The network that the tap's bridge or VLAN now belongs to
 
   metad-gateway uninstall
-      Stop and disable the services, remove the rule from the bridges, and forget the assignment. The file stays.
+      Stop and disable the services, and remove the nftables rules and the saved assignment. Keep the configuration file.
 
   metad-gateway run [--config FILE]
       Run the gateway in the foreground (default: ` + config.DefaultPath + `).
 
   metad-gateway guard [--config FILE]
-      Only keep the metadata addresses off the bridges, also while the gateway is stopped.
+      Only maintain the nftables rules that block metadata traffic on the bridges, even while the gateway is stopped.
 
   metad-gateway --version
 `

@@ -11,7 +11,7 @@ import (
 // been served yet. The pins of the package discovery cover a tap that changes its segment.
 
 // binding is the history of one tap on one segment. It lasts as long as the device, so a tap that leaves its bridge for a
-// moment does not count as new.
+// moment is not treated as new.
 type binding struct {
 	Index int `json:"index"`
 	// The tap appeared after this revision was made, so a handover up to it does not concern the tap.
@@ -73,7 +73,7 @@ func (b *binding) follow(segment topology.Segment, t *table) discovery.Place {
 	var handover uint64
 	for _, entry := range entries {
 		if handover = max(handover, entry.Handover); entry.Name != first.Name {
-			return discovery.Place{Problem: fmt.Sprintf("the cluster assigns both %s and %s, which are one segment here", describe(first), describe(entry))}
+			return discovery.Place{Problem: fmt.Sprintf("the cluster assigns both %s and %s, which are the same bridge and VLAN on this hypervisor; remove one of the two from the assignment", describe(first), describe(entry))}
 		}
 	}
 	if b.IsHeld = b.IsHeld || handover > b.Revision || b.Network != "" && b.Network != first.Name; b.IsHeld {

@@ -44,7 +44,7 @@ func (f Files) load(c *config.Config) (s stored) {
 	return s
 }
 
-// save writes the bindings first. After a crash, a tap without a binding counts as newer than the stored assignment.
+// save writes the bindings first. After a crash, a tap without a binding is treated as newer than the stored assignment.
 func (f Files) save(gateway string, last, next stored) stored {
 	if !maps.Equal(last.bindings, next.bindings) {
 		if last.err = writeJSON(f.Bindings, next.bindings); last.err != nil {

@@ -1,5 +1,5 @@
 // Package assignment applies the networks that an admin has given this gateway in the cluster. It decides which assignment
-// counts, stores it, and tells which tap it puts into which network.
+// applies, stores it, and tells which tap it puts into which network.
 package assignment
 
 import (
@@ -105,7 +105,8 @@ func (f *Follower) consider(offer *relay.Assignment) {
 			return
 		}
 	case offer.Replaces != have.Cluster:
-		// A restored backup may give a segment back to its former tenant, or lack the newest tenants.
+		// A restored backup may give a segment back to its former tenant, or be missing the newest tenants.
+		// Keep the words "the cluster lacks", which older-nodes.ts parses.
 		if f.waiting = slices.Concat(onlyIn(have, offer, "the cluster lacks "), onlyIn(offer, have, "the cluster adds ")); f.waiting != nil {
 			offered := partsOf(offer)
 			for _, entry := range have.Networks {
@@ -119,7 +120,7 @@ func (f *Follower) consider(offer *relay.Assignment) {
 	f.accepted = offer
 }
 
-// onlyIn returns a sentence for each part of `a` that `other` lacks.
+// onlyIn returns a sentence for each part of `a` that `other` does not have.
 func onlyIn(a, other *relay.Assignment, prefix string) (sentences []string) {
 	others := partsOf(other)
 	for part := range partsOf(a) {
@@ -159,7 +160,7 @@ func (f *Follower) Err() error {
 		err = fmt.Errorf("the file system hangs in %s or %s", f.files.Assignment, f.files.Bindings)
 	}
 	if err != nil {
-		return fmt.Errorf("can't follow the cluster's assignment: %w", err)
+		return fmt.Errorf("can't load or save the gateway's assignment, so changes from the cluster are not applied: %w", err)
 	}
 	return nil
 }

@@ -46,7 +46,7 @@ func (t *table) refused(devices *topology.Topology) []string {
 	for _, own := range t.file.Networks {
 		for _, entry := range t.at(devices.SegmentFor(own)) {
 			if entry.Name != own.Name {
-				refused = append(refused, fmt.Sprintf("%s: the gateway's file has %s there", describe(entry), own.Name))
+				refused = append(refused, fmt.Sprintf("%s: the gateway's configuration file already has the network %s on this bridge or VLAN", describe(entry), own.Name))
 			}
 		}
 	}

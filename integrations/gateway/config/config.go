@@ -96,13 +96,13 @@ func redactYAMLError(err error) error {
 	if mistakes, ok := errors.AsType[*yaml.TypeError](err); ok {
 		switch first := mistakes.Errors[0]; {
 		case strings.HasSuffix(first, "not found in type config.Network"):
-			reason = "a network has only the members network, bridge and vlan"
+			reason = "unknown field; a network has only the fields network, bridge and vlan"
 		case strings.HasSuffix(first, "not found in type config.Config"):
-			reason = "the file has only the members name, nodes, prefer, fixed_nodes, networks, managed_bridges, metrics_listen, ca and key"
+			reason = "unknown field; the file has only the fields name, nodes, prefer, fixed_nodes, networks, managed_bridges, metrics_listen, ca and key"
 		case strings.Contains(first, "already set in type"):
-			reason = "this member is there twice"
+			reason = "this field is set twice"
 		case strings.HasSuffix(first, "into config.Config"):
-			reason = "this is not a gateway's file"
+			reason = "this is not a gateway configuration file"
 		case strings.Contains(first, "into []") || strings.HasSuffix(first, "into config.Patterns"):
 			reason = "expected a list"
 		default:

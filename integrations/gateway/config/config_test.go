@@ -31,10 +31,10 @@ func TestMistakesAreNamed(t *testing.T) {
 		"managed_bridges: ['br0:20']": `managed_bridges: "br0:20" is neither`,
 		"managed_bridges: [" + strings.Repeat("a,", 17) + "]": "at most 16",
 		"networks: lan":                                                     "line 6: expected a list",
-		"networks: [{network: lan}]\nname: hv2":                             "line 7: this member is there twice",
+		"networks: [{network: lan}]\nname: hv2":                             "line 7: this field is set twice",
 		"networks: [{network: lan}]\n---\nname: hv2":                        "a second YAML document",
 		"networks: [{network: lan}]\nmetrics_listen: ':96120'":              `metrics_listen: ":96120"`,
-		"networks: [{network: lan, bridge: br0, vlan_id: 20}]":              "line 6: a network has only the members",
+		"networks: [{network: lan, bridge: br0, vlan_id: 20}]":              "line 6: unknown field; a network has only the fields",
 		"networks: [{network: lan, bridge: br0, vlan: 4095}]":               "vlan 4095 of lan",
 		"networks: [{network: 'a@b'}]":                                      `"a@b" is not the name of a network`,
 		"networks: [{network: lan, bridge: 'br0:20'}]":                      `"br0:20" is not the name of a bridge`,
@@ -84,7 +84,7 @@ func TestANewListKeepsTheRestOfTheText(t *testing.T) {
 	for _, c := range []struct {
 		old  string
 		urls []string
-		// Empty: the text is written anew.
+		// Empty: the text is written again.
 		want string
 	}{
 		{head + tail, urls, head + tail + line},

@@ -14,7 +14,7 @@ import (
 var (
 	metadataIPv4 = netip.MustParseAddr("169.254.169.254").AsSlice()
 	metadataIPv6 = netip.MustParseAddr("fe80::a9fe:a9fe").AsSlice()
-	// metad does not serve EC2's IPv6 address. The guard must still block it, because cloud-init trusts any answer from it.
+	// metad does not serve EC2's IPv6 address. The guard must still block it, because cloud-init trusts any response from it.
 	ec2IPv6 = netip.MustParseAddr("fd00:ec2::254").AsSlice()
 	// All wires on all hypervisors use this MAC address, so a guest's ARP cache stays valid after a migration or a restart.
 	metadataMAC = net.HardwareAddr{0x02, 0x00, 0xa9, 0xfe, 0xa9, 0xfe}

@@ -84,7 +84,7 @@ func (g *Guard) sync(table nft.Table, exempt topology.Exempt) (restored bool, er
 	}
 	restored = g.written[table]
 	// Nobody else can change a table that we own. On a kernel without nft.Persist (flags is 0), the table has no owner.
-	// It then counts as intact if this Guard has written it, and no rule is missing.
+	// It is then treated as intact if this Guard has written it, and no rule is missing.
 	if intact := ownership == nft.Ours || ownership == nft.Unowned && g.flags == 0 && restored && g.isComplete(table); !intact {
 		return restored, g.replace(table, ownership != nft.Missing, exempt)
 	}
@@ -124,7 +124,7 @@ func (g *Guard) replace(table nft.Table, exists bool, exempt topology.Exempt) er
 	}
 	err := g.commit(batch, exempt)
 	if g.flags != 0 && (errors.Is(err, unix.EOPNOTSUPP) || errors.Is(err, unix.EINVAL)) {
-		// This kernel lacks the flag Persist, so it would delete an owned table when the process exits. Use an unowned table.
+		// This kernel does not have the flag Persist, so it would delete an owned table when the process exits. Use an unowned table.
 		g.flags = 0
 		return g.replace(table, exists, exempt)
 	}

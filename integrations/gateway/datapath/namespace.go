@@ -61,7 +61,7 @@ func newNamespace() (*namespace, error) {
 	}()
 	if err := n.inside(n.create); err != nil {
 		n.close()
-		return nil, fmt.Errorf("can't make a network namespace: %w", err)
+		return nil, fmt.Errorf("can't create a network namespace: %w", err)
 	}
 	return n, nil
 }
@@ -104,7 +104,7 @@ func (n *namespace) close() {
 	}
 }
 
-// sysctl applies NAME=VALUE below /proc/sys/net, in the thread's namespace. A kernel may lack IPv6.
+// sysctl applies NAME=VALUE below /proc/sys/net, in the thread's namespace. A kernel may not have IPv6.
 func sysctl(setting string) error {
 	name, value, _ := strings.Cut(setting, "=")
 	err := os.WriteFile("/proc/sys/net/"+name, []byte(value), 0)

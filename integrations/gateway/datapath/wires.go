@@ -38,7 +38,7 @@ const (
 
 var wireTable = nft.Table{Family: unix.NFPROTO_NETDEV, Name: "metad-gateway"}
 
-// Wires makes and removes the wires of all taps. A wire is a veth pair, with nftables rules that divert the tap's metadata
+// Wires creates and removes the wires of all taps. A wire is a veth pair, with nftables rules that divert the tap's metadata
 // traffic into it. The process owns their table: `nft flush ruleset` skips it, and the kernel deletes it when the process exits.
 // Wires is not safe for concurrent use.
 type Wires struct {
@@ -85,7 +85,7 @@ func (w *Wires) start() error {
 	batch.CreateTable(nft.Owner)
 	batch.AddCounter(droppedCounter)
 	if err := w.conn.Commit(batch); err != nil {
-		return fmt.Errorf("can't make the nftables table netdev %s, which needs Linux 5.13 or later: %w", wireTable.Name, err)
+		return fmt.Errorf("can't create the nftables table netdev %s, which needs Linux 5.13 or later: %w", wireTable.Name, err)
 	}
 	// Delete the veths of a killed gateway. Its namespace keeps them alive until its last connection has timed out.
 	if err := errors.Join(deleteGroup(wireGroup), deleteGroup(closedGroup)); err != nil {
@@ -151,7 +151,7 @@ const (
 )
 
 // followSender adds a map from the guest's IP addresses to the MAC addresses that it sends from, and returns the rules that
-// use it. So a response goes to the sender of the request, and the guest need not answer ARP or neighbour discovery. A rule
+// use it. So a response goes to the sender of the request, and the guest need not respond to ARP or neighbour discovery. A rule
 // can't change a map entry, so `forget` deletes the entry once in each senderInterval, and `learn` adds it again.
 func followSender(batch *nft.Batch, name string, key nft.Key, source, destination nft.Field) (forget, learn, setMAC nft.Rule) {
 	batch.AddDynamicSet(name+checked, key, maxSenders, senderInterval)

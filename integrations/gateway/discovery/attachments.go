@@ -70,16 +70,16 @@ func (a attachments) identify(nic *NIC, t *topology.Topology, networks []config.
 	switch {
 	case attachment.Network == "" || attachment.Network == nic.Network:
 	case nic.Network != "":
-		nic.MarkUnserved("it is attached to %s, but its bridge is in %s", attachment.Network, nic.Network)
+		nic.MarkUnserved("the tap was attached with --network %s, but its bridge belongs to the network %s", attachment.Network, nic.Network)
 	default:
 		nic.Network, nic.NeedsGroup = attachment.Network, true
 		link, _ := t.ByIndex(nic.Index)
 		if !slices.ContainsFunc(networks, func(n config.Network) bool { return n.Name == nic.Network }) {
-			nic.MarkUnserved("the gateway has no network %s in its file, and none is assigned to this tap's bridge", nic.Network)
+			nic.MarkUnserved("the gateway has no network %s in its configuration file, and no network is assigned to this tap's bridge", nic.Network)
 		} else if master, exists := t.ByIndex(link.Master); exists && master.Kind != "bridge" && master.Kind != "vrf" {
-			nic.MarkUnserved("the guard can't protect it on %s; put it on a Linux bridge, or on none", master.Name)
+			nic.MarkUnserved("the guard's nftables rules can't protect a tap on %s; put the tap on a Linux bridge, or on no bridge", master.Name)
 		} else if link.Group != 0 && link.Group != topology.GuardedGroup {
-			nic.MarkUnserved("the guard can't protect it in the device group %d; run `ip link set %s group default`", link.Group, link.Name)
+			nic.MarkUnserved("the guard's nftables rules can't protect a tap in the device group %d; run `ip link set %s group default`", link.Group, link.Name)
 		}
 	}
 	return true
@@ -89,12 +89,12 @@ func (a attachments) identify(nic *NIC, t *topology.Topology, networks []config.
 func (a attachments) explainRename(nic *NIC) bool {
 	before := a[attachmentFile(nic.Index)].value.Tap
 	if before != "" {
-		nic.MarkUnserved("it was attached as %s; after a rename, run `metad-gateway attach` again", before)
+		nic.MarkUnserved("the tap was attached as %s and then renamed; run `metad-gateway attach` again", before)
 	}
 	return before != ""
 }
 
-// prune removes the files of devices that are gone. It asks the kernel again, because a tap can be made and attached
+// prune removes the files of devices that are gone. It queries the kernel again, because a tap can be created and attached
 // after the topology was read.
 func (a attachments) prune(folder string, t *topology.Topology) (err error) {
 	unused := maps.Clone(a)

@@ -38,7 +38,8 @@ type NIC struct {
 	// VMKey is the same for all NICs of one VM. Unlike the name and the UUID, the VM's owner can't copy it from another VM. It is
 	// empty for an attached NIC.
 	VMKey string `json:"-"`
-	// Proof identifies the VM over time, whatever happens to its NICs. No later VM gets it. It is empty if there is none.
+	// Proof is a fingerprint that identifies the VM over time, whatever happens to its NICs. No later VM gets it.
+	// It is empty if there is none.
 	Proof string `json:"-"`
 	// Tags are those of the VM, as the hypervisor's file has them. See SplitTags.
 	Tags string `json:"-"`
@@ -158,7 +159,7 @@ func (d *Discovery) HangError() error {
 	if slices.Sort(hung); hung == nil {
 		return nil
 	}
-	return fmt.Errorf("new VMs wait, because the file system hangs in %s", strings.Join(hung, " and "))
+	return fmt.Errorf("new VMs get no metadata while the file system hangs in %s", strings.Join(hung, " and "))
 }
 
 // Find lists the NICs of all running VMs. No two served ones have the same name.
@@ -181,7 +182,7 @@ func (d *Discovery) Find(t *topology.Topology, now time.Time) []NIC {
 		case hang != nil && (nic.Source != "" || link.Kind == "tuntap" && nic.Network != ""):
 			nic.MarkUnserved("%v", hang)
 		case link.Kind == "tuntap" && nic.Network != "":
-			nic.MarkUnserved("neither libvirt nor Proxmox names this tap; for another hypervisor, use `metad-gateway attach`")
+			nic.MarkUnserved("no libvirt or Proxmox VM uses this tap; for another hypervisor, use `metad-gateway attach`")
 		default:
 			continue
 		}
@@ -225,11 +226,11 @@ func explainNoNetwork(nic *NIC, link topology.Link, segment topology.Segment) {
 	case link.Kind == "macvtap":
 		nic.MarkUnserved("a macvtap NIC can't be served; put it on a Linux bridge")
 	case segment.Bridge.Kind == "openvswitch":
-		nic.MarkUnserved("it is on Open vSwitch; put it on a Linux bridge")
+		nic.MarkUnserved("the tap is on Open vSwitch, which is not supported; put it on a Linux bridge")
 	case segment.Bridge.Kind != "bridge":
-		nic.MarkUnserved("it is on no bridge")
+		nic.MarkUnserved("the tap is not connected to a bridge")
 	case segment.Bridge.VLANAware && segment.VLAN == 0:
-		nic.State, nic.Reason = Ignored, fmt.Sprintf("%s takes only tagged frames from it", segment.Bridge.Name)
+		nic.State, nic.Reason = Ignored, fmt.Sprintf("%s accepts only VLAN-tagged frames from this tap, and the gateway serves only untagged traffic", segment.Bridge.Name)
 	default:
 		nic.State, nic.Reason = Ignored, fmt.Sprintf("the gateway has no network on %s", segment)
 	}

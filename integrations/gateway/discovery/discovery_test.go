@@ -103,20 +103,20 @@ func bridged(mac, tap string) string {
 
 func TestLibvirtNamesATapByItsDomain(t *testing.T) {
 	m, vnet0 := newMachine(t), taps(tap(10, "vnet0", lan))
-	m.expect(vnet0, " unserved: neither libvirt nor Proxmox")
+	m.expect(vnet0, " unserved: no libvirt or Proxmox VM")
 	m.domain("web", os.Getpid(), bridged("02:54:00:00:00:13", "vnet0"))
 	m.expect(vnet0, "web 02:54:00:00:00:13@lan")
 	m.domain("web", os.Getpid(), bridged("52:54:00:00:00:14", "vnet0"))
-	m.expect(vnet0, "web unserved: libvirt has not made this tap")
+	m.expect(vnet0, "web unserved: libvirt did not create this tap")
 	m.domain("web", os.Getpid(), "<interface type='ethernet'><mac address='52:54:00:00:00:14'/><target dev='vnet0' managed='no'/></interface>")
 	m.expect(vnet0, "web 52:54:00:00:00:14@lan")
 	m.domain("db", os.Getpid(), bridged(mac, "vnet0"))
-	m.expect(vnet0, " unserved: both db and web name this tap")
+	m.expect(vnet0, " unserved: the libvirt domains db and web both list this tap")
 	// No process can have this id.
 	m.domain("web", 1<<22+1, bridged(mac, "vnet0"))
 	m.expect(vnet0, "db "+mac+"@lan")
 	m.write(filepath.Join(m.folders.Libvirt, "db.xml"), "<domstatus")
-	m.expect(vnet0, " unserved: neither", "db unserved: can't read libvirt's status file")
+	m.expect(vnet0, " unserved: no libvirt", "db unserved: can't read libvirt's status file")
 }
 
 func TestAFailedStatCutsNoGuestOff(t *testing.T) {
@@ -137,8 +137,8 @@ func TestNICsThatCannotBeServedHaveAReason(t *testing.T) {
 		"<interface type='vhostuser'><mac address='52:54:00:00:00:02'/><target dev='vhost0'/></interface>")
 	m.expect(taps(tap(10, "a", foreign), tap(11, "b", 0), tap(12, "c", ovs), topology.Link{Index: 13, Name: "d", Kind: "macvtap"},
 		tap(14, "e", aware), tap(15, "vpn0", 0), tap(16, "other", foreign), topology.Link{Index: 17, Name: "eth0", Master: lan}),
-		"web ignored: the gateway has no network on br2", "web unserved: it is on no bridge", "web unserved: it is on Open vSwitch",
-		"web unserved: a macvtap", "web ignored: aware takes only tagged frames",
+		"web ignored: the gateway has no network on br2", "web unserved: the tap is not connected to a bridge", "web unserved: the tap is on Open vSwitch, which is not supported",
+		"web unserved: a macvtap", "web ignored: aware accepts only VLAN-tagged frames",
 		"web unserved: a NIC of the type hostdev", "web unserved: a NIC of the type vhostuser")
 }
 
@@ -164,7 +164,7 @@ func TestATapOfProxmoxIsNotServedOnItsWayToAVLAN(t *testing.T) {
 	m, port := newMachine(t), tap(10, "tap113i0", aware)
 	m.proxmoxVM("a", "113", "net0: virtio="+mac+",bridge=aware,tag=20\n")
 	port.PVID = 1
-	m.expect(taps(port), "113 unserved: it is on aware, but Proxmox has it on aware:20")
+	m.expect(taps(port), "113 unserved: the tap is on aware, but the VM's Proxmox configuration specifies aware:20")
 	port.PVID = 20
 	m.expect(taps(port), "113 "+mac+"@red")
 }
@@ -177,19 +177,19 @@ func TestTheLaterOfTwoNICsIsNotServed(t *testing.T) {
 	m.discovery.Repin(10, "lan")
 	together := taps(tap(10, "vnet0", lan), tap(11, "vnet1", lan))
 	for range 2 {
-		m.expect(together, "old unserved: vnet1 had this MAC address in lan first", "new "+mac+"@lan")
+		m.expect(together, "old unserved: vnet1 already uses this MAC address in the network lan", "new "+mac+"@lan")
 		m.restart()
 	}
 	m.expect(together[:1], "old "+mac+"@lan")
-	m.expect(together, "old "+mac+"@lan", "new unserved: vnet0 had")
+	m.expect(together, "old "+mac+"@lan", "new unserved: vnet0 already uses")
 }
 
 func TestAHolderKeepsItsNameUntilItHasAnother(t *testing.T) {
 	m := newMachine(t)
 	m.domain("old", os.Getpid(), bridged(mac, "vnet0"))
 	m.domain("new", os.Getpid(), bridged(mac, "vnet1"))
-	const refused = "new unserved: vnet0 had"
-	for bridge, want := range []string{0: "old unserved: it is on no bridge", lan: "old " + mac + "@lan", foreign: "old ignored"} {
+	const refused = "new unserved: vnet0 already uses"
+	for bridge, want := range []string{0: "old unserved: the tap is not connected to a bridge", lan: "old " + mac + "@lan", foreign: "old ignored"} {
 		if want != "" {
 			m.expect(taps(tap(10, "vnet0", lan), tap(11, "vnet1", lan)), "old "+mac+"@lan", refused)
 			m.expect(taps(tap(10, "vnet0", bridge), tap(11, "vnet1", lan)), want, refused)
@@ -201,21 +201,21 @@ func TestAHolderKeepsItsNameUntilItHasAnother(t *testing.T) {
 	// The tap outlives its VM.
 	m.domain("new", 0)
 	m.discovery.Repin(10, "lan")
-	m.expect(taps(tap(10, "vnet0", lan), tap(11, "vnet1", lan)), "old "+mac+"@lan", " unserved: neither")
+	m.expect(taps(tap(10, "vnet0", lan), tap(11, "vnet1", lan)), "old "+mac+"@lan", " unserved: no libvirt")
 }
 
 func TestAnAttachmentHoldsForOneDevice(t *testing.T) {
 	m := newMachine(t)
 	m.attach(10, Attachment{Tap: "fc0", MAC: mac, VM: "web"})
 	m.expect(taps(tap(10, "fc0", blue)), "web "+mac+"@blue")
-	m.expect(taps(tap(10, "fc0", 0)), "web unserved: it is on no bridge")
-	m.expect(taps(tap(11, "fc0", blue)), " unserved: neither")
-	m.expect(taps(tap(10, "fc1", blue)), " unserved: it was attached as fc0")
-	m.expect(taps(tap(10, "fc1", 0)), " unserved: it was attached as fc0")
+	m.expect(taps(tap(10, "fc0", 0)), "web unserved: the tap is not connected to a bridge")
+	m.expect(taps(tap(11, "fc0", blue)), " unserved: no libvirt")
+	m.expect(taps(tap(10, "fc1", blue)), " unserved: the tap was attached as fc0")
+	m.expect(taps(tap(10, "fc1", 0)), " unserved: the tap was attached as fc0")
 	m.attach(10, Attachment{Tap: "fc0", MAC: mac, VM: "web", Network: "lan"})
 	m.expect(taps(tap(10, "fc0", 0)), "web "+mac+"@lan")
-	m.expect(taps(tap(10, "fc0", blue)), "web unserved: it is attached to lan, but its bridge is in blue")
-	m.expect(taps(tap(10, "fc0", ovs)), "web unserved: the guard can't protect it on ovs-system")
+	m.expect(taps(tap(10, "fc0", blue)), "web unserved: the tap was attached with --network lan, but its bridge belongs to the network blue")
+	m.expect(taps(tap(10, "fc0", ovs)), "web unserved: the guard's nftables rules can't protect a tap on ovs-system")
 	m.attach(10, Attachment{Tap: "fc0", MAC: mac, VM: "web", Network: "green"})
 	m.expect(taps(tap(10, "fc0", 0)), "web unserved: the gateway has no network green")
 }

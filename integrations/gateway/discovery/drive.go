@@ -7,7 +7,7 @@ import (
 )
 
 // Drive describes a VM's cloud-init drive, and is empty if there is none. cloud-init prefers a drive to the network, so such a
-// guest asks for boot files only if the drive has our snippet. The gateway reads no disks, and judges by the VM's settings.
+// guest requests boot files only if the drive has our snippet. The gateway reads no disks, and judges by the VM's settings.
 type Drive string
 
 const (

@@ -47,9 +47,9 @@ func (h holders) markDuplicates(nics []NIC, isIncomplete bool) holders {
 		if holder, isTaken := next[nic.Name()]; !isTaken {
 			next[nic.Name()] = nic.Index
 		} else if holder != nic.Index {
-			nics[i].MarkUnserved("%s had this MAC address in %s first", byIndex[holder].Tap, nic.Network)
+			nics[i].MarkUnserved("%s already uses this MAC address in the network %s", byIndex[holder].Tap, nic.Network)
 			if byIndex[holder].NewNetwork != "" {
-				nics[i].Reason += "; that tap is held, and keeps the address until its VM stops or it is served in another network"
+				nics[i].Reason += "; that tap is not served because its network changed, but keeps the address until its VM stops or it is served in another network"
 			}
 		}
 	}

@@ -32,7 +32,7 @@ type VM struct {
 	IsTransient bool
 }
 
-// proofOf returns "" if a fact is missing.
+// proofOf computes a fingerprint. It returns "" if a fact is missing.
 func proofOf(facts ...string) string {
 	if slices.Contains(facts, "") {
 		return ""
@@ -70,7 +70,7 @@ func (f Folders) list(proxmoxNode string) (vms []VM, failure error) {
 			}
 		}
 	}
-	return vms, cmp.Or(failure, fmt.Errorf("files such as %s keep appearing or vanishing; try again", unread))
+	return vms, cmp.Or(failure, fmt.Errorf("VM definitions such as %s keep appearing or vanishing while they are being listed; try again", unread))
 }
 
 // listFolder adds the files with the suffix.
@@ -103,7 +103,7 @@ func (f Folders) listLibvirt(files map[string]vmParser) error {
 func vmOfDomain(text []byte, isStatus bool) (VM, error) {
 	d, err := parseDomain(text)
 	if err == nil && d.Name == "" {
-		err = errors.New("describes no domain")
+		err = errors.New("the file does not describe a libvirt domain")
 	}
 	vm := VM{Key: "libvirt/" + d.Name, Name: d.Name, Proof: d.proof(), UUIDs: appendNew(nil, d.smbios().UUID), IsTransient: isStatus}
 	for _, i := range d.Interfaces {
@@ -165,7 +165,7 @@ func vmOfProxmox(path string, text []byte) (VM, error) {
 		vm.UUIDs, vm.MACs = appendNew(vm.UUIDs, nic.smbios.UUID), appendNew(vm.MACs, nic.mac)
 	}
 	if isUnfinished && vm.UUIDs == nil {
-		return vm, errors.New("the VM is being created or restored, and has no UUID yet; try again when that has ended")
+		return vm, errors.New("the VM is being created or restored, and has no UUID yet; try again when that has finished")
 	}
 	return vm, nil
 }

@@ -124,10 +124,10 @@ func TestAnyDoubtMakesTheInventoryIncomplete(t *testing.T) {
 			os.MkdirAll(m.folders.Proxmox+"/a", 0o700)
 			os.Symlink("qemu-server", m.folders.Proxmox+"/a/qemu-server")
 		},
-		"can't read libvirt's definitions": func(m *machine) { os.Mkdir(m.folders.Libvirt, 0o700) },
-		"run: not a directory":             func(m *machine) { m.write(m.folders.Libvirt, "") },
-		"cut.xml: XML syntax error":        func(m *machine) { m.definition("cut.xml", "<domain><name>cut</name>") },
-		"empty.xml: describes no domain":   func(m *machine) { m.definition("empty.xml", "") },
+		"can't read libvirt's definitions":                       func(m *machine) { os.Mkdir(m.folders.Libvirt, 0o700) },
+		"run: not a directory":                                   func(m *machine) { m.write(m.folders.Libvirt, "") },
+		"cut.xml: XML syntax error":                              func(m *machine) { m.definition("cut.xml", "<domain><name>cut</name>") },
+		"empty.xml: the file does not describe a libvirt domain": func(m *machine) { m.definition("empty.xml", "") },
 		"running.xml: EOF": func(m *machine) {
 			os.Mkdir(m.folders.LibvirtDefinitions, 0o700)
 			m.write(m.folders.Libvirt+"/running.xml", "")

@@ -88,8 +88,8 @@ func (d domain) smbios() SMBIOS {
 	return s
 }
 
-// proof holds only on this machine, because another one may have a copy of the domain. The first disk tells it from a later
-// domain with the same UUID.
+// proof returns a fingerprint that is valid only on this machine, because another machine may have a copy of the domain.
+// The first disk distinguishes the domain from a later domain with the same UUID.
 func (d domain) proof() string {
 	storage := d.Name
 	if i := slices.IndexFunc(d.Disks, func(disk domainDisk) bool { return disk.Source != nil }); i >= 0 {
@@ -120,7 +120,7 @@ type domainNIC struct {
 	vm, proof, tags, mac string
 	smbios               SMBIOS
 	drive                Drive
-	// Whether libvirt has made the tap. The tap then has the NIC's MAC address, with another first byte.
+	// Whether libvirt has created the tap. The tap then has the NIC's MAC address, with another first byte.
 	isManaged bool
 }
 
@@ -158,21 +158,21 @@ func (l libvirt) nics() (byTap map[int][]domainNIC, withoutTap []NIC) {
 			}
 			nic := NIC{VM: file.value.Name, Source: "libvirt"}
 			nic.MAC, _ = ParseMAC(i.MAC.Address)
-			nic.MarkUnserved("a NIC of the type %s has no tap", kind)
+			nic.MarkUnserved("a NIC of the type %s has no tap, so the gateway cannot serve it", kind)
 			withoutTap = append(withoutTap, nic)
 		}
 	}
 	return byTap, withoutTap
 }
 
-// identifyByLibvirt fills in the NIC from the domain that names its tap. It returns false if no domain does.
+// identifyByLibvirt fills in the NIC from the domain that lists its tap. It returns false if no domain does.
 func identifyByLibvirt(nic *NIC, link topology.Link, candidates []domainNIC) bool {
 	if len(candidates) == 0 {
 		return false
 	}
 	nic.Source = "libvirt"
 	if len(candidates) > 1 {
-		nic.MarkUnserved("both %s and %s name this tap", candidates[0].vm, candidates[1].vm)
+		nic.MarkUnserved("the libvirt domains %s and %s both list this tap, so its owner is ambiguous", candidates[0].vm, candidates[1].vm)
 		return true
 	}
 	mac, err := ParseMAC(candidates[0].mac)
@@ -182,7 +182,7 @@ func identifyByLibvirt(nic *NIC, link topology.Link, candidates []domainNIC) boo
 	if err != nil {
 		nic.MarkUnserved("%v", err)
 	} else if candidates[0].isManaged && !strings.HasSuffix(link.MAC, mac[2:]) {
-		nic.MarkUnserved("libvirt has not made this tap for this NIC: the tap's own address is %s", link.MAC)
+		nic.MarkUnserved("libvirt did not create this tap for this NIC: the tap's MAC address %s does not match the NIC's", link.MAC)
 	}
 	return true
 }

@@ -65,14 +65,14 @@ func (p pins) enforce(nic *NIC, place Place, attachment string) {
 	case place.NewNetwork != "" && (nic.Network == "" || nic.State != Served):
 		nic.hold(place.NewNetwork, place.Problem)
 	case nic.State == Served && nic.Network != "" && nic.Network != nic.PinnedNetwork:
-		nic.hold(nic.Network, fmt.Sprintf("it was plugged into the network %s, but its bridge or VLAN now belongs to %s", nic.PinnedNetwork, nic.Network))
+		nic.hold(nic.Network, fmt.Sprintf("the tap was plugged into the network %s, but its bridge or VLAN now belongs to %s", nic.PinnedNetwork, nic.Network))
 	}
 }
 
 // hold prints placeholders in its advice, because the command could move the VM to another tenant.
 func (n *NIC) hold(newNetwork, cause string) {
 	n.Network, n.Segment, n.NewNetwork = "", "", newNetwork
-	n.MarkUnserved("%s; only if its VM belongs there, stop and start the VM, or run `metad-gateway move TAP --network NETWORK`", cause)
+	n.MarkUnserved("%s; only if the VM belongs in the new network, stop and start the VM, or run `metad-gateway move TAP --network NETWORK`", cause)
 }
 
 // CheckMove returns the reason why a held tap would not be served in its new network, or nil. It changes no pin and no holder.

@@ -11,7 +11,7 @@ import (
 	"metad/integrations/gateway/topology"
 )
 
-const heldInLAN = "web unserved: it was plugged into the network lan, but its bridge or VLAN now belongs to blue"
+const heldInLAN = "web unserved: the tap was plugged into the network lan, but its bridge or VLAN now belongs to blue"
 
 func withPinnedTap(t *testing.T) *machine {
 	m := newMachine(t)
@@ -36,7 +36,7 @@ func TestANewFileMovesATapOnlyAfterRepin(t *testing.T) {
 	m.discovery.Repin(10, "blue")
 	m.expect(vnet0, "web "+mac+"@blue")
 	m.restart()
-	m.expect(vnet0, "web unserved: it was plugged into the network blue")
+	m.expect(vnet0, "web unserved: the tap was plugged into the network blue")
 }
 
 func TestATapThatWasHeldBeforeAnUpgradeIsPinnedToItsFirstNetwork(t *testing.T) {
@@ -78,9 +78,9 @@ func TestCheckingAMoveChangesNothing(t *testing.T) {
 		return m.discovery.CheckMove(topology.New(append(bridges, links...)), m.now, 10, "blue")
 	}
 	web, db, clone := tap(10, "vnet0", blue), tap(11, "vnet1", blue), tap(12, "vnet2", lan)
-	const blocked = "clone unserved: vnet0 had this MAC address in lan first; that tap is held"
+	const blocked = "clone unserved: vnet0 already uses this MAC address in the network lan; that tap is not served because its network changed"
 	m.expect(taps(web, db, clone), heldInLAN, "db "+mac+"@blue", blocked)
-	if err := check(web, db, clone); fmt.Sprint(err) != "vnet1 had this MAC address in blue first" {
+	if err := check(web, db, clone); fmt.Sprint(err) != "vnet1 already uses this MAC address in the network blue" {
 		t.Errorf("got %v", err)
 	}
 	m.expect(taps(web, clone), heldInLAN, blocked)

@@ -100,7 +100,7 @@ func (known proxmox) identify(nic *NIC, segment topology.Segment) bool {
 	nic.VMKey, nic.Proof, nic.Tags = "proxmox/"+parts[2], tap.nic.proof, tap.nic.tags
 	// While Proxmox moves a port into a VLAN, the port is briefly in the bridge's default VLAN. It must not be served there.
 	if !segment.Is(tap.nic.bridge, tap.nic.tag) {
-		nic.MarkUnserved("it is on %s, but Proxmox has it on %s", segment, config.Network{Bridge: tap.nic.bridge, VLAN: tap.nic.tag}.BridgeSpec())
+		nic.MarkUnserved("the tap is on %s, but the VM's Proxmox configuration specifies %s", segment, config.Network{Bridge: tap.nic.bridge, VLAN: tap.nic.tag}.BridgeSpec())
 	}
 	return true
 }

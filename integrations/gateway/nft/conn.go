@@ -133,8 +133,8 @@ func (c *Conn) Packets(table Table, counter string) (uint64, error) {
 	return 0, fmt.Errorf("the kernel sent no value for the counter %s", counter)
 }
 
-// exchange returns the attributes of each answer. The kernel handles a request within the call that sends it, and
-// continues a dump within each call that receives. So an empty socket means that the answer is complete.
+// exchange returns the attributes of each response. The kernel handles a request within the call that sends it, and
+// continues a dump within each call that receives. So an empty socket means that the response is complete.
 func (c *Conn) exchange(request []byte) (answers [][]byte, failure error) {
 	if len(request) > 1<<16 {
 		if err := unix.SetsockoptInt(c.fd, unix.SOL_SOCKET, unix.SO_SNDBUFFORCE, len(request)); err != nil {
@@ -169,7 +169,7 @@ func (c *Conn) exchange(request []byte) (answers [][]byte, failure error) {
 	}
 }
 
-// message encodes one netlink message. It asks for no acknowledgement, because the kernel reports errors anyway.
+// message encodes one netlink message. It requests no acknowledgement, because the kernel reports errors anyway.
 func message(kind, flags uint16, family uint8, attributes ...*nl.RtAttr) []byte {
 	data := make([]byte, unix.NLMSG_HDRLEN, 256)
 	data = append(data, family, unix.NFNETLINK_V0, 0, unix.NFNL_SUBSYS_NFTABLES)

@@ -27,18 +27,18 @@ type Assignment struct {
 	Revision uint64            `json:"revision"`
 	Networks []AssignedNetwork `json:"networks"`
 	Prefer   []string          `json:"prefer"`
-	// An admin has accepted that this assignment replaces the one from that cluster.
+	// The id of another cluster, if an admin has confirmed that this assignment replaces that cluster's assignment.
 	Replaces string `json:"replaces,omitempty"`
 }
 
-// AssignedNetwork gives a segment to a network.
+// AssignedNetwork assigns a segment (a bridge, or one VLAN of a bridge) to a network.
 type AssignedNetwork struct {
 	config.Network
 	// The revision at which the segment passed from another network to this one, or 0.
 	Handover uint64 `json:"handover,omitempty"`
 }
 
-// Segment returns BRIDGE[:VLAN][@HANDOVER], by which a node tells whether the entry still holds.
+// Segment returns BRIDGE[:VLAN][@HANDOVER]. A node uses this text to check that the entry is still valid.
 func (n AssignedNetwork) Segment() string {
 	if n.Handover == 0 {
 		return n.BridgeSpec()
@@ -46,19 +46,19 @@ func (n AssignedNetwork) Segment() string {
 	return fmt.Sprint(n.BridgeSpec(), "@", n.Handover)
 }
 
-// Applied names the assignment that is on disk, and that the ports follow.
+// Applied identifies the assignment that is stored on disk and in effect on the ports.
 type Applied struct {
 	Cluster  string `json:"cluster"`
 	Revision uint64 `json:"revision"`
-	// How another cluster's assignment differs, while that waits for an admin.
+	// The differences in another cluster's assignment, which the gateway does not apply until an admin accepts them.
 	Waiting []string `json:"waiting,omitempty"`
-	// The parts that the gateway's file overrules.
+	// The entries that the gateway does not apply because they conflict with its configuration file.
 	Refused []string `json:"refused,omitempty"`
 	// The networks of this assignment that the waiting assignment does not have on the same segment.
 	Lost []config.Network `json:"lost,omitempty"`
 }
 
-// Abridged keeps to the limits of a report.
+// Abridged returns a copy that is truncated to the size limits of a report.
 func (a Applied) Abridged() Applied {
 	abridge := func(all []string) []string {
 		kept := mapSlice(firstN(all, maxWarnings), truncateReason)
@@ -75,7 +75,8 @@ func (r *Relay) Offers() <-chan *Assignment {
 	return r.offers
 }
 
-// AskAssignment is for commands that call Check in place of Run. It returns nil if no node gives an assignment.
+// AskAssignment fetches the assignment once, for commands that call Check instead of Run. It returns nil if no node provides
+// one.
 func (r *Relay) AskAssignment(ctx context.Context) *Assignment {
 	r.mutex.Lock()
 	for _, n := range r.nodes() {
@@ -86,14 +87,15 @@ func (r *Relay) AskAssignment(ctx context.Context) *Assignment {
 	return r.offered
 }
 
-// wants tells whether the node may give the gateway this assignment, and whether that is news. The caller holds the mutex.
+// wants tells whether the node is allowed to provide this assignment, and whether the assignment is new to the gateway. The
+// caller must hold Relay.mutex.
 func (r *Relay) wants(n *node, a *Assignment) bool {
 	mayGive := n.isTrustedAndCurrent() && n.state.Load().health != unused && a.Cluster == n.identity.Cluster
 	return mayGive && (r.offered == nil || a.Cluster != r.offered.Cluster || a.Revision > r.offered.Revision)
 }
 
-// fetchAssignment asks in the background for the assignment that the node's status announces. If that fails, the next heartbeat
-// repeats it. The caller holds the mutex.
+// fetchAssignment fetches, in the background, the assignment that the node's status announces. After a failure, the next
+// heartbeat triggers a retry. The caller must hold Relay.mutex.
 func (r *Relay) fetchAssignment(ctx context.Context, n *node) {
 	if n.lastStatus == nil || n.isFetching {
 		return
@@ -112,7 +114,7 @@ func (r *Relay) fetchAssignment(ctx context.Context, n *node) {
 		r.mutex.Lock()
 		defer r.mutex.Unlock()
 		if err != nil && !n.hasFailedFetch {
-			r.log.Warn("can't fetch the assignment", "node", n.url, "error", err)
+			r.log.Warn("can't fetch the gateway's assignment from a node; will retry", "node", n.url, "error", err)
 		}
 		if n.isFetching, n.hasFailedFetch = false, err != nil; err == nil && r.wants(n, a) {
 			select {
@@ -136,7 +138,7 @@ func (r *Relay) queryAssignment(ctx context.Context, n *node) (*Assignment, erro
 	}
 	defer resp.close()
 	if resp.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("answered %d: %s", resp.StatusCode, resp.message())
+		return nil, fmt.Errorf("responded with status %d: %s", resp.StatusCode, resp.message())
 	}
 	rest, err := io.ReadAll(io.LimitReader(resp.Body, maxListBytes))
 	if err != nil {
@@ -144,12 +146,12 @@ func (r *Relay) queryAssignment(ctx context.Context, n *node) (*Assignment, erro
 	}
 	var a Assignment
 	if json.Unmarshal(append(resp.body, rest...), &a) != nil || len(a.Networks) > maxSegments || len(a.Prefer) > maxNodes || a.Revision > maxRevision {
-		return nil, errors.New("it is malformed, or exceeds a limit")
+		return nil, errors.New("the assignment is malformed or exceeds a size limit")
 	}
 	return &a, nil
 }
 
-// SetAssignedPrefer makes the URLs act like `prefer` in the gateway's file. It returns a sentence for each that it refuses.
+// SetAssignedPrefer treats the URLs like `prefer` in the configuration file. It returns a message for each URL that it rejects.
 func (r *Relay) SetAssignedPrefer(texts []string) (refused []string) {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
@@ -160,9 +162,9 @@ func (r *Relay) SetAssignedPrefer(texts []string) (refused []string) {
 			refused = append(refused, fmt.Sprintf("prefer %q: this is not the URL of a manage port with TLS", text))
 		case slices.Contains(r.filePrefer, url):
 		case r.hasFixedNodes:
-			refused = append(refused, "prefer "+url+": the gateway's file has fixed_nodes")
+			refused = append(refused, "prefer "+url+": ignored because the gateway's configuration file sets fixed_nodes")
 		case len(r.filePrefer) > 0:
-			refused = append(refused, "prefer "+url+": the gateway's file prefers other nodes; `metad-gateway prefer none` ends that")
+			refused = append(refused, "prefer "+url+": the gateway's configuration file prefers other nodes; run `metad-gateway prefer none` to clear that list")
 		default:
 			urls = append(urls, url)
 		}

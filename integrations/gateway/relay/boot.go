@@ -14,22 +14,22 @@ import (
 // The paths of cloud-init's data sources, as in view/cloud-init.ts of the nodes.
 var bootPath = regexp.MustCompile(`^/(nocloud|openstack|latest|\d{4}-\d\d-\d\d|1\.0/(?:meta|user)-data)(?:/|$)`)
 
-// cloud-init's OpenStack source needs the first file. It then asks for the later ones, and goes on without any that it can't get.
+// cloud-init's OpenStack source requires firstFile. It then requests the later files, and skips any that it cannot fetch.
 var (
 	firstFile = regexp.MustCompile(`^/openstack/[^/]+/meta_data\.json$`)
 	laterFile = regexp.MustCompile(`^/openstack/[^/]+/(?:user_data|(?:vendor_data2?|network_data)\.json)$`)
 )
 
-// This release repeats a request after a 503 without a limit, but gives up after six dropped connections.
+// This release of cloud-init retries indefinitely after a 503, but gives up after six dropped connections.
 var retries503 = regexp.MustCompile(`^Cloud-Init/24\.4\.1\b`)
 
-// This is longer than all of cloud-init's tries for the later files.
+// maxBootTime is longer than the total duration of cloud-init's attempts to fetch the later files.
 const maxBootTime = 5 * time.Minute
 
 var errDropped = errors.New("the guest's connection must be dropped")
 
-// bootSource returns the data source whose file a request asks for, or "". Like a node, it resolves dot segments and repeated
-// slashes. Otherwise a guest could be enrolled by a request that lacks the facts of its VM.
+// bootSource returns the cloud-init data source that the requested file belongs to, or "". Like a node, it resolves dot
+// segments and repeated slashes. Otherwise a guest could be enrolled through a request that does not carry its VM's Facts.
 func bootSource(incoming *http.Request) string {
 	if match := bootPath.FindStringSubmatch(path.Clean(incoming.URL.Path)); match != nil {
 		return match[1]
@@ -39,10 +39,10 @@ func bootSource(incoming *http.Request) string {
 
 // forwardWithDeadline forwards a request. For cloud-init's boot files, it sets a deadline that suits the data source:
 //   - NoCloud waits for a response without a limit, but cloud-init before 24.4 tries only 11 times. So the gateway
-//     keeps the request open and retries for up to noCloudTimeout, instead of answering 503 at once.
+//     keeps the request open and retries for up to noCloudTimeout, instead of returning 503 at once.
 //   - The OpenStack source gives up after 10 seconds without a response, but newer releases of cloud-init retry after a
 //     503. So it gets a response within bootTimeout, as do all other sources. Some of those never retry, so the gateway
-//     does while the nodes can't enroll the VM.
+//     retries for them while the nodes can't enroll the VM.
 func (p *Port) forwardWithDeadline(ctx context.Context, incoming *http.Request, r *request) (*response, error) {
 	source := bootSource(incoming)
 	needsRetry := func(resp *response, err error) bool { return err == nil && r.isRetryable && resp.couldNotEnroll() }
@@ -73,8 +73,9 @@ func (p *Port) isBooting() bool {
 	return began != nil && time.Since(*began) < maxBootTime
 }
 
-// forwardOrDrop forwards a request for a later file of a boot. cloud-init takes an error for "no such file", and never asks again.
-// But all its releases try six times if the connection breaks. So in an outage the request is held, and ends with errDropped.
+// forwardOrDrop forwards a request that matches laterFile. cloud-init interprets an error response as "no such file" and does
+// not retry, but all its releases make six attempts if the connection breaks. During an outage, the gateway therefore holds the
+// request, and then returns errDropped.
 func (p *Port) forwardOrDrop(ctx context.Context, r *request, incoming *http.Request) (*response, error) {
 	hasFailed := func(resp *response, err error) bool {
 		return err != nil || resp.StatusCode >= http.StatusInternalServerError && !resp.isUnregistered()
@@ -90,7 +91,7 @@ func (p *Port) forwardOrDrop(ctx context.Context, r *request, incoming *http.Req
 	if retries503.MatchString(incoming.UserAgent()) {
 		return nil, err
 	}
-	// For the operator, this is a 503 like any other in an outage.
+	// Metrics and `status` record the dropped connection as a 503, like other requests during an outage.
 	p.relay.metrics.countResponse(noNode.status, noNode.reason)
 	p.noteRefusal(noNode.because(err))
 	return nil, errDropped
@@ -102,7 +103,7 @@ func (p *Port) forwardWhile(ctx context.Context, r *request, needsRetry func(*re
 	l := &p.relay.limits
 	for {
 		resp, err := p.forward(ctx, r)
-		// Don't start a try just before the deadline. It would time out, and `status` would blame a healthy node.
+		// Don't start an attempt just before the deadline. It would time out, and `status` would blame a healthy node.
 		if !needsRetry(resp, err) || ctx.Err() != nil || time.Until(r.deadline) < 2*l.probeInterval || !p.requests.take(l) {
 			return resp, err
 		}

@@ -74,8 +74,8 @@ type pendingDial struct {
 	err  error
 }
 
-// reserve returns a connection with room for one request, and the caller must then send that request. isNew tells whether it
-// had to wait for a new connection. A handshake is charged to the rate limit `guestLimit`, unless that is nil.
+// reserve returns a connection with capacity for one request, which the caller must then send. isNew tells whether the call had
+// to wait for a new connection. A handshake is charged to the rate limit `guestLimit`, unless that is nil.
 func (p *pool) reserve(ctx context.Context, r *request, l *limits, guestLimit *bucket) (conn *nodeConn, isNew bool, err error) {
 	for {
 		p.mutex.Lock()
@@ -161,12 +161,12 @@ func (p *pool) dial(ctx context.Context, l *limits) (*nodeConn, error) {
 	dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: l.dialTimeout, Control: limitUnacknowledged}, Config: p.tlsConfig}
 	dialed, err := dialer.DialContext(ctx, "tcp", p.address)
 	if err != nil {
-		// Go has no type for the alerts of a peer. This is no_application_protocol.
+		// Go exports no error type for a TLS alert from the peer. Alert 120 is no_application_protocol.
 		if remote, ok := errors.AsType[*net.OpError](err); ok && remote.Err.Error() == tls.AlertError(120).Error() {
 			return nil, errNoGateways
 		}
 		if errors.Is(err, io.EOF) {
-			return nil, errors.New("closed the connection; `metadctl status` shows whether it is a member that serves")
+			return nil, errors.New("closed the connection during the TLS handshake; check with `metadctl status` that the node is a healthy member")
 		}
 		return nil, client.ExplainExpiry(err)
 	}
@@ -206,8 +206,8 @@ type abruptConn struct{ *tls.Conn }
 
 func (c abruptConn) Close() error { return c.NetConn().Close() }
 
-// silence returns the time since the node's last bytes, but at most `limit`. It asks the kernel, because a gateway on an
-// overloaded machine may not have read them yet.
+// silence returns the time since data last arrived from the node, capped at `limit`. It queries the kernel, because a gateway
+// on an overloaded machine may not have read the data yet.
 func (p *pool) silence(limit time.Duration) time.Duration {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
@@ -253,7 +253,7 @@ func (p *pool) closeIdle(age time.Duration) int {
 	return len(p.conns)
 }
 
-// closeAll also ends open requests.
+// closeAll closes all connections, which aborts their open requests.
 func (p *pool) closeAll() {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()

@@ -169,7 +169,7 @@ func TestASlowNodeIsLeftOnlyForAFasterOne(t *testing.T) {
 	equal(t, len(b.requests()), 0)
 	r.configured[1].latency.dueAt.Store(nil)
 	poll.expect(200, "b")
-	equal(t, r.Nodes()[0], NodeState{a.URL, "down", "does not answer"})
+	equal(t, r.Nodes()[0], NodeState{a.URL, "down", "does not respond"})
 }
 
 func TestAConnectionIsReplacedBeforeLostResponsesUseUpItsWindow(t *testing.T) {

@@ -8,25 +8,25 @@ import (
 	"slices"
 )
 
-// This file chooses among the responses of several nodes, so that a guest never goes back in time: see docs/consistency.md.
-// It checks each response after it has arrived. That costs a healthy cluster nothing, and works with nodes of every release.
+// This file chooses among the responses of several nodes, to give guests monotonic reads; see docs/consistency.md. It checks
+// each response after it has arrived, which adds no load to a healthy cluster and works with nodes of every release.
 
-// grade is how good a response is for its guest. Higher is better.
+// grade rates how suitable a response is for the guest. Higher is better.
 type grade int
 
 const (
-	// The guest must not get it: it is older than a version that the request names, or shows an earlier host.
+	// The guest must not receive the response: it is older than the request allows, or belongs to the NIC's previous host.
 	forbidden grade = iota
-	// The node has answered 503.
+	// The node responded with 503.
 	declined
-	// It is older than the NIC's floor. The guest gets it only if no node has anything better.
+	// The response is older than the NIC's high-water mark. The guest receives it only if no node has a better one.
 	belowMark
-	// Its node has marked it as stale.
+	// The node marked the response as stale.
 	markedStale
 	good
 )
 
-// gradeOf grades a response. `before` is the NIC's floor when the request was sent.
+// gradeOf grades a response. `before` is the NIC's high-water mark at the time when the request was sent.
 func (p *Port) gradeOf(resp *response, r *request, before highWaterMark) grade {
 	if resp.isDeclined() {
 		return declined
@@ -98,16 +98,16 @@ func (r *response) isLagging() bool {
 	return r.isTooOld() && !r.isMarkedStale()
 }
 
-// choice has what the nodes have answered to one request so far.
+// choice collects the nodes' responses to one request.
 type choice struct {
 	// Nil if no response may reach the guest.
 	best     *response
 	problems failures
-	// The responses that were too old, although their nodes are in touch with the leader. They may be closed.
+	// The responses that were too old although their nodes are in contact with the leader. They may already be closed.
 	lagging []*response
 }
 
-// consider keeps the better one of this response and the best so far, and closes the other.
+// consider compares the response with the best one so far, keeps the better one, and closes the other.
 func (c *choice) consider(resp *response) {
 	if resp.isLagging() {
 		c.lagging = append(c.lagging, resp)
@@ -123,19 +123,20 @@ func (c *choice) consider(resp *response) {
 }
 
 func (r *response) isBetterThan(other *response) bool {
-	// Between two old states, the floor must not decide. It may be no more than an invited learner's claim.
+	// Ignore the high-water mark when both responses are outdated, because the mark may come from an untrusted invited learner.
 	if r.isFallback() && other.isFallback() {
 		return compareAge(r, other) > 0
 	}
 	return cmp.Or(cmp.Compare(r.grade, other.grade), compareAge(r, other)) > 0
 }
 
-// compareAge is positive if the first response counts as newer. An invited learner can claim any version.
+// compareAge is positive if response a is considered newer than b. A trusted node always wins over an untrusted one, because an
+// invited learner can report any version.
 func compareAge(a, b *response) int {
 	return cmp.Or(compareBools(a.source.isTrusted, b.source.isTrusted), cmp.Compare(a.version(), b.version()))
 }
 
-// mayImproveAt tells whether a node in this state is worth asking.
+// mayImproveAt tells whether a node in this state could return a better response than the best one so far.
 func (c *choice) mayImproveAt(state *nodeState) bool {
 	switch best := c.best; {
 	case best == nil:
@@ -149,8 +150,9 @@ func (c *choice) mayImproveAt(state *nodeState) bool {
 	return state.health > refusing
 }
 
-// retryWithBarrier repeats a request as a linearizable one, at the nodes that lag. Such a node then either catches up, or proves that
-// the cluster has no such version. Only a trusted node can prove that of the floor, which an invited learner may have made up.
+// retryWithBarrier repeats the request as a linearizable read on the lagging nodes. Such a node then either catches up, or
+// proves that the cluster does not have the expected version. In that case the high-water mark may be wrong, for example
+// because an invited learner reported a false version. Only a trusted node's response can reset the mark.
 func (p *Port) retryWithBarrier(ctx context.Context, r *request, c *choice) {
 	strict := r.withParameter("consistency=linearizable").within(p.relay.limits.fallbackTimeout)
 	strict.hasBarrier = true
@@ -171,7 +173,7 @@ func (p *Port) retryWithBarrier(ctx context.Context, r *request, c *choice) {
 			c.problems = append(c.problems, failure{old.node.url, err.Error()})
 			continue
 		}
-		// A node before 0.8.0 may refuse a guest without a host before its barrier. So that refusal proves nothing.
+		// A node before 0.8.0 may reject an unregistered guest before it runs the read barrier, so that rejection proves nothing.
 		mayHaveSkippedBarrier := resp.StatusCode >= http.StatusBadRequest && resp.host() == ""
 		isNewestInCluster := state.isTrusted && resp.isLagging() && !mayHaveSkippedBarrier
 		if isNewestInCluster {
@@ -184,12 +186,13 @@ func (p *Port) retryWithBarrier(ctx context.Context, r *request, c *choice) {
 	}
 }
 
-// prepare makes the chosen response ready for the guest, and raises the NIC's floor.
+// prepare makes the chosen response ready for the guest, and raises the NIC's high-water mark.
 func (p *Port) prepare(resp *response, r *request) error {
 	if resp.showsState(r) {
 		p.marks.raise(resp)
 	} else if resp.StatusCode >= http.StatusBadRequest && r.header[versionHeader] == nil {
-		// A node before 0.8.0 sends its own version. The Node.js client, which sends this header, needs that to notice a new cluster.
+		// A node before 0.8.0 puts its own version into an error response, so restore the guest's version. The exception is the
+		// Node.js client, which sends the version header, and needs the node's version to detect a new cluster.
 		r.requested.keepIn(resp.Header)
 	}
 	if resp.grade == belowMark {

@@ -8,8 +8,8 @@ import (
 
 // This file measures each node's delay: the barrier time that the node reports, plus the gateway's round trip to it.
 
-// A steady round trip is measured once in this many probe intervals. With the pause that a node with many gateways asks for, up to
-// 1,000 gateways together send it about 50 of these requests a second.
+// A steady round-trip time is measured once in this many probe intervals. A node with many gateways requests an extra pause, so
+// up to 1,000 gateways together send it about 50 of these requests per second.
 const steadyRoundTripIntervals = 4
 
 // measureRoundTrips times status requests until the context ends. Heartbeats can't show a constant delay, and the kernel's
@@ -30,7 +30,7 @@ func (r *Relay) measureRoundTrips(ctx context.Context, n *node) {
 		if wait = r.limits.probeInterval; status == nil || status.BarrierMs == nil || n.state.Load().health < stale {
 			continue
 		}
-		// An idle gateway must cost the nodes no requests, unless it has to notice a recovery.
+		// An idle gateway sends no requests, to keep load off the nodes, unless it has to detect that a slow node has recovered.
 		requests := r.shortRequests.Load()
 		if isSteady && !isSlow && requests == seenRequests {
 			continue
@@ -61,7 +61,7 @@ func (n *node) delay() time.Duration {
 	return 0
 }
 
-// observeDelay updates the verdict on a node after a probe or a heartbeat. The caller must hold Relay.mutex.
+// observeDelay updates whether the node is considered slow, after a probe or a heartbeat. The caller must hold Relay.mutex.
 func (r *Relay) observeDelay(n *node) {
 	if n.lastProbe.status == nil || n.state.Load().health == unused {
 		return

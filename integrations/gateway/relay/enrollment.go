@@ -7,21 +7,22 @@ import (
 	"strings"
 )
 
-// This file has what a node needs, besides the NIC, to enroll a VM: to give it a host at its first request for boot files.
+// This file supplies the details of a VM that a node needs for enrollment, which creates a host for the VM when it first
+// requests boot files.
 
-// The most NICs, and the most tags, that a node reads.
+// A node reads at most this many NICs, and this many tags.
 const maxFacts = 64
 
 const proofHeader = gatewayPrefix + "Proof"
 
 var profileName = regexp.MustCompile(`^[a-zA-Z\d][\w.-]{0,62}$`)
 
-// Facts describe the VM of a port. Unlike its NIC, they may change while the port is open.
+// Facts describe the VM of a port. Unlike the port's NIC, they may change while the port is open.
 type Facts struct {
-	// The VM's served NICs, from NIC.WithSegment. The port's own may be among them.
+	// The VM's served NICs, formatted by NIC.WithSegment. The list may include the port's own NIC.
 	NICs []string
 	Tags []string
-	// See discovery.NIC.
+	// The VM's fingerprint; see discovery.NIC.
 	Proof string
 }
 
@@ -51,7 +52,7 @@ func (r *response) reason() string {
 	return printable(text)
 }
 
-// couldNotEnroll tells whether the node was unable to enroll the VM, as it is during an election.
+// couldNotEnroll tells whether the node was temporarily unable to enroll the VM, for example during an election.
 func (r *response) couldNotEnroll() bool {
 	return r.isDeclined() && r.reason() != ""
 }

@@ -13,8 +13,8 @@ import (
 )
 
 // forward sends a guest's request to the healthiest node, and fails over to the others. It accepts only a response that echoes
-// the guest's NIC, which shows that the node has answered for this guest. It returns an old response or a node's 503 only if no
-// other node gives a better one.
+// the guest's NIC, which shows that the response is meant for this guest. It returns an outdated response or a node's 503 only
+// if no other node has a better response.
 func (p *Port) forward(ctx context.Context, r *request) (*response, error) {
 	if !r.isLongLived {
 		p.relay.shortRequests.Add(1)
@@ -25,7 +25,7 @@ func (p *Port) forward(ctx context.Context, r *request) (*response, error) {
 	// Whether a node may have acted on a request that can't simply be repeated.
 	isSpent := false
 	for ctx.Err() == nil && (tried == nil || !r.isPastDeadline()) {
-		// Read the nodes' health again for each try, because a long poll may have taken minutes.
+		// Read the nodes' health again for each attempt, because a long poll may have taken minutes.
 		n, state := p.relay.healthiest(p.rank, tried)
 		if n == nil || !c.mayImproveAt(state) || isSpent && !r.canResumeFrom(start, state) {
 			break
@@ -38,7 +38,7 @@ func (p *Port) forward(ctx context.Context, r *request) (*response, error) {
 		}
 		if tried != nil {
 			p.relay.metrics.failovers.Add(1)
-			// The guest would give up if each node took the whole timeout.
+			// Pass on only the remaining time. The guest would give up if each node waited for the full timeout.
 			if !r.waitsUntil.IsZero() {
 				try = try.withTimeout(time.Until(r.waitsUntil))
 			}
@@ -65,7 +65,7 @@ func (p *Port) forward(ctx context.Context, r *request) (*response, error) {
 			// A POST that got 503 is safe to repeat at another node. A long poll may have been held for a while.
 			isSpent = isSpent || r.isLongPoll && !r.isRetryable
 		} else if r.isLongPoll && resp.isTooOld() {
-			// The wait is over. Only its answer must come from another node.
+			// The long poll has finished waiting. Fetch its result from another node, without waiting again.
 			r, isSpent = r.withTimeout(0), false
 			r.isRetryable = true
 		} else if r.isLongPoll || !r.isRetryable {
@@ -82,21 +82,22 @@ func (p *Port) forward(ctx context.Context, r *request) (*response, error) {
 	return c.best, nil
 }
 
-// canResumeFrom tells whether a long poll without a version can go on at a node in this state. It then waits from the version
-// that its NIC got last before the poll began. Each change since the poll began has a higher one, so it misses none.
+// canResumeFrom tells whether a long poll that specifies no version can continue on a node in this state. The poll then waits
+// from the last version that the NIC received before the poll began. Every later change has a higher version, so none is
+// missed.
 func (r *request) canResumeFrom(start highWaterMark, state *nodeState) bool {
 	return r.isLongPoll && start.latest > 0 && start.cluster == state.cluster
 }
 
 type failure struct{ url, reason string }
 
-// failures lists why each node that a request has tried has failed.
+// failures lists the nodes on which a request failed, with the reasons.
 type failures []failure
 
-// Error states each reason once, because the nodes usually fail alike.
+// Error states each reason once, because the nodes usually fail for the same reason.
 func (f failures) Error() string {
 	if len(f) == 0 {
-		return "all known nodes are unused"
+		return "none of the known nodes is usable; `metad-gateway status` shows why"
 	}
 	urls := map[string][]string{}
 	for _, one := range f {
@@ -134,7 +135,7 @@ func wasNotProcessed(err error) bool {
 	return errors.As(err, new(unprocessedError)) || IsDenied(err)
 }
 
-// ranking gives each node a number. The lowest comes first.
+// ranking assigns each node a number. The node with the lowest number is tried first.
 type ranking func(*node) uint64
 
 // rankFor gives each NIC its own fixed order of the nodes (rendezvous hashing). So the guests of a failed node spread over all
@@ -168,7 +169,8 @@ func (r *Relay) healthiest(rank ranking, except []*node) (best *node, bestState 
 	return best, bestState
 }
 
-// compareStale is positive if the first of two stale nodes counts as newer. Current nodes differ only by the times of their probes.
+// compareStale is positive if stale node a is considered newer than b. Current nodes are not compared, because their versions
+// differ only as a result of being probed at different times.
 func compareStale(a, b *nodeState) int {
 	if a.health != stale {
 		return 0

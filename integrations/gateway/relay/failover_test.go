@@ -207,7 +207,7 @@ func TestRequestsLeaveAHungNode(t *testing.T) {
 	go r.probeLoop(t.Context(), r.configured[0])
 	read.expect(200, "b")
 	poll.expect(200, "b")
-	equal(t, r.Nodes()[0], NodeState{a.URL, "down", "does not answer"})
+	equal(t, r.Nodes()[0], NodeState{a.URL, "down", "does not respond"})
 }
 
 func TestRequestsStayIfNoNodeIsHealthier(t *testing.T) {

@@ -15,7 +15,7 @@ import (
 // findings are the connection problems that only the gateway can detect. It shows them in `status`, and reports them to the
 // nodes.
 type findings struct {
-	// Members that answer their peers, but to which this gateway can't open a new connection.
+	// Members that their peers can reach, but to which this gateway cannot open a new connection.
 	unreachable []failure
 	// Current voters of a cluster that the gateway does not use.
 	otherClusters []string
@@ -30,9 +30,9 @@ func (r *Relay) findings() (found findings) {
 		hasLasted := time.Since(state.since) >= r.limits.downGrace
 		switch {
 		case state.health == refusing && hasLasted && slices.ContainsFunc(r.nodes(), (*node).isTrustedAndCurrent):
-			found.warnings = append(found.warnings, n.url+" refuses this gateway, although others accept it, as after a restore: "+n.lastProbe.problem)
+			found.warnings = append(found.warnings, n.url+" refuses this gateway although other nodes accept it, which can happen after a restore: "+n.lastProbe.problem)
 		case n.isPreferred && state.health == down && hasLasted && n.identity.Cluster == "":
-			found.warnings = append(found.warnings, "the preferred node "+n.url+" has never answered: "+stableText(state.problem))
+			found.warnings = append(found.warnings, "the preferred node "+n.url+" has never responded: "+stableText(state.problem))
 		case n.isTrustedAndCurrent() && n.identity.Role == voter && n.identity.Cluster != r.cluster:
 			found.otherClusters = append(found.otherClusters, n.url)
 		case state.health >= stale && n.trialProblem != "":
@@ -40,13 +40,14 @@ func (r *Relay) findings() (found findings) {
 		case state.health == down && hasLasted && r.isAlive(n.identity):
 			found.unreachable = append(found.unreachable, failure{n.url, stableText(state.problem) + adviceFor(n)})
 		case n.isPreferred && state.health == down && hasLasted && n.identity.Role == invited:
-			// Once the learner is removed, the cluster does not miss it.
+			// Only the gateway can report this, because the cluster does not track a learner after its removal.
 			found.warnings = append(found.warnings, "the preferred learner "+n.url+
-				" no longer answers; if it is gone, replace it with `metadctl gateway assign --prefer`, or in the file with `metad-gateway prefer`")
+				" no longer responds; if it is gone, replace it with `metadctl gateway assign --prefer`, "+
+				"or with `metad-gateway prefer` if it is set in the configuration file")
 		}
 	}
 	if problem := r.saveProblem.Load(); problem != nil && *problem != "" {
-		found.warnings = append(found.warnings, "can't store the cluster's members, so a restart would forget them: "+*problem)
+		found.warnings = append(found.warnings, "can't save the cluster's member list, so the gateway may not find all nodes after a restart: "+*problem)
 	}
 	return findings{firstN(found.unreachable, maxNodes), firstN(found.otherClusters, maxNodes), found.warnings}
 }
@@ -55,7 +56,7 @@ func adviceFor(n *node) string {
 	if n.isSeed || n.isPreferred {
 		return ""
 	}
-	return "; if that address is not for gateways, set advertise_manage on the node, or fixed_nodes in the gateway's file"
+	return "; if gateways cannot use that address, set advertise_manage on the node, or fixed_nodes in the gateway's configuration file"
 }
 
 // isAlive tells whether the member is running, according to another node of its cluster.
@@ -78,7 +79,7 @@ func (f findings) equals(other findings) bool {
 func (r *Relay) Warnings() (warnings []string) {
 	found := r.findings()
 	if len(found.otherClusters) > 0 {
-		warnings = append(warnings, fmt.Sprintf("several clusters answer, and the one with the highest version is in use; these voters belong to another: %s",
+		warnings = append(warnings, fmt.Sprintf("the nodes belong to several clusters, and the gateway uses the cluster with the highest version; these voters belong to another cluster: %s",
 			strings.Join(found.otherClusters, ", ")))
 	}
 	for _, one := range found.unreachable {
@@ -104,8 +105,8 @@ func (r *Relay) tryNewConnections(ctx context.Context, n *node) {
 		r.mutex.Lock()
 		lastStatus := *cmp.Or(n.lastStatus, new(Status))
 		r.mutex.Unlock()
-		// Handshakes are most of what idle gateways cost. So skip three trials in four at a node with many, which sets RestMs.
-		// Skip none after a failure, or if the node has reloaded its certificates.
+		// Handshakes are most of the load that idle gateways cause. So skip three out of four trials if the node has many
+		// gateways, which it signals with RestMs. Skip none after a failure, or if the node has reloaded its certificates.
 		if skipped++; skipped <= 3 && lastStatus.RestMs > 0 && !hasFailed && lastStatus.Reloads == reloads {
 			continue
 		}

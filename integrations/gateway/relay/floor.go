@@ -5,25 +5,27 @@ import (
 	"sync"
 )
 
-// This file remembers what each NIC has got, so that no node can take it back in time. consistency.go applies that.
+// This file tracks each NIC's high-water mark: the highest version that the NIC has received. consistency.go uses the marks to
+// keep reads monotonic.
 
-// The gateway remembers the floors of this many NICs without a port. A VM gets a new port at each start.
+// The gateway keeps the marks of this many NICs that have no open port, because a VM gets a new port each time it starts.
 const maxIdleMarks = 10_000
 
-// highWaterMark is what a NIC has got from one cluster. The versions of two clusters can't be compared.
+// highWaterMark records what a NIC has received from one cluster. Versions of different clusters are not comparable.
 type highWaterMark struct {
 	cluster string
-	// The highest version.
+	// The highest version that the NIC has received.
 	version uint64
-	// The version of the latest response. It is lower after the floor has given way.
+	// The version of the latest response. It is lower than `version` after the gateway has fallen back to older data.
 	latest uint64
-	// The NIC's host, or "", as of the version hostSeenAt. The host has had the NIC since the version hostSince. Nodes before
-	// 0.8.0 don't tell that, so it may be too low.
+	// `host` is the NIC's host, or "", as of the version hostSeenAt. The NIC has belonged to that host since the version
+	// hostSince. Nodes before 0.8.0 do not report hostSince, so it may be too low.
 	host                  string
 	hostSeenAt, hostSince uint64
 }
 
-// predatesHostChange tells whether the response is from before the NIC got its present host, or lost its last one.
+// predatesHostChange tells whether the response is from before the NIC was given to its current host, or removed from its last
+// host. Such a response may contain a previous host's data.
 func (m highWaterMark) predatesHostChange(resp *response) bool {
 	if resp.version() < m.hostSince {
 		return true
@@ -35,12 +37,12 @@ func (m highWaterMark) predatesHostChange(resp *response) bool {
 	return isHostKnown && hasOtherHost && !isNewer
 }
 
-// nicMarks has the floors of one NIC. It is safe for concurrent use.
+// nicMarks holds the high-water marks of one NIC, one for each cluster. It is safe for concurrent use.
 type nicMarks struct {
 	mutex sync.Mutex
-	// The least recently used comes first.
+	// The least recently used mark comes first.
 	list []highWaterMark
-	// The open ports of the NIC. markTable.mutex guards it.
+	// The number of open ports of the NIC. It is guarded by markTable.mutex.
 	ports int
 }
 
@@ -57,7 +59,7 @@ func (m *nicMarks) indexOf(cluster string) int {
 	return slices.IndexFunc(m.list, func(one highWaterMark) bool { return one.cluster == cluster })
 }
 
-// recent returns the floor in the cluster that has answered last.
+// recent returns the mark for the cluster that responded most recently.
 func (m *nicMarks) recent() highWaterMark {
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
@@ -81,7 +83,7 @@ func (m *nicMarks) update(cluster string, change func(*highWaterMark)) {
 	change(&m.list[len(m.list)-1])
 }
 
-// raise notes a response that shows a state. Call it before the guest gets any of it.
+// raise records a response for which showsState is true. Call it before sending any part of the response to the guest.
 func (m *nicMarks) raise(resp *response) {
 	version := resp.version()
 	m.update(resp.source.cluster, func(one *highWaterMark) {
@@ -93,7 +95,8 @@ func (m *nicMarks) raise(resp *response) {
 	})
 }
 
-// raiseTo notes an event of a stream. If the NIC had no host when the stream opened, any event may show its first one.
+// raiseTo records an event of a stream. If the NIC had no host when the stream opened, any event may contain the data of its
+// first host.
 func (m *nicMarks) raiseTo(stream *response, version uint64) {
 	m.update(stream.source.cluster, func(one *highWaterMark) {
 		one.version, one.latest = max(one.version, version), version
@@ -103,7 +106,7 @@ func (m *nicMarks) raiseTo(stream *response, version uint64) {
 	})
 }
 
-// discard forgets a floor that is above the cluster's newest version, unless another request has already replaced it.
+// discard resets a mark that is above the cluster's newest version, unless another request has already replaced that mark.
 func (m *nicMarks) discard(wrong highWaterMark) {
 	m.update(wrong.cluster, func(one *highWaterMark) {
 		if one.version >= wrong.version {
@@ -112,7 +115,7 @@ func (m *nicMarks) discard(wrong highWaterMark) {
 	})
 }
 
-// markTable has the floors of all NICs, by their names. Its zero value is empty.
+// markTable holds the high-water marks of all NICs, by NIC name. Its zero value is an empty table.
 type markTable struct {
 	mutex sync.Mutex
 	byNIC map[string]*nicMarks
@@ -120,7 +123,7 @@ type markTable struct {
 	idle []string
 }
 
-// acquire returns the floors for a new port, and the function that the port calls when it closes.
+// acquire returns the NIC's marks for a new port, and a function that the port must call when it closes.
 func (t *markTable) acquire(nic string) (m *nicMarks, release func()) {
 	t.mutex.Lock()
 	defer t.mutex.Unlock()

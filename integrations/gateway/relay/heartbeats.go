@@ -10,7 +10,7 @@ import (
 
 // This file follows a node's heartbeats, which take the place of probes. The node's side is gateway-heartbeats.ts.
 
-// The most lines that the gateway reads, so that a node can't keep it busy.
+// heartbeatRate limits how fast the gateway reads heartbeat lines, so that a node cannot keep the gateway busy.
 var heartbeatRate = limits{ratePerSecond: 10, burst: 30}
 
 // followHeartbeats sets the node's health from its heartbeats, until they stop. The next probe then finds out why.
@@ -32,13 +32,13 @@ func (r *Relay) followHeartbeats(ctx context.Context, n *node) {
 			return
 		}
 		r.setState(n, result)
-		// A stream that has worked is followed by a probe without a pause.
+		// If a stream has delivered a result, probe the node immediately after the stream closes.
 		signal(n.wake)
 		if result.status == nil {
 			return
 		}
 		n.closeIdle(maxIdleTime)
-		// Right after a heartbeat, the node gets the acknowledgements of many gateways together.
+		// Acknowledge right after a heartbeat, so that the node receives the acknowledgments of many gateways in one batch.
 		if time.Since(ackedAt) >= r.limits.ackInterval {
 			ackedAt = time.Now()
 			signal(n.ackDue)
@@ -46,7 +46,8 @@ func (r *Relay) followHeartbeats(ctx context.Context, n *node) {
 	}
 }
 
-// readHeartbeats opens the stream, and passes on the meaning of each line: a whole status, or the version of an unchanged one.
+// readHeartbeats opens the heartbeat stream, and sends a result to `beats` for each line. A line is either a full status, or
+// only a version if the rest of the status is unchanged.
 func (r *Relay) readHeartbeats(ctx context.Context, n *node, beats chan<- probeResult) {
 	ackCtx, stopAcks := context.WithCancel(ctx)
 	defer stopAcks()
@@ -60,7 +61,8 @@ func (r *Relay) readHeartbeats(ctx context.Context, n *node, beats chan<- probeR
 	defer resp.close()
 	var last Status
 	var rate bucket
-	// The heartbeats must test the connection that new requests take, and must not keep a retired one open.
+	// Stop when the connection is retired. Heartbeats must test the connection that new requests use, and must not keep a
+	// retired connection open.
 	for lines := bufio.NewScanner(resp.Body); resp.StatusCode == http.StatusOK && lines.Scan() && !n.hasRetired(resp.conn); {
 		for !rate.take(&heartbeatRate) {
 			time.Sleep(minProbeGap)
@@ -80,7 +82,8 @@ func (r *Relay) readHeartbeats(ctx context.Context, n *node, beats chan<- probeR
 	}
 }
 
-// acks is the body of the request for heartbeats. Each line says that the gateway lives, and has the digest of its report.
+// acks is the body of the heartbeat request. Each line tells the node that the gateway is alive, and carries the digest of the
+// gateway's report.
 type acks struct {
 	relay     *Relay
 	due, done <-chan struct{}

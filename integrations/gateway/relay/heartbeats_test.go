@@ -117,5 +117,5 @@ func TestANodeWithoutHeartbeatsIsLeftOnlyOnceItSendsNothing(t *testing.T) {
 		return r.configured[0].latency.delay() > r.limits.probeTimeout*3/2
 	})
 	poll.expect(200, "b")
-	equal(t, r.Nodes()[0], NodeState{a.URL, "down", "does not answer"})
+	equal(t, r.Nodes()[0], NodeState{a.URL, "down", "does not respond"})
 }

@@ -10,10 +10,10 @@ import (
 	"time"
 )
 
-// This file sends the inventory: all VMs that the hypervisor has, running or stopped. A node asks for it with an
-// id in its answers to probes, and relies on a list that was read after it chose that id.
+// This file sends the inventory: all VMs of the hypervisor, running or stopped. A node requests it by putting an id into its
+// probe responses, and relies on the list being read after the node chose that id.
 
-// The most UUIDs that a node accepts.
+// The maximum number of UUIDs that a node accepts.
 const maxInventory = 100_000
 
 // The largest report or inventory that a node accepts.
@@ -41,21 +41,21 @@ func marshalWithin(document object, optional string) []byte {
 	return body
 }
 
-var errInventoryHangs = errors.New("the hypervisor's files could not be read in time; its file system may hang")
+var errInventoryHangs = errors.New("timed out reading the hypervisor's VM definitions; the file system may be hung")
 
-// inventory is the answer to one question of a node.
+// inventory is the prepared reply to a node's inventory request with this id.
 type inventory struct {
 	id      string
 	request *request
 }
 
-// SetInventory sets the function that lists the VMs, or fails if it can't list all. It may block for ever. Call SetInventory
-// before Run. Without it, the relay sends no inventory.
+// SetInventory sets the function that lists the VMs. That function must fail if it cannot list all VMs, and may block forever.
+// Call SetInventory before Run. Otherwise the relay sends no inventory.
 func (r *Relay) SetInventory(list func() ([]ListedVM, error)) {
 	r.listVMs, r.listing = list, make(chan struct{}, 1)
 }
 
-// sendInventory answers in the background. If that fails, the node repeats the id, and gets the same answer.
+// sendInventory sends the inventory in the background. If that fails, the node repeats the id, and receives the same inventory.
 func (r *Relay) sendInventory(ctx context.Context, n *node, id string) {
 	if !n.isSendingInventory.CompareAndSwap(false, true) {
 		return
@@ -91,7 +91,8 @@ func (r *Relay) newInventory(id string) inventory {
 	return inventory{id, post}
 }
 
-// listInTime starts a new read once the previous one has ended. So a hung file system holds only one thread.
+// listInTime lists the VMs within inventoryTimeout. It starts a read only after the previous read has finished, so a hung file
+// system blocks only one thread.
 func (r *Relay) listInTime() ([]ListedVM, error) {
 	timeout := time.After(r.limits.inventoryTimeout)
 	select {

@@ -5,21 +5,21 @@ import (
 	"time"
 )
 
-// This file decides when a node that is late counts as down.
+// This file decides when a node that responds late is considered down.
 
-// The gateway leaves a slow node only if another answers this many times faster. If load makes all nodes slow, moving requests
-// would only add to that load.
+// The gateway leaves a slow node only if another node responds this many times faster. If load makes all nodes slow, moving
+// requests would only add to that load.
 const slowNodeFactor = 4
 
-// latency measures how late a node's heartbeats are, or its answers to probes.
+// latency measures how late a node's results (heartbeats or probe responses) arrive.
 type latency struct {
-	// When the awaited one was due. Nil between two probes.
+	// When the pending result is due. Nil between two probes.
 	dueAt atomic.Pointer[time.Time]
-	// How late the last one was, in nanoseconds.
+	// How late the last result was, in nanoseconds.
 	last atomic.Int64
 }
 
-// delay is how late the last one was, or the awaited one if that is later.
+// delay returns how late the last result was, or how overdue the pending result is, whichever is greater.
 func (l *latency) delay() time.Duration {
 	if dueAt := l.dueAt.Load(); dueAt != nil {
 		return max(time.Since(*dueAt), time.Duration(l.last.Load()))
@@ -57,7 +57,7 @@ func (r *Relay) awaitHealth(n *node, results <-chan probeResult, pause time.Dura
 		case areFaster:
 			return silent, true
 		case !hasOthers:
-			// No other node is usable, so marking this one as down evicts no request. A late result still counts.
+			// No other node is usable, so marking this node as down evicts no request. A late result is still accepted.
 			r.setState(n, silent)
 		}
 	}

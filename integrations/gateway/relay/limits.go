@@ -23,36 +23,37 @@ type limits struct {
 	// How long a node may be silent in a long poll or a stream. This must exceed the highest max_wait_timeout.
 	holdTimeout                 time.Duration
 	probeInterval, probeTimeout time.Duration
-	// The least time between two regular acknowledgements of heartbeats. The nodes take a gateway for silent after 20 seconds, and
-	// may need 10 of them to tell each other of a contact.
+	// The minimum time between two regular heartbeat acknowledgments. The nodes consider a gateway unreachable after 20 seconds,
+	// and may need 10 of those seconds to tell each other that they have seen it.
 	ackInterval time.Duration
-	// The most that a node may add to probeInterval.
+	// The maximum time that a node may add to probeInterval.
 	maxExtraPause time.Duration
 	// How long a probe may take while no other node is much faster.
 	slowProbeTimeout time.Duration
-	// downGrace is how long a node must be down before it is reported. clusterGrace is how long the cluster in use may lack a
-	// current voter before a cluster with a lower version replaces it.
+	// downGrace is how long a node must be down before it is reported. clusterGrace is how long the cluster in use may be
+	// without a current voter before the gateway switches to a cluster with a lower version.
 	downGrace, clusterGrace time.Duration
 	// The time between two trial connections to a node.
 	trialInterval time.Duration
-	// How long requests wait after the start for the first probes of all nodes. It also limits how long Run waits for
-	// the file of the members, at its start and at its end.
+	// How long requests wait at startup for the first probes of all nodes. It also limits how long Run waits for I/O on
+	// members.json, at startup and at shutdown.
 	startTimeout time.Duration
-	// A connection is pinged after this much silence, and closed after as much again.
+	// A connection is pinged after this much silence, and closed if the ping gets no reply within the same time.
 	pingTimeout time.Duration
 	// A connection is replaced after this many lost responses; see nodeConn.lostResponses.
 	maxLostResponses int64
 	// The deadlines for requests for boot files. boot.go explains them.
 	bootTimeout, noCloudTimeout time.Duration
-	// How long the gateway waits for a better response, while it has an old one.
+	// How long the gateway waits for a better response before it falls back to an outdated one.
 	fallbackTimeout time.Duration
-	// How often the long poll of an idle guest ends at its node; see renewal.go.
+	// How often the long poll of an idle guest times out on the node; see renewal.go.
 	idlePeriod time.Duration
-	// How many NICs end their idle polls at the same moment.
+	// The number of NICs whose idle polls time out at the same moment.
 	idleGroupSize int
-	// How late a node may end a renewable long poll, before the gateway asks the guest to renew it.
+	// How long a node's response to a renewable long poll may be overdue before the gateway tells the guest to renew the poll.
 	latePollGrace time.Duration
-	// How long the hypervisor's files may take for an inventory. A node waits 15 seconds, including the time until the next probe.
+	// The time limit for reading the hypervisor's files for an inventory. A node waits 15 seconds, which include the time until
+	// the next probe.
 	inventoryTimeout time.Duration
 }
 
@@ -105,7 +106,7 @@ func (b *bucket) take(l *limits) bool {
 	return true
 }
 
-// charge takes tokens for work that is done already. It may leave a debt.
+// charge takes tokens for work that is already done, even if that overdraws the bucket.
 func (b *bucket) charge(tokens float64) {
 	b.mutex.Lock()
 	defer b.mutex.Unlock()

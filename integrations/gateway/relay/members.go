@@ -8,8 +8,8 @@ import (
 	"time"
 )
 
-// This file is service discovery. The gateway starts with the nodes in its configuration file, learns the other members from the
-// answers to its probes, and decides which nodes guests may use. Callers must hold Relay.mutex. The nodes' side of the protocol
+// This file implements service discovery. The gateway starts with the nodes in its configuration file, learns the other members
+// from probe responses, and decides which nodes guests may use. Callers must hold Relay.mutex. The nodes' side of the protocol
 // is in member-directory.ts.
 
 // The gateway remembers the members of this many clusters. So it can return to the original cluster after a mistaken restore.
@@ -34,7 +34,7 @@ func (i identity) is(other identity) bool {
 
 type member struct {
 	ID uint64 `json:"id"`
-	// The address of the member's manage port. A node leaves it empty while that member does not answer its peers.
+	// The address of the member's manage port. A node leaves it empty while the member's peers cannot reach the member.
 	Address string `json:"address"`
 }
 
@@ -70,7 +70,7 @@ func (n *node) isTrustedAndCurrent() bool {
 	return n.isTrusted() && n.lastProbe.health == current
 }
 
-// learnFrom takes the members from a node's latest answer, unless another node knows a later membership.
+// learnFrom updates the member list from the node's latest status, unless another node knows a newer membership.
 func (r *Relay) learnFrom(n *node) (hasChanged bool) {
 	hasNewerMembership := func(other *node) bool {
 		isRecent := time.Since(other.lastStatusAt) < r.limits.clusterGrace
@@ -101,9 +101,9 @@ func (r *Relay) learnFrom(n *node) (hasChanged bool) {
 	return hasChanged
 }
 
-// chooseCluster decides which cluster guests use, if the nodes belong to several. It takes the one with the highest version
-// among those with a current voter. The cluster in use counts as current for another clusterGrace, so that an election or a
-// restart does not send guests to older data. If no voter is current, it compares the stale voters.
+// chooseCluster decides which cluster guests use, if the nodes belong to several. Among the clusters with a current voter, it
+// picks the one with the highest version. The cluster in use is considered current for a further clusterGrace, so that an
+// election or a restart does not send guests to older data. If no voter is current, it compares the stale voters.
 func (r *Relay) chooseCluster() {
 	countsAsCurrent := func(n *node) bool {
 		return n.lastProbe.health == current || n.identity.Cluster == r.cluster && time.Since(r.clusterCurrentAt) < r.limits.clusterGrace
@@ -120,7 +120,7 @@ func (r *Relay) chooseCluster() {
 			compareBools(a.identity.Cluster == r.cluster, b.identity.Cluster == r.cluster))
 	})
 	if r.cluster != best.identity.Cluster {
-		r.log.Info("using a cluster", "cluster", best.identity.Cluster, "node", best.url, "version", best.lastStatus.Version)
+		r.log.Info("selected the cluster that serves guests", "cluster", best.identity.Cluster, "node", best.url, "version", best.lastStatus.Version)
 		r.cluster, r.clusterCurrentAt = best.identity.Cluster, time.Time{}
 	}
 	if slices.ContainsFunc(voters, func(n *node) bool { return n.identity.Cluster == r.cluster && n.lastProbe.health == current }) {
@@ -175,7 +175,7 @@ func (r *Relay) updateNodes() {
 		// Only the member list of the cluster in use can make a preferred node trusted. A member of a former cluster may be an
 		// invited learner by now.
 		n.isAdvertised = isAdvertised && (!n.isPreferred || r.cluster == "" || r.cluster == ident.Cluster)
-		// If the address does not answer, assume that it belongs to the member that the member list names.
+		// If the address does not respond, assume that it belongs to the member that is listed with it.
 		if isAdvertised && n.lastProbe.health < stale && !n.identity.is(ident) {
 			n.identity, n.lastStatus = ident, nil
 		}
@@ -183,7 +183,7 @@ func (r *Relay) updateNodes() {
 	r.known.Store(&nodes)
 	for _, n := range before {
 		if !slices.Contains(nodes, n) {
-			r.log.Info("forgot a node", "node", n.url)
+			r.log.Info("removed a node from the gateway's node list", "node", n.url)
 			n.stop()
 		}
 	}
@@ -199,7 +199,7 @@ func (r *Relay) nodeAt(url string) *node {
 	return n
 }
 
-// start probes a node until it is forgotten, or Run ends.
+// start probes a node until the node is dropped from the known nodes, or the context of Run is canceled.
 func (r *Relay) start(n *node) {
 	if r.running == nil || r.running.Err() != nil {
 		return
@@ -231,21 +231,21 @@ func (r *Relay) whyUnused(n *node) string {
 	switch {
 	case n.identity.Cluster == "":
 		if !n.isSeed && !n.isPreferred {
-			return "it does not name its cluster, and the gateway's file does not list it"
+			return "it does not report a cluster id, and the gateway's configuration file does not list it"
 		}
 	case r.cluster != "" && n.identity.Cluster != r.cluster:
 		if n.lastProbe.health == down {
-			return "it does not answer, and was in another cluster"
+			return "it does not respond, and was last seen in another cluster"
 		}
 		return "it belongs to another cluster"
 	case n.identity.Role == invited:
 		if !n.isSeed && !n.isPreferred {
-			return "it is an invited learner that the gateway's file does not name"
+			return "it is an invited learner that the gateway's configuration file does not list"
 		}
 	case known != nil && known.Index >= n.identity.Index && !slices.ContainsFunc(known.Members, func(m member) bool { return m.ID == n.identity.ID }):
 		return "it was removed from the cluster"
 	case slices.ContainsFunc(r.nodes(), answersElsewhere):
-		return "the member answers at another address"
+		return "the same member responds at another address"
 	}
 	return ""
 }

@@ -16,7 +16,7 @@ import (
 // configuration file are gone. It does not record which cluster was in use.
 type storedMembers struct {
 	MemberLists []*memberList `json:"clusters"`
-	// The node that last answered at each URL of the gateway's file.
+	// The node that last responded at each URL in the configuration file.
 	Listed map[string]identity `json:"listed"`
 }
 
@@ -32,7 +32,7 @@ func (r *Relay) loadMembers() {
 	}
 	if err != nil {
 		if !errors.Is(err, fs.ErrNotExist) {
-			r.log.Error("can't read the remembered members; using the nodes of the file", "file", r.memoryFile, "error", err)
+			r.log.Error("can't read the saved member list; starting with only the nodes in the configuration file", "file", r.memoryFile, "error", err)
 		}
 		return
 	}
@@ -75,7 +75,7 @@ func (r *Relay) persistMembers(ctx context.Context, loaded chan<- struct{}) {
 			saved, logged = text, ""
 		} else if err.Error() != logged {
 			logged = err.Error()
-			r.log.Error("can't store the members", "error", err)
+			r.log.Error("can't save the cluster's member list; will retry", "error", err)
 		}
 		r.saveProblem.Store(new(logged))
 	}

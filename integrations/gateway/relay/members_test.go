@@ -233,7 +233,7 @@ func TestOfSeveralClustersTheHighestVersionWins(t *testing.T) {
 		untilKnown(t, r, first)
 		restored.at(a)
 		untilKnown(t, r, second)
-		contains(t, r.Warnings()[0], "several clusters answer")
+		contains(t, r.Warnings()[0], "the nodes belong to several clusters")
 		equal(t, fmt.Sprint(r.findings().otherClusters), fmt.Sprint(slices.Sorted(slices.Values([]string{b.URL, c.URL}))))
 		// An election is no reason to go back.
 		restored.isStale = true
@@ -442,8 +442,8 @@ func TestANodeThatAloneRefusesTheKeyAndAMistypedPreferenceGetWarnings(t *testing
 	r.limits.downGrace = 0
 	run(t, r)
 	until(t, "two warnings", func() bool { return len(r.Warnings()) == 2 })
-	contains(t, r.Warnings()[0], all[1].URL+" refuses this gateway, although others accept it")
-	contains(t, r.Warnings()[1], "the preferred node "+all[2].URL+" has never answered")
+	contains(t, r.Warnings()[0], all[1].URL+" refuses this gateway although other nodes accept it")
+	contains(t, r.Warnings()[1], "the preferred node "+all[2].URL+" has never responded")
 }
 
 func TestAPreferredLearnerThatIsGoneGetsAWarning(t *testing.T) {
@@ -456,7 +456,7 @@ func TestAPreferredLearnerThatIsGoneGetsAWarning(t *testing.T) {
 	untilStates(t, r, "current", "current")
 	site.crash()
 	until(t, "a warning", func() bool { return len(r.Warnings()) == 1 })
-	contains(t, r.Warnings()[0], "the preferred learner "+site.URL+" no longer answers")
+	contains(t, r.Warnings()[0], "the preferred learner "+site.URL+" no longer responds")
 }
 
 func TestNewListsDisturbNoLongPoll(t *testing.T) {
@@ -511,7 +511,7 @@ func TestALostClusterDoesNotDelayTheRestoredOne(t *testing.T) {
 				openGuest(t, r, web).send(get("/")).expect(200, "c")
 				if name == "crashed" {
 					until(t, "a reason that fits a dead node", func() bool {
-						return strings.Contains(fmt.Sprint(r.Nodes()), "it does not answer, and was in another cluster")
+						return strings.Contains(fmt.Sprint(r.Nodes()), "it does not respond, and was last seen in another cluster")
 					})
 				}
 			})

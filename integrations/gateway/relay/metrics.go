@@ -57,15 +57,15 @@ func (r *Relay) WriteMetrics(w io.Writer) {
 	for _, reason := range slices.Sorted(maps.Keys(refusals)) {
 		fmt.Fprintf(w, "%s{reason=%q} %d\n", name, reason, refusals[reason])
 	}
-	name = begin("failovers_total", "counter", "Times that a request went on to another node.")
+	name = begin("failovers_total", "counter", "Times that a request was retried on another node.")
 	fmt.Fprintf(w, "%s %d\n", name, m.failovers.Load())
-	name = begin("older_responses_total", "counter", "Responses that were older than what their NIC had got, because no node had newer data.")
+	name = begin("older_responses_total", "counter", "Responses with an older version than the same NIC had already received, because no node had newer data.")
 	fmt.Fprintf(w, "%s %d\n", name, m.belowMark.Load())
 	name = begin("handshakes_total", "counter", "TLS connections that were opened for guests and probes.")
 	fmt.Fprintf(w, "%s %d\n", name, m.handshakes.Load())
 	name = begin("guest_connections", "gauge", "Open connections of guests.")
 	fmt.Fprintf(w, "%s %d\n", name, m.connections.Load())
-	name = begin("node_slow", "gauge", "1 while guests avoid a current node because it is much slower than others.")
+	name = begin("node_slow", "gauge", "1 if guests avoid an up-to-date node because it is much slower than the other nodes.")
 	for _, n := range r.nodes() {
 		value := 0
 		if n.state.Load().isSlow {
@@ -73,13 +73,13 @@ func (r *Relay) WriteMetrics(w io.Writer) {
 		}
 		fmt.Fprintf(w, "%s{node=%q} %d\n", name, n.url, value)
 	}
-	name = begin("node_delay_seconds", "gauge", "The barrier time that a node reports, plus the round trip to it.")
+	name = begin("node_delay_seconds", "gauge", "Read barrier latency that a node reports, plus the gateway's round-trip time to the node.")
 	for _, n := range r.nodes() {
 		if delay := n.state.Load().delay; delay > 0 {
 			fmt.Fprintf(w, "%s{node=%q} %g\n", name, n.url, delay.Seconds())
 		}
 	}
-	name = begin("node_state", "gauge", "1 for the state that the latest probe of a node has shown.")
+	name = begin("node_state", "gauge", "1 for the node's state according to the latest health check, and 0 for the other states.")
 	for _, n := range r.Nodes() {
 		for _, state := range healthNames {
 			value := 0

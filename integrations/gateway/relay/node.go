@@ -18,12 +18,12 @@ import (
 )
 
 var (
-	errNoGateways = errors.New("serves no gateways; upgrade it to 0.6.0 or later, and check that this is its manage port")
-	errEvicted    = errors.New("was left for a healthier node")
-	errSlow       = errors.New("was left for a faster node")
-	errSilent     = errors.New("does not answer")
+	errNoGateways = errors.New("does not accept gateway connections; upgrade it to 0.6.0 or later, and check that this is its manage port")
+	errEvicted    = errors.New("the request was canceled to fail over to a healthier node")
+	errSlow       = errors.New("the request was canceled to fail over to a faster node")
+	errSilent     = errors.New("does not respond")
 	errClosed     = errors.New("closed the connection")
-	errReset      = errors.New("broke off the request; `metadctl status` shows whether it serves")
+	errReset      = errors.New("reset the request; check the node's health with `metadctl status`")
 )
 
 // unprocessedError is a failure that came before the node processed the request. So the request is safe to repeat.
@@ -40,23 +40,25 @@ type node struct {
 	// The state by which requests choose a node. Only `updateStates` changes it.
 	state   atomic.Pointer[nodeState]
 	latency latency
-	// `wake` asks for a probe at once. `endPause` only ends the extra pause that the node has asked for; see extraPause.
+	// `wake` triggers a probe immediately. `endPause` only cuts short the extra pause that the node has requested; see
+	// extraPause.
 	wake, endPause chan struct{}
-	// Asks for an acknowledgement of the node's heartbeats.
+	// Triggers an acknowledgment of the node's heartbeats.
 	ackDue chan struct{}
 	// Whether a report is being sent to the node.
 	isReporting atomic.Bool
-	// Whether an inventory is being read or sent. Only the goroutine that has set it may use `inventory`, the latest one.
+	// Whether an inventory is being read or sent. Only the goroutine that set this flag may access `inventory`, which holds the
+	// latest inventory.
 	isSendingInventory atomic.Bool
 	inventory          inventory
 	observations
 
 	evictMutex sync.Mutex
-	// Guests' requests to this node end with this context. `evict` cancels and replaces it, so that they move to a healthier
-	// node.
+	// Guests' requests to this node are bound to this context. `evict` cancels and replaces it, so that the requests move to a
+	// healthier node.
 	evictCtx       context.Context
 	cancelEvictCtx context.CancelFunc
-	// The same for `movePolls`, which affects only the long polls that another node can continue.
+	// Like evictCtx, but for `movePolls`, which affects only the long polls that another node can continue.
 	pollCtx       context.Context
 	cancelPollCtx context.CancelFunc
 }
@@ -66,13 +68,13 @@ type observations struct {
 	// Whether the gateway's file lists the node in `nodes`, and whether the file or the assignment prefers it.
 	isSeed, isPreferred bool
 	lastProbe           probeResult
-	// The node's latest answer to a probe, and its time. A failed probe does not clear them.
+	// The node's latest probe response, and its time. A failed probe does not clear them.
 	lastStatus   *Status
 	lastStatusAt time.Time
 	// The round trip is 0 until it has been measured; see delays.go.
 	roundTrip time.Duration
 	slowness  slowness
-	// Which member this is: the one that last answered at the URL, or the one that a member list names for it.
+	// The member at this URL: the one that last responded there, or the one that is listed with the URL in a member list.
 	identity identity
 	// Whether a member list has the URL.
 	isAdvertised bool
@@ -83,7 +85,7 @@ type observations struct {
 	loggedAt      time.Time
 	// Whether the assignment is being fetched from the node, and whether the last try has failed.
 	isFetching, hasFailedFetch bool
-	// Ends the probes.
+	// Stops the probes.
 	stop func()
 }
 

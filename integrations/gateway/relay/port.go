@@ -22,7 +22,7 @@ type Port struct {
 	rank      ranking
 	server    *http.Server
 	listeners []net.Listener
-	// Ends with Close.
+	// Canceled by Close.
 	ctx    context.Context
 	cancel context.CancelFunc
 	// The rate limits for new connections and for requests.
@@ -33,7 +33,7 @@ type Port struct {
 	bootBeganAt atomic.Pointer[time.Time]
 	// When the guest last made a request without a lease or let a lease expire, or nil.
 	activeAt atomic.Pointer[time.Time]
-	// The moment in each limits.idlePeriod at which the guest's standing polls end.
+	// The offset within each limits.idlePeriod at which the guest's standing polls time out.
 	idlePhase time.Duration
 
 	mutex       sync.Mutex
@@ -48,20 +48,20 @@ type Port struct {
 type Answer struct {
 	Time   time.Time
 	Status int
-	// The host that had the NIC at the last response of a node. Empty if there was none.
+	// The NIC's host according to the last response from a node. Empty if the NIC had no host.
 	Host string
-	// Why the gateway itself answered. Empty for a response of a node.
+	// Why the gateway generated the response itself. Empty if the response came from a node.
 	Problem string
-	// Why the VM was not enrolled at the last response of a node. Empty if that response gave no reason.
+	// Why the VM was not enrolled, according to the last response from a node. Empty if that response gave no reason.
 	Reason string
 }
 
-// Open serves all connections of the listeners as those of one NIC. The port owns the listeners.
+// Open starts a port that attributes every connection on the listeners to this NIC. The port takes ownership of the listeners.
 func (r *Relay) Open(nic NIC, listeners ...net.Listener) *Port {
 	return r.OpenWithFacts(nic, Facts{}, listeners...)
 }
 
-// OpenWithFacts is like Open. Even the first request carries the facts.
+// OpenWithFacts is like Open, but sets the facts before the port serves its first request.
 func (r *Relay) OpenWithFacts(nic NIC, facts Facts, listeners ...net.Listener) *Port {
 	return r.open(nic, facts, rankFor(nic), listeners...)
 }
@@ -86,7 +86,7 @@ func (r *Relay) open(nic NIC, facts Facts, rank ranking, listeners ...net.Listen
 	return p
 }
 
-// Close closes the listeners and all connections, and ends their requests at the nodes. It may be called again.
+// Close closes the listeners and all connections, and cancels their requests to the nodes. It may be called more than once.
 func (p *Port) Close() {
 	p.cancel()
 	p.releaseMarks()
@@ -151,12 +151,12 @@ func (p *Port) serve(w http.ResponseWriter, incoming *http.Request) {
 	p.noteResponse(response)
 	began := time.Now()
 	if err := response.copyTo(w, p.marks, func() bool { return p.hasBetterNode(response.node, began) }); err != nil {
-		// Abort the connection. After a normal end, the guest would take the partial body for the whole.
+		// Abort the connection. If the response finished normally, the guest would mistake the partial body for a complete one.
 		panic(http.ErrAbortHandler)
 	}
 }
 
-// refusal is a response of the gateway itself.
+// refusal is an error response that the gateway generates itself.
 type refusal struct {
 	status int
 	// The label in the metrics.
@@ -171,7 +171,7 @@ var (
 	tooManyRequests    = refusal{status: 429, reason: "rate", text: "this machine sends too many requests"}
 	badMethod          = refusal{status: 405, reason: "method", text: "the method must be GET, HEAD, OPTIONS, POST or PUT"}
 	badTarget          = refusal{status: 400, reason: "target", text: "the path must begin with a slash, and be percent-encoded ASCII"}
-	largeHead          = refusal{status: 431, reason: "headers", text: "the path and the headers exceed 12 KiB, or 100 lines"}
+	largeHead          = refusal{status: 431, reason: "headers", text: "the request's path and headers exceed the limit of 12 KiB or 100 header lines"}
 	largeBody          = refusal{status: 413, reason: "body", text: "the body exceeds 16 KiB"}
 	brokenBody         = refusal{status: 400, reason: "body", text: "the body is malformed, or did not arrive in time"}
 	noNode             = refusal{status: 503, reason: "no_node", text: "the metadata service is unavailable; try again"}

@@ -14,26 +14,26 @@ import (
 // This file has the health checks. The gateway sends each node a status request, called a probe. If the node offers heartbeats
 // (heartbeats.go), the next probe follows when they stop, and otherwise after about a second.
 
-// Failed requests bring a probe forward, but not closer to the last one than this.
+// A failed request triggers an early probe, but probes are always at least this far apart.
 const minProbeGap = 100 * time.Millisecond
 
 // health is what a probe shows of a node. Higher is better.
 type health int
 
 const (
-	// Guests must not use the node, whatever it answers. This comes from whyUnused, never from a probe.
+	// Guests must not use the node, even if it is healthy. This state comes from whyUnused, never from a probe.
 	unused health = iota
 	// The node is unreachable or hangs, or it resets connections because it is quarantined or has not caught up.
 	down
 	// The node does not know the gateway's key, perhaps because it was wiped. Or its release does not support gateways.
 	refusing
-	// No probe has ended yet.
+	// No probe has completed yet.
 	unknown
-	// The node answers, but its data may be out of date.
+	// The node responds, but its data may be out of date.
 	stale
-	// The node is about to stop, and ends its long polls and streams itself.
+	// The node is about to stop, and closes its long polls and streams itself.
 	draining
-	// The node answers with up-to-date data.
+	// The node responds with up-to-date data.
 	current
 )
 
@@ -42,7 +42,7 @@ var healthNames = [...]string{"unused", "down", "refusing", "unknown", "stale", 
 type probeResult struct {
 	health  health
 	problem string
-	// Nil without an answer.
+	// Nil if the node returned no status.
 	status *Status
 }
 
@@ -55,9 +55,9 @@ type nodeState struct {
 	// Only a current node is marked as slow. The delay is 0 if it is unknown.
 	isSlow bool
 	delay  time.Duration
-	// The cluster of its data. It is empty if only nodes of release 0.6.0 answer.
+	// The cluster that the node's data belongs to. It is empty if only nodes of release 0.6.0 respond.
 	cluster string
-	// Whether the gateway believes the node's versions, and if so, the version at its last probe.
+	// Whether the gateway trusts the versions that the node reports, and if so, the node's version at the last probe.
 	isTrusted bool
 	version   uint64
 }
@@ -67,11 +67,11 @@ type NodeState struct {
 	URL string `json:"url"`
 	// One of current, draining, stale, unknown, refusing, down and unused.
 	State string `json:"state"`
-	// Why it is refusing, down or unused, or that it is current but slow.
+	// Why the node is refusing, down or unused. For a current node, it is set only if the node is slow.
 	Problem string `json:"problem,omitempty"`
 }
 
-// Status is a node's answer to a probe, or to Ask.
+// Status is a node's response to a probe, or to Ask.
 type Status struct {
 	Name     string   `json:"name"`
 	Networks []string `json:"networks"`
@@ -79,15 +79,15 @@ type Status struct {
 	Current bool `json:"current"`
 	// The host that has the NIC. Empty if there is none.
 	Host string `json:"host"`
-	// Whether the node asks for the gateway's report on its VMs (report.go), because it does not know the digest in the probe.
+	// Whether the node requests the gateway's report (report.go), because the node does not know the digest in the probe.
 	WantsVMs bool `json:"wantsVms"`
-	// If not empty, the node asks for an inventory (inventory.go) with this id.
+	// If not empty, the node requests an inventory (inventory.go) with this id.
 	WantsInventory string `json:"wantsInventory"`
-	// The remaining fields are set only in the answer to a probe. An invited learner sends neither a version nor members.
+	// The remaining fields are set only in the response to a probe. An invited learner sends neither a version nor members.
 	Node    identity `json:"node"`
 	Version uint64   `json:"version"`
 	Members []member `json:"members"`
-	// A node with many gateways asks for this much more time between two probes.
+	// The extra time between two probes that a node with many gateways requests.
 	RestMs uint16 `json:"restMs"`
 	// How long a request waits for a read barrier at the node. Nil before release 0.9.0.
 	BarrierMs *uint32 `json:"barrierMs"`
@@ -99,7 +99,7 @@ type Status struct {
 	Assignment uint64 `json:"assignment"`
 }
 
-// Nodes returns the nodes of the configuration file in its order, and then those learned from the answers to probes.
+// Nodes returns the nodes of the configuration file in their order, followed by the nodes discovered through probes.
 func (r *Relay) Nodes() []NodeState {
 	return mapSlice(r.nodes(), func(n *node) NodeState {
 		state := n.state.Load()
@@ -114,7 +114,7 @@ func (r *Relay) Nodes() []NodeState {
 // Check probes each node once, and returns the same as Nodes. It is for commands that don't call Run.
 func (r *Relay) Check(ctx context.Context) []NodeState {
 	var group sync.WaitGroup
-	// The second round is for the members that the first has named.
+	// The second round probes the members that the first round discovered.
 	for round := range 2 {
 		for _, n := range r.nodes() {
 			if round == 0 || n.state.Load().health == unknown {
@@ -126,8 +126,8 @@ func (r *Relay) Check(ctx context.Context) []NodeState {
 	return r.Nodes()
 }
 
-// Ask asks all usable nodes, and returns the first current answer, or else a stale one. If a NIC is given, the answer names
-// its host. Ask works without Run, and does not appear in the nodes' request log.
+// Ask queries all usable nodes, and returns the first response from a current node, or else a stale response. If a NIC is
+// given, the status includes the NIC's host. Ask works without Run, and does not appear in the nodes' request log.
 func (r *Relay) Ask(ctx context.Context, nic *NIC) (Status, error) {
 	type result struct {
 		status  Status
@@ -139,7 +139,7 @@ func (r *Relay) Ask(ctx context.Context, nic *NIC) (Status, error) {
 		return Status{}, failures{}
 	}
 	results := make(chan result, len(nodes))
-	// A stale answer does not wait for nodes that are down.
+	// Once a stale response has arrived, don't wait for nodes that are known to be down.
 	awaited := 0
 	for _, n := range nodes {
 		wasDown := n.state.Load().health == down
@@ -207,7 +207,7 @@ func parseStatus(text []byte) (status Status, err error) {
 	return status, nil
 }
 
-// sendWanted sends the documents that the node asks for.
+// sendWanted sends the report and the inventory, if the node has requested them.
 func (r *Relay) sendWanted(ctx context.Context, n *node, status Status) {
 	if report := r.report.Load(); status.WantsVMs && report != nil {
 		r.sendReport(ctx, n, report)
@@ -270,8 +270,8 @@ func (r *Relay) probeLoop(ctx context.Context, n *node) {
 	}
 }
 
-// extraPause delays the next probe by the time that a busy node has asked for. A new report ends the delay. So does a
-// guest's request, unless it is a long poll or a stream.
+// extraPause delays the next probe by the time that a busy node has requested. The pause is cut short by a new report, or by a
+// guest's request other than a long poll or a stream.
 func (n *node) extraPause(ctx context.Context, duration time.Duration) {
 	select {
 	case <-ctx.Done():
@@ -318,7 +318,7 @@ func (r *Relay) setState(n *node, result probeResult) {
 	}
 }
 
-// probeSoon brings the next probe forward, if the node still counts as usable. Call it when a request shows otherwise.
+// probeSoon triggers an early probe if the node is still considered usable. Call it when a request suggests that it is not.
 func (n *node) probeSoon() {
 	if n.state.Load().health >= stale {
 		signal(n.wake)

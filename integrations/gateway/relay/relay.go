@@ -1,6 +1,6 @@
-// Package relay passes the HTTP requests of guests to the nodes of a cluster, each under the name of the guest's NIC.
+// Package relay forwards the HTTP requests of guests to the nodes of a cluster, and identifies each guest by its NIC.
 //
-// A request takes this way:
+// A request passes through these files:
 //
 //	limits.go → port.go → request.go → boot.go → renewal.go → failover.go → node.go → connections.go → response.go → consistency.go
 //
@@ -8,7 +8,7 @@
 //   - The listener decides who a guest is. No byte of a request reaches a node unparsed, because guests share the
 //     connections to the nodes.
 //   - A guest gets only responses in which a node confirms the guest's NIC.
-//   - A guest gets no older data than its NIC got before, unless no node has them. The response is then marked as stale.
+//   - Reads are monotonic for each NIC. If no node has recent enough data, the older response is marked as stale.
 //   - Only probes and heartbeats decide the health of a node. A guest can make its own requests fail, but not those of others.
 package relay
 
@@ -33,7 +33,7 @@ import (
 // The ALPN protocols by which the manage port of a node recognizes a gateway: HTTP/2, and the HTTP/1.1 of release 0.6.0.
 const protocol, oldProtocol = "metad-gateway/2", "metad-gateway/1"
 
-// The most nodes in one list of the gateway's file, and the most members taken from one cluster.
+// The maximum number of nodes in one list of the configuration file, and of members learned from one cluster.
 const maxNodes = 64
 
 // Config is the part of the gateway's file that the relay needs.
@@ -46,9 +46,9 @@ type Config struct {
 	HasFixedNodes bool
 	// The file in which the relay stores the members that it learns of. If empty, it stores nothing.
 	MemoryFile string
-	// PEM. Without it, the machine's authorities verify the nodes.
+	// CA certificates in PEM format. If empty, the nodes are verified against the system's trust store.
 	CA []byte
-	// PEM, PKCS#8, Ed25519.
+	// The gateway's Ed25519 private key, as PKCS#8 in PEM format.
 	Key []byte
 	Log *slog.Logger
 }
@@ -101,7 +101,7 @@ type Relay struct {
 	// The nodes at those URLs.
 	configured  []*node
 	memberLists []*memberList
-	// The id of the cluster in use, and when it last had a current voter. The id is empty while no voter answers.
+	// The id of the cluster in use, and when that cluster last had a current voter. The id is empty while no voter responds.
 	cluster          string
 	clusterCurrentAt time.Time
 	// The newest assignment from a node, or nil. `offers` holds it until it is received.
@@ -112,7 +112,7 @@ type Relay struct {
 	tlsConfig *tls.Config
 	log       *slog.Logger
 	limits    limits
-	// The clock for the verdicts on slow nodes. Tests replace it.
+	// The clock for detecting slow nodes. Tests replace it.
 	now func() time.Time
 	// Counts the guests' requests other than long polls and streams.
 	shortRequests atomic.Int64
@@ -213,7 +213,8 @@ func (r *Relay) nodes() []*node {
 	return *r.known.Load()
 }
 
-// Run probes the nodes and follows the cluster until the context ends. Without it, a request does not leave a node that hangs.
+// Run probes the nodes and tracks the cluster's membership until the context is canceled. Without Run, requests are not evicted
+// from a node that hangs.
 func (r *Relay) Run(ctx context.Context) {
 	r.startedAt.Store(new(time.Now()))
 	loaded, persisted := make(chan struct{}), make(chan struct{})
@@ -239,7 +240,7 @@ func (r *Relay) Run(ctx context.Context) {
 	r.probeLoops.Wait()
 }
 
-// awaitStart gives all nodes a moment to answer their first probe. Before that, the cluster in use may be the wrong one.
+// awaitStart waits briefly for the first probe of every node. Until then, the gateway may have chosen the wrong cluster.
 func (r *Relay) awaitStart() {
 	isUnknown := func(n *node) bool { return n.state.Load().health == unknown }
 	for at := r.startedAt.Load(); at != nil && time.Since(*at) < r.limits.startTimeout; time.Sleep(5 * time.Millisecond) {
@@ -273,7 +274,7 @@ func selfSigned(text []byte) (*tls.Certificate, error) {
 	}
 	key, ok := parsed.(ed25519.PrivateKey)
 	if !ok {
-		return nil, errors.New("is not an Ed25519 private key in PEM format; metadctl gateway add makes one")
+		return nil, errors.New("is not an Ed25519 private key in PEM format; `metadctl gateway add` generates one")
 	}
 	template := &x509.Certificate{
 		Subject:     pkix.Name{CommonName: "metad-gateway"},

@@ -9,29 +9,30 @@ import (
 	"time"
 )
 
-// This file makes an idle guest cheap for the nodes. Its long poll stays open at a node for minutes, while the guest keeps
-// renewing it at the gateway. So guest and gateway still notice each other's loss within the guest's own timeout.
+// This file reduces the load that idle guests put on the nodes. A guest's long poll stays open on a node for minutes, while the
+// guest keeps renewing it with the gateway. The guest and the gateway therefore still detect each other's failure within the
+// guest's own timeout.
 
 const (
 	renewHeader = "X-Metad-Renew"
-	// The most polls of one guest that wait for their renewal.
+	// The maximum number of polls per guest that may be parked, which means waiting for renewal.
 	maxParkedPolls = 32
-	// A long poll with a timeout outside of this range is an ordinary one.
+	// A long poll with a timeout outside this range is not renewable.
 	minLease, maxLease = time.Second, time.Minute
 )
 
-var errRenew = errors.New("nothing has changed so far")
+var errRenew = errors.New("no change yet; the guest must renew its long poll")
 
 // standingPoll is a long poll at a node that outlives the guest's request.
 type standingPoll struct {
 	cancel context.CancelFunc
-	// Has no buffer, so a response that no request takes stays with the poll, which closes it.
+	// The channel is unbuffered, so the poll's goroutine keeps and closes a response that no request receives.
 	outcome chan pollOutcome
-	// Closed once the node has answered.
+	// Closed once the node has responded.
 	answered chan struct{}
 	// Runs while the poll waits for its renewal.
 	expiry *time.Timer
-	// If false, the poll ends at its node after the guest's own timeout, and needs a renewal only if that node is late.
+	// If false, the poll times out on the node after the guest's own timeout, and needs a renewal only if the node is late.
 	isIdle bool
 }
 
@@ -40,15 +41,16 @@ type pollOutcome struct {
 	err  error
 }
 
-// forwardRenewable forwards a long poll with a lease, or renews an equal one. An idle guest gets errRenew after three quarters
-// of the lease, and has the last quarter to repeat its request. Another guest gets it only if its node is late. That guest would
-// otherwise give up and read anew, and so add to the node's load.
+// forwardRenewable forwards a long poll that has a lease, or renews an identical parked poll. An idle guest gets errRenew after
+// three quarters of the lease, and has the last quarter to repeat its request. An active guest gets errRenew only if the node
+// is late. That guest would otherwise time out and read again, which would add to the node's load.
 func (p *Port) forwardRenewable(ctx context.Context, r *request) (*response, error) {
 	preferred, isCurrent := p.findCurrent()
 	if !isCurrent {
 		return p.forward(ctx, r)
 	}
-	// So a guest moves to a preferred node at its next renewal. Among equal nodes, it moves only when its poll ends.
+	// The key includes the preferred node, so that a guest moves to that node at its next renewal. Between nodes of equal
+	// preference, a guest moves only when its poll completes.
 	key := fmt.Sprintf("%s %s %s %q", preferred, r.method, r.target, r.header)
 	poll := p.unpark(key)
 	isIdle := p.isIdle(r.lease)
@@ -61,7 +63,7 @@ func (p *Port) forwardRenewable(ctx context.Context, r *request) (*response, err
 		}
 		isIdle = p.isIdle(r.lease)
 	}
-	// The guest has become active, so the node must answer within the guest's own timeout.
+	// The guest has become active, so the node must respond within the guest's own timeout.
 	if poll.isIdle && !isIdle {
 		poll.cancel()
 		poll = p.startPoll(r.withTimeout(time.Until(r.waitsUntil)), false)
@@ -78,7 +80,7 @@ func (p *Port) forwardRenewable(ctx context.Context, r *request) (*response, err
 	return nil, errRenew
 }
 
-// await returns the node's response, or errRenew after `limit`. Unless it returns errRenew, the poll ends with the context.
+// await returns the node's response, or errRenew after `limit`. Unless it returns errRenew, canceling ctx cancels the poll.
 func (s *standingPoll) await(ctx context.Context, limit time.Duration) (*response, error) {
 	stopCancel := context.AfterFunc(ctx, s.cancel)
 	select {
@@ -93,8 +95,8 @@ func (s *standingPoll) await(ctx context.Context, limit time.Duration) (*respons
 	return nil, ctx.Err()
 }
 
-// findCurrent tells whether a node is current, without which silence would prove nothing. If the guest's node is a preferred
-// one, it also returns that URL.
+// findCurrent tells whether any node is current. Only then does the absence of a response mean that nothing has changed. If the
+// guest's node is a preferred node, findCurrent also returns its URL.
 func (p *Port) findCurrent() (preferred string, isCurrent bool) {
 	n, state := p.relay.healthiest(p.rank, nil)
 	if n == nil || state.health != current {
@@ -106,15 +108,16 @@ func (p *Port) findCurrent() (preferred string, isCurrent bool) {
 	return "", true
 }
 
-// isIdle tells whether the guest has made no other request lately. A rollout needs a claim that is newer than other reads, and
-// after a new session token the request log must show a success.
+// isIdle tells whether the guest has made no other request during the last lease. After another request, the guest's poll must
+// reach the node again: rollout tracking needs a claim that is newer than the guest's other reads, and the request log must
+// show a success after a new session token.
 func (p *Port) isIdle(lease time.Duration) bool {
 	activeAt := p.activeAt.Load()
 	return activeAt == nil || time.Since(*activeAt) >= lease
 }
 
-// idlePhases gives each group of ports a random second of idlePeriod. So a fleet that began together does not return together,
-// while the polls of a group share their packets, which is cheaper for a node than polls that come alone.
+// idlePhases assigns each group of ports a random offset within idlePeriod. Guests that started together therefore do not all
+// poll again at once. The polls within a group share network packets, which costs a node less than separate polls.
 type idlePhases struct {
 	mutex   sync.Mutex
 	ports   int
@@ -131,7 +134,7 @@ func (p *idlePhases) next(l *limits) time.Duration {
 	return p.current
 }
 
-// startPoll opens a poll. An idle one ends at the port's idlePhase.
+// startPoll opens a poll. An idle poll times out at the port's idlePhase.
 func (p *Port) startPoll(r *request, isIdle bool) *standingPoll {
 	if isIdle {
 		period := p.relay.limits.idlePeriod
@@ -140,7 +143,7 @@ func (p *Port) startPoll(r *request, isIdle bool) *standingPoll {
 	}
 	ctx, cancel := context.WithCancel(p.ctx)
 	poll := &standingPoll{cancel: cancel, outcome: make(chan pollOutcome), answered: make(chan struct{}), isIdle: isIdle}
-	// A fail-over changes the request, while the caller may still read it.
+	// Copy the request, because a failover modifies it while the caller may still be reading it.
 	own := *r
 	go func() {
 		resp, err := p.forward(ctx, &own)
@@ -156,7 +159,7 @@ func (p *Port) startPoll(r *request, isIdle bool) *standingPoll {
 	return poll
 }
 
-// park keeps the poll open for its renewal. It returns false if there is no room.
+// park keeps the poll open for its renewal. It returns false if the port already has maxParkedPolls, or an identical poll.
 func (p *Port) park(key string, poll *standingPoll, limit time.Duration) bool {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
@@ -185,7 +188,8 @@ func (p *Port) unpark(key string) *standingPoll {
 	delete(p.parked, key)
 	select {
 	case <-poll.answered:
-		// The guest may have lost its access since, or have got newer data. A new poll finds the same change.
+		// Discard the response, because the guest may since have lost its access or received newer data. A new poll finds the
+		// same change.
 		poll.cancel()
 		return nil
 	default:

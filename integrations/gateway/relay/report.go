@@ -30,9 +30,9 @@ type Condition struct {
 	Unserved []Unserved
 	// The VMs without a served NIC. Nil if they are not known.
 	Stopped []ListedVM
-	// Whether Stopped may lack some, because a file could not be read.
+	// Whether Stopped may be incomplete, because a file could not be read.
 	IsStoppedPartial bool
-	// It must be abridged.
+	// The value must be a result of Applied.Abridged.
 	Assignment Applied
 }
 
@@ -66,7 +66,7 @@ type conditionReport struct {
 	request  *request
 }
 
-// SetCondition replaces the condition. The nodes have it within a second.
+// SetCondition replaces the condition. The nodes receive it within a second.
 func (r *Relay) SetCondition(c Condition) {
 	c.VMs = firstN(c.VMs, maxReportedNICs)
 	c.Unserved = firstN(c.Unserved, maxReportedNICs-len(c.VMs))
@@ -110,7 +110,7 @@ type object = map[string]any
 func (vm VM) row() object {
 	row := object{"nic": vm.String(), "name": truncateName(vm.VM), "uuid": vm.UUID}
 	if vm.Key != "" {
-		// A key may be too long, and two keys must not become equal.
+		// Hash the key, because it may be too long, and truncation could make two keys equal.
 		row["key"], row["proof"] = fmt.Sprintf("%.8x", sha256.Sum256([]byte(vm.Key))), vm.Proof
 		if len(vm.Tags) <= maxReasonBytes {
 			row["tags"] = vm.Tags
@@ -156,7 +156,8 @@ func mapSlice[T, R any](list []T, convert func(T) R) []R {
 	return results
 }
 
-// sendReport sends the report in the background, so that it does not delay the next probe. If it fails, the node asks again.
+// sendReport sends the report in the background, so that the next probe is not delayed. After a failure, the node requests the
+// report again.
 func (r *Relay) sendReport(ctx context.Context, n *node, report *conditionReport) {
 	if !n.isReporting.CompareAndSwap(false, true) {
 		return

@@ -14,7 +14,7 @@ import (
 	"time"
 )
 
-// This file validates a guest's request, and rewrites it for the nodes. The gateway's own headers tell a node who is asking.
+// This file validates a guest's request, and rewrites it for the nodes. The gateway's own headers identify the guest to a node.
 
 const (
 	gatewayPrefix   = "X-Metad-Gateway-"
@@ -45,18 +45,18 @@ type request struct {
 	method, target string
 	header         http.Header
 	body           []byte
-	// Takes the place of `body`, and is sent while the response arrives.
+	// A streaming body that is used instead of `body`, and is sent while the response arrives.
 	endlessBody io.ReadCloser
-	// Whether the request is a long poll or a stream, which a node holds open, and whether it is the former.
+	// isLongLived is set for the requests that a node holds open: long polls and streams. isLongPoll is set only for long polls.
 	isLongLived, isLongPoll bool
 	requested               requestedVersions
-	// When a long poll times out. Zero if it leaves that to the node.
+	// When a long poll times out. Zero if the request leaves the timeout to the node.
 	waitsUntil time.Time
 	// The timeout of a long poll that its guest offers to renew, or 0; see renewal.go.
 	lease time.Duration
-	// Whether it asks for the path of health checks, which nodes answer without a look at their state.
+	// Whether the request is for the health check path, which nodes serve without reading their state.
 	isHealthCheck bool
-	// Whether the gateway has made it linearizable.
+	// Whether the gateway has turned the request into a linearizable read.
 	hasBarrier bool
 	// Whether the request may be sent to a second node, even if the first may have acted on it.
 	isRetryable bool
@@ -78,7 +78,8 @@ func (r request) within(limit time.Duration) *request {
 	return &r
 }
 
-// withParameter returns a copy of the request with NAME=VALUE in its query. It comes first, so it overrides the guest's own.
+// withParameter returns a copy of the request with NAME=VALUE in its query. The parameter is placed first, so it overrides a
+// guest's parameter of the same name.
 func (r request) withParameter(parameter string) *request {
 	path, query, _ := strings.Cut(r.target, "?")
 	r.target = strings.TrimSuffix(path+"?"+parameter+"&"+query, "&")
@@ -95,7 +96,7 @@ func (r *request) isPastDeadline() bool {
 	return !r.deadline.IsZero() && !time.Now().Before(r.deadline)
 }
 
-// readRequest reads the guest's whole request, so that a slow guest holds nothing at a node.
+// readRequest reads the guest's entire request before it is forwarded, so that a slow guest ties up no resources on a node.
 func readRequest(incoming *http.Request, nic NIC, facts *Facts) (*request, *refusal) {
 	method, target := incoming.Method, incoming.RequestURI
 	hasBody := method == http.MethodPost || method == http.MethodPut
@@ -113,7 +114,7 @@ func readRequest(incoming *http.Request, nic NIC, facts *Facts) (*request, *refu
 	if source, err := netip.ParseAddrPort(incoming.RemoteAddr); err == nil {
 		r.header.Set(addressHeader, source.Addr().WithZone("").Unmap().String())
 	}
-	// Nodes give no token to a request that a proxy in the guest has passed on.
+	// Nodes issue no token for a request that a proxy inside the guest has forwarded.
 	if _, isForwarded := incoming.Header["X-Forwarded-For"]; isForwarded {
 		r.header.Set(forwardedHeader, "1")
 	}
@@ -183,7 +184,7 @@ func (r *request) classify(incoming *http.Request) {
 	}
 }
 
-// A node may accept more forms. The gateway passes those on unread.
+// A node may accept other timeout formats. The gateway forwards those without interpreting them.
 var plainSeconds = regexp.MustCompile(`^\d{1,6}(?:\.\d{1,9})?$`)
 
 func (r *request) readTimeout(incoming *http.Request) {
@@ -206,8 +207,8 @@ func isHopByHop(name string) bool {
 	return strings.HasPrefix(name, "Proxy-")
 }
 
-// isIdentityHeader tells whether a guest could use the header to pose as another machine. `name` must be in canonical form. All
-// names with an underscore count, because some servers read it as a hyphen, and the nodes use no such header.
+// isIdentityHeader tells whether a guest could use the header to pose as another machine. `name` must be in canonical form. It
+// is true for every name with an underscore, because some servers read that as a hyphen, and the nodes use no such header.
 func isIdentityHeader(name string) bool {
 	return name == "Forwarded" || name == "X-Metad-Network" || name == "X-Tenant-Id" || name == "X-Real-Ip" ||
 		strings.HasPrefix(name, gatewayPrefix) || strings.HasPrefix(name, "X-Forwarded-") ||
@@ -220,7 +221,8 @@ func harmsSharedConn(name string) bool {
 	return name == "Priority" || name == "Cookie"
 }
 
-// statusRequest asks a node about the gateway itself, and about a NIC and a report unless they are nil.
+// statusRequest builds a query for the gateway's status on a node. The query includes the NIC and the report's digest, unless
+// they are nil.
 func statusRequest(nic *NIC, report *conditionReport) *request {
 	r := newRequest(http.MethodGet, "/")
 	r.header.Set(queryHeader, "status")
@@ -251,7 +253,7 @@ func (r *request) setNIC(nic NIC) {
 	}
 }
 
-// outgoing returns the request for one try.
+// outgoing returns the HTTP request for one attempt.
 func (r *request) outgoing(ctx context.Context) *http.Request {
 	// Go sends an opaque target unchanged, but would read a leading "//" as the start of a host name.
 	target := &url.URL{Scheme: "http", Host: authority, Opaque: r.target}

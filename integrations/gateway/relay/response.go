@@ -14,7 +14,7 @@ import (
 
 // This file checks a node's response, and copies it to the guest.
 
-// A body up to this size is read before the guest gets any of it, so another node can step in if it breaks off.
+// A body up to this size is buffered before it is sent to the guest, so that the request can fail over if the body is cut off.
 const maxBufferedBytes = 32 << 10
 
 // response is a node's response. Its holder must close it.
@@ -26,7 +26,7 @@ type response struct {
 	node       *node
 	conn       *nodeConn
 	limits     *limits
-	// Only for a guest's request: the state of the node when it was chosen, and the verdict on the response.
+	// The node's state when it was chosen, and the grade of the response. Both are set only for a guest's request.
 	source *nodeState
 	grade  grade
 	// Cancels the exchange if the node is silent for too long. It runs only while the gateway waits for the node.
@@ -38,7 +38,7 @@ type response struct {
 func (r *response) readIfSmall() error {
 	if r.StatusCode < http.StatusOK || r.StatusCode > 599 {
 		r.closeBody()
-		return fmt.Errorf("answered with the status %d", r.StatusCode)
+		return fmt.Errorf("responded with the invalid status %d", r.StatusCode)
 	}
 	hasBody := r.Request.Method != http.MethodHead && r.StatusCode != http.StatusNotModified
 	if hasBody && (r.ContentLength < 0 || r.ContentLength > maxBufferedBytes) {
@@ -75,18 +75,18 @@ func (r *response) isStream() bool {
 	return strings.HasPrefix(r.Header.Get("Content-Type"), "text/event-stream")
 }
 
-// isUnregistered tells whether the guest must wait until it is registered. That 503 is a valid answer, which every current node
-// would give.
+// isUnregistered tells whether the guest must wait until it is registered. That 503 is a valid response, which every current
+// node would return.
 func (r *response) isUnregistered() bool {
 	return r.Header.Get("X-Metad-Unregistered") == "true"
 }
 
-// isDeclined tells whether the node can't answer now, although another one may.
+// isDeclined tells whether this node cannot serve the request now, although another node might.
 func (r *response) isDeclined() bool {
 	return r.StatusCode == http.StatusServiceUnavailable && !r.isUnregistered()
 }
 
-// confirms tells whether the node has echoed the NIC, and so has answered for the right guest.
+// confirms tells whether the node has echoed the NIC, which shows that the response is for the right guest.
 func (r *response) confirms(nic NIC) bool {
 	confirmed := r.Header[nicHeader]
 	return len(confirmed) == 1 && confirmed[0] == nic.header()
@@ -112,13 +112,13 @@ func (r *response) rejection() error {
 		return deniedError{errors.New(r.message())}
 	}
 	if r.StatusCode == http.StatusServiceUnavailable {
-		// The node has no room for the connection, and has not processed the request.
-		return unprocessedError{fmt.Errorf("is full: %s", r.message())}
+		// The node has no capacity for the connection, and has not processed the request.
+		return unprocessedError{fmt.Errorf("is at capacity: %s", r.message())}
 	}
 	if r.StatusCode >= http.StatusBadRequest {
-		return fmt.Errorf("answered %d: %s", r.StatusCode, r.message())
+		return fmt.Errorf("responded with status %d: %s", r.StatusCode, r.message())
 	}
-	return fmt.Errorf("answered %d, but did not confirm the NIC", r.StatusCode)
+	return fmt.Errorf("responded with status %d, but did not confirm that the response is for this guest's NIC", r.StatusCode)
 }
 
 // bodyPrefix returns a small body, or the beginning of a large one.
@@ -130,7 +130,7 @@ func (r *response) bodyPrefix() ([]byte, error) {
 	return io.ReadAll(io.LimitReader(r.Body, maxBufferedBytes))
 }
 
-// message returns the text of an error response, as far as it arrives.
+// message returns the text of an error response, or the part of it that could be read.
 func (r *response) message() string {
 	body, _ := r.bodyPrefix()
 	return printable(string(body))
@@ -146,8 +146,8 @@ func printable(text string) string {
 	}, text[:min(len(text), 300)]))
 }
 
-// copyTo sends the response to the guest. It ends a stream between two events if `shouldMove` returns true. The guest then
-// reconnects, reaches a better node, and misses no event. Each event raises the floor of the NIC.
+// copyTo sends the response to the guest. It closes a stream between two events if `shouldMove` returns true. The guest then
+// reconnects, reaches a better node, and misses no event. Each event raises the NIC's high-water mark.
 func (r *response) copyTo(w http.ResponseWriter, nic *nicMarks, shouldMove func() bool) error {
 	header := w.Header()
 	// Otherwise http.Server would guess a type.

@@ -11,18 +11,20 @@ const (
 	// A node is slow if its delay is slowNodeFactor times the baseline, and at least slowMargin above it, for slowAfter.
 	slowMargin = 50 * time.Millisecond
 	slowAfter  = 5 * time.Second
-	// A slow node must be fast for minRecovery. It may be fast only because its guests have left, so that time doubles whenever
-	// the node becomes slow again within relapseWindow.
+	// A slow node must stay fast for minRecovery before it is used again. It may be fast only because its guests have left, so
+	// the required time doubles whenever the node becomes slow again within relapseWindow.
 	minRecovery, maxRecovery = 10 * time.Second, 160 * time.Second
 	relapseWindow            = 5 * time.Minute
 	// Recovery takes this many times longer while the delay is above half of the threshold.
 	marginalRecoveryFactor = 6
-	// One observation counts for at most this long, so that a pause of the node or of the gateway proves nothing.
+	// One observation contributes at most this much time, so that a single pause of the node or the gateway cannot change the
+	// result.
 	maxObservation = 1500 * time.Millisecond
 )
 
-// baselineOf returns the delay with which a node is compared, given its own and those of the other current nodes. Among three or
-// more nodes it is the second lowest. So the guests never crowd onto one of them, such as the leader, whose barriers are cheapest.
+// baselineOf returns the delay with which a node is compared, given the delays of that node and of the other current nodes.
+// With three or more nodes, the baseline is the second lowest delay. Guests therefore never crowd onto a single node, such as
+// the leader, whose read barriers are the fastest.
 func baselineOf(own time.Duration, others []time.Duration) time.Duration {
 	all := append([]time.Duration{own}, others...)
 	slices.Sort(all)
@@ -32,21 +34,22 @@ func baselineOf(own time.Duration, others []time.Duration) time.Duration {
 	return all[0]
 }
 
-// slowness is the verdict on one node.
+// slowness tracks whether one node is considered slow.
 type slowness struct {
 	isSlow bool
 	// For how long the observations have contradicted isSlow.
 	evidence time.Duration
-	// The evidence that a slow node needs.
+	// How much `evidence` a slow node needs before it is considered fast again.
 	recovery                time.Duration
 	observedAt, recoveredAt time.Time
 	// The latest delays, newest first. They span more than slowAfter.
 	recent [7]time.Duration
-	// Whether the node was stale at the last observation, and whether it has returned from that since it was last fast.
+	// wasStale tells whether the node was stale at the last observation. hasReturned tells whether the node has gone from stale
+	// to current since it was last fast.
 	wasStale, hasReturned bool
 }
 
-// after returns the verdict after one more observation.
+// after returns the state after one more observation.
 func (s slowness) after(now time.Time, delay, baseline time.Duration, isStale bool) slowness {
 	elapsed := min(now.Sub(s.observedAt), maxObservation)
 	threshold := max(baseline*slowNodeFactor, baseline+slowMargin)
@@ -62,14 +65,15 @@ func (s slowness) after(now time.Time, delay, baseline time.Duration, isStale bo
 	case s.isSlow:
 		s.evidence += elapsed
 	case isReturning && !s.hasReturned:
-		// A node still reports the barriers of an outage just after it. This excuses the node only once, because a very slow
-		// disk makes it alternate between stale and current.
+		// Just after an outage, a node still reports the long barrier times of that outage. Ignore them only once, because a very
+		// slow disk makes a node alternate between stale and current.
 		s.evidence, s.hasReturned = 0, true
 	case isReturning && delay >= threshold:
 		// The node has been stale twice without being fast in between.
 		s.evidence = slowAfter
 	case slices.Min(s.recent[:]) >= threshold && !s.hasReturned:
-		// The delay has already outlasted a stall, and the other nodes have just become fast, as when a slow leader is replaced.
+		// The delay has already lasted too long to be a brief stall, and the other nodes have just become fast, for example
+		// because a slow leader was replaced. Accumulate the evidence twice as fast.
 		s.evidence = min(s.evidence+2*elapsed, slowAfter)
 	case delay >= threshold:
 		s.evidence = min(s.evidence+elapsed, slowAfter)

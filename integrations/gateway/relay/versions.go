@@ -21,7 +21,7 @@ var (
 	eventID = regexp.MustCompile(`\nid: (\d{1,16})\n`)
 )
 
-// parseVersion returns 0 for a text that a node would not take for a version.
+// parseVersion returns 0 for a text that a node would not accept as a version.
 func parseVersion(text string) uint64 {
 	if text == "" || len(text) > 16 {
 		return 0
@@ -32,11 +32,12 @@ func parseVersion(text string) uint64 {
 	return 0
 }
 
-// requestedVersions has the versions in a guest's request. The nodes read them alike, in named-versions.ts.
+// requestedVersions holds the versions that a guest's request specifies. The nodes parse them the same way, in
+// named-versions.ts.
 type requestedVersions struct {
-	// The highest version that the request names in any way, or 0.
+	// The highest version in any parameter or header of the request, or 0.
 	newest uint64
-	// The version that an error must leave the guest with, or "".
+	// The version that an error response must return to the guest, or "".
 	kept string
 	// Whether a long poll would wait from a version, and not from the moment of its arrival.
 	hasStart bool
@@ -66,7 +67,8 @@ func readRequestedVersions(incoming *http.Request) (requested requestedVersions)
 	return requested
 }
 
-// keepIn gives an error the guest's own version. With another one, its next long poll would skip changes or accept old data.
+// keepIn sets the guest's own version in the header of an error response. With any other version, the guest's next long poll
+// would skip changes or accept old data.
 func (n requestedVersions) keepIn(header http.Header) {
 	if n.kept != "" {
 		header.Set(versionHeader, n.kept)
@@ -77,7 +79,7 @@ func (r *response) version() uint64 {
 	return parseVersion(r.Header.Get(versionHeader))
 }
 
-// showsState tells whether the response is true for the state at its version. Most errors, and tokens, show no state.
+// showsState tells whether the response reflects the cluster's state at the response's version. Tokens and most errors do not.
 func (r *response) showsState(req *request) bool {
 	switch r.StatusCode {
 	case http.StatusOK, http.StatusNotModified, http.StatusNotFound, http.StatusRequestEntityTooLarge:
@@ -90,7 +92,7 @@ func (r *response) isMarkedStale() bool {
 	return r.Header.Get(staleHeader) == "true"
 }
 
-// markStale marks a response of a node that takes itself for current.
+// markStale marks a response as stale although its node considers itself current.
 func (r *response) markStale() error {
 	if r.isMarkedStale() {
 		return nil
@@ -111,7 +113,7 @@ func (r *response) markStale() error {
 			io.Closer
 		}{io.MultiReader(bytes.NewReader(start), r.Body), r.Body}
 	}
-	// An envelope begins with its version and this mark. The space keeps the length.
+	// An envelope begins with its version and the `stale` field. The trailing space keeps the content length unchanged.
 	copy(start, bytes.Replace(start, []byte(`"stale":false`), []byte(`"stale":true `), 1))
 	return nil
 }

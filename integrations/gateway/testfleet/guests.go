@@ -17,7 +17,7 @@ import (
 
 const guestsAtOnce = 100
 
-// What cloud-init's OpenStack source asks for, each on a new connection.
+// What cloud-init's OpenStack source requests, each on a new connection.
 var bootPaths = []string{
 	"", "", "/2018-08-27/meta_data.json", "/2018-08-27/user_data", "/2018-08-27/vendor_data.json",
 	"/2018-08-27/vendor_data2.json", "/2018-08-27/network_data.json", "/latest/meta_data.json",
@@ -97,7 +97,7 @@ type answer struct {
 	Body   string `json:"body"`
 }
 
-// bootOnce makes all guests read the paths at the same time, without a retry. It returns the answers by guest and path.
+// bootOnce makes all guests read the paths at the same time, without a retry. It returns the responses by guest and path.
 func (f *fleet) bootOnce(paths []string) [][]answer {
 	answers := make([][]answer, len(f.guests))
 	var group sync.WaitGroup

@@ -1,6 +1,6 @@
 // Command testfleet runs real relays for tests and benchmarks, with pipes in place of taps. It changes no network.
 //
-// It reads a line of JSON with its settings, and then one for each command, and answers each with a line.
+// It reads a line of JSON with its settings, and then one for each command, and responds to each with a line.
 // test/harness/guest-fleet.ts is the other side. Apart from recent.go, it uses only what the relay of release 0.6.0 has too.
 package main
 

@@ -7,7 +7,7 @@ import (
 	"metad/integrations/gateway/relay"
 )
 
-// init enables what the relay of release 0.6.0 lacks: the facts of a VM, and the command runVms, which makes each relay report
+// init enables what the relay of release 0.6.0 does not have: the facts of a VM, and the command runVms, which makes each relay report
 // `count` invented VMs to the nodes. A build against that release leaves this file out.
 func init() {
 	openPort = func(r *relay.Relay, vm guestSettings, listener net.Listener) *relay.Port {

@@ -18,11 +18,11 @@ import (
 
 const maxDumpAttempts = 20
 
-// Read asks the kernel for all devices.
+// Read queries the kernel for all devices.
 func Read() (*Topology, error) {
 	for attempt := 1; ; attempt++ {
 		t, err := read()
-		// A dump that a change has interrupted can lack devices, and their guests would be cut off.
+		// A dump that a change has interrupted can omit devices, and their guests would be cut off.
 		if errors.Is(err, netlink.ErrDumpInterrupted) && attempt < maxDumpAttempts {
 			continue
 		}

@@ -125,7 +125,7 @@ func (p Segment) Is(bridge string, tag int) bool {
 	case p.Bridge.VLANAware:
 		return p.Bridge.Name == bridge && p.VLAN != 0 && p.VLAN == cmp.Or(tag, p.Bridge.DefaultVLAN)
 	case tag != 0:
-		// Unless a bridge is VLAN-aware, Proxmox makes another for each tag.
+		// Unless a bridge is VLAN-aware, Proxmox creates another for each tag.
 		return p.Bridge.Name == fmt.Sprintf("%sv%d", bridge, tag)
 	}
 	return p.Bridge.Name == bridge

@@ -31,7 +31,7 @@ type State struct {
 	NoEnvelope bool
 	// The node acts as if behind OpenStack's metadata proxy, which drops the headers in both directions.
 	Neutron bool
-	// If set, it answers in place of the node.
+	// If set, it responds in place of the node.
 	Handler http.HandlerFunc
 }
 

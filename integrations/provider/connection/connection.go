@@ -1,4 +1,4 @@
-// Package connection makes a client for metad's management API (the manage port). It takes the same settings as the CLI metadctl,
+// Package connection creates a client for metad's management API (the manage port). It takes the same settings as the CLI metadctl,
 // including its contexts: named sets of endpoints and credentials.
 package connection
 
@@ -86,7 +86,7 @@ func complete(settings Settings) (Settings, error) {
 		settings = settings.or(saved)
 	}
 	if settings.Endpoints == "" {
-		return Settings{}, errors.New("no cluster is named; set endpoints or context in the provider block, or METADCTL_ENDPOINTS or METADCTL_CONTEXT")
+		return Settings{}, errors.New("no cluster is configured; set endpoints or context in the provider block, or METADCTL_ENDPOINTS or METADCTL_CONTEXT")
 	}
 	return settings, nil
 }

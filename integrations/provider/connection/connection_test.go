@@ -60,7 +60,7 @@ func TestRefusals(t *testing.T) {
 	const secret, local = "0123456789abcdef", "127.0.0.1:1"
 	setVariables(t, nil)
 	for want, given := range map[string]Settings{
-		"no cluster is named":           {},
+		"no cluster is configured":      {},
 		`no context "test", only`:       {Context: "test"},
 		"would be sent unencrypted":     {Endpoints: "https://a.invalid, b.invalid:9611", Token: secret},
 		"expected HOST:PORT":            {Endpoints: local + ","},

@@ -28,7 +28,7 @@ const (
 	patchPrefix = placeholder + "patch) "
 )
 
-// absent stands for a member or an item that the type requires, but the value lacks.
+// absent stands for a member or an item that the type requires, but the value does not have.
 type absent struct{}
 
 // escaped replaces `absent` by its placeholder. It also wraps each stored text that looks like a placeholder, so that the text

@@ -31,7 +31,7 @@ func (w Withheld) Withholder() Withholder {
 	return h
 }
 
-// Token returns the token for a value, and makes one if there is none yet.
+// Token returns the token for a value, and creates one if there is none yet.
 func (h Withholder) Token(part any) string {
 	if h.table.has(part) {
 		return part.(string)
