@@ -144,7 +144,7 @@ describe('the gateway under libvirt', skipFor(missingGo), () => {
     await startPaused('paused', MAC);
     await untilStatus(/^vnet\d+ +paused +52:54:00:00:00:13@lan +web-3 +none yet$/m);
     await onHypervisor('virsh attach-interface paused bridge br0 --model virtio --mac 52:54:00:00:00:14');
-    await untilStatus(/^vnet\d+ +paused .* tap0 had this MAC address in lan first$/m);
+    await untilStatus(/^vnet\d+ +paused .* tap0 already uses this MAC address in the network lan$/m);
     await onHypervisor('virsh destroy paused');
     await waitUntil(async () => !(await status()).includes('paused'), 'the end of its ports');
   });
@@ -154,7 +154,7 @@ describe('the gateway under libvirt', skipFor(missingGo), () => {
       await lan.onMachine(node, 'systemctl kill --signal STOP metad');
       expect(await onHypervisor('ask web-4 --max-time 60')).toBe('web-4');
       await waitUntil(
-        async () => (await status()).includes(`${node}:9611 is down: does not answer`),
+        async () => (await status()).includes(`${node}:9611 is down: does not respond`),
         'the probe',
       );
       await lan.onMachine(node, 'systemctl kill --signal CONT metad');

@@ -223,7 +223,7 @@ test('a VM whose cloud-init drive lacks the snippet is shown with the remedy', a
   const untilShown = (lines: RegExp) =>
     waitUntil(async () => lines.test(await metadctl('host', 'show', 'web-3')), `${lines}`);
   await run('qm stop 113; qm set 113 --ide2 local:vm-113-cloudinit,media=cdrom; power 113');
-  await untilStatus(/^tap113i0 .* will never ask .*drives\.md/m);
+  await untilStatus(/^tap113i0 .* will never request .*drives\.md/m);
   await untilShown(/drive: +does not have the metad snippet.*drives\.md/);
   await run(commandsIn('docs/operations/drives.md', '## On Proxmox').join('').replace('9000', '113'));
   await untilShown(/drive: +has the metad snippet.*\n +reboot: +safe/);

@@ -89,9 +89,9 @@ describe('gateways with managed bridges', skipFor(whyNoHypervisor()), () => {
     const attach = (more: string) =>
       platform.on('hv1').run(`metad-gateway attach tap9 --mac 52:54:00:00:00:06 ${more}`);
     await platform.on('hv1').run('ip tuntap add tap9 mode tap');
-    await expect(attach('--network red')).rejects.toThrow('no network red in its file');
+    await expect(attach('--network red')).rejects.toThrow('no network red in its configuration file');
     await platform.on('hv1').run('ip link set tap9 master brv20');
-    await expect(attach('--network green')).rejects.toThrow('its bridge is in red');
+    await expect(attach('--network green')).rejects.toThrow('its bridge belongs to the network red');
     await eventually(() => attach('')).toContain('served as 52:54:00:00:00:06@red');
     await platform.on('hv1').run('ip link delete tap9');
   });
@@ -100,7 +100,10 @@ describe('gateways with managed bridges', skipFor(whyNoHypervisor()), () => {
     const taken = [{ network: 'red', bridge: 'tn-lan' }];
     await platform.assign({ add: taken, force: true });
     expect((await platform.manage.gateways.show('hv1')).problems).toMatchObject([
-      { kind: 'assignment', message: expect.stringContaining('file has lan there') },
+      {
+        kind: 'assignment',
+        message: expect.stringContaining('file already has the network lan on this bridge or VLAN'),
+      },
     ]);
     await platform.untilServed('hv1', 'lan-1');
     await platform.assign({ remove: taken });
@@ -123,7 +126,7 @@ describe('gateways with managed bridges', skipFor(whyNoHypervisor()), () => {
     await platform.boot('hv2', 'blue-3', 'brv20');
     await platform.setDiskBroken('hv2', true);
     await platform.setCutOff('hv2', false);
-    await eventually(() => status('hv2')).toContain("can't follow the cluster's assignment");
+    await eventually(() => status('hv2')).toContain("can't load or save the gateway's assignment");
     await platform.on('hv2').untilPort('blue-3', { state: 'served', network: 'red' });
     for (const vm of ['red-2', 'blue-3']) expect(await platform.ask('hv2', vm, 30)).toBe(REFUSED);
     expect(await platform.stateOf('hv2')).toBe('pending');

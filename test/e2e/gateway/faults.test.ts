@@ -126,7 +126,7 @@ describe('the gateway', skipFor(whyNoHypervisor()), () => {
     test('by refusing a tap that it could not guard', async () => {
       await run('ip link set fc0 group 7');
       await expect(run(`metad-gateway attach fc0 --mac ${MACS.left} --network lan`)).rejects.toThrow(
-        "not served: the guard can't protect it in the device group 7",
+        "not served: the guard's nftables rules can't protect a tap in the device group 7",
       );
       expect(await run('metad-gateway detach fc0; ip link show fc0')).toContain('group 7');
     });
@@ -134,7 +134,7 @@ describe('the gateway', skipFor(whyNoHypervisor()), () => {
     test('or says that the guard leaves a served tap alone', async () => {
       // The guard follows the file, and the gateway does not.
       await run(`cp ${FILE} /run/original.yaml; sed -i s/br0/br2/ ${FILE}`);
-      await untilLogged('the guard leaves tap100i0 alone');
+      await untilLogged('nftables rules do not protect tap100i0 from spoofed metadata traffic');
       expect(await run('metad-gateway status')).toMatch(/^guard: +MISSING/m);
       expect(await metrics()).toContain('metad_gateway_guard_installed 0');
       await run(`cp /run/original.yaml ${FILE}; ip link set fc0 group default`);
@@ -193,11 +193,14 @@ describe('the gateway', skipFor(whyNoHypervisor()), () => {
     });
 
     test('and not its copy, after its tap has left the bridge for a moment', async () => {
-      const refused = { state: 'unserved', reason: 'vnet0 had this MAC address in lan first' } as const;
+      const refused = {
+        state: 'unserved',
+        reason: 'vnet0 already uses this MAC address in the network lan',
+      } as const;
       await run(`boot copy br0 vnet1 ${MACS.web} 10.0.0.8`);
       await hypervisor.untilPort('vnet1', refused);
       await run('ip link set vnet0 nomaster');
-      await hypervisor.untilPort('vnet0', { reason: 'it is on no bridge' });
+      await hypervisor.untilPort('vnet0', { reason: 'the tap is not connected to a bridge' });
       expect(await hypervisor.ports()).toContainEqual(expect.objectContaining({ tap: 'vnet1', ...refused }));
       await run('ip link set vnet0 master br0');
       await hypervisor.untilPort('vnet0', { state: 'served' });
@@ -234,7 +237,7 @@ describe('the gateway', skipFor(whyNoHypervisor()), () => {
       { folder: '/etc/pve/nodes', tap: 'tap101i0' },
       { folder: '/run/libvirt/qemu', tap: 'vnet7' },
     ])('while $folder hangs, and only a new VM waits', async ({ folder, tap }) => {
-      const reason = `new VMs wait, because the file system hangs in ${folder}`;
+      const reason = `new VMs get no metadata while the file system hangs in ${folder}`;
       // libvirt's file is that of an earlier tap with the name. The gateway has read it, and can't know whether it still holds.
       await run(
         `define late vnet7 ${MACS.late}; metad-gateway attach fc0 --mac ${MACS.left} || true; metad-gateway detach fc0`,
@@ -280,6 +283,8 @@ describe('the gateway', skipFor(whyNoHypervisor()), () => {
 
   test("names Open vSwitch behind pve-firewall's bridge", async () => {
     await run('ip link delete fwpr100p0; ip link add fwln100o0 master fwbr100i0 type veth');
-    await hypervisor.untilPort('tap100i0', { reason: 'it is on Open vSwitch; put it on a Linux bridge' });
+    await hypervisor.untilPort('tap100i0', {
+      reason: 'the tap is on Open vSwitch, which is not supported; put it on a Linux bridge',
+    });
   });
 });

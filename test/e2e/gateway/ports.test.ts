@@ -203,7 +203,7 @@ describe('the gateway', skipFor(whyNoHypervisor()), () => {
     expect(await move('vnet2 --network green')).toMatch(/was not moved.* belongs to lan\nexit code 1/);
     await hypervisor.untilPort('vnet2', { state: 'unserved', newNetwork: 'lan' });
     expect(await move('vnet2 --network lan')).toMatch(
-      /was not moved.*vnet5 had this MAC address in lan first\nexit code 1/,
+      /was not moved.*vnet5 already uses this MAC address in the network lan\nexit code 1/,
     );
     const refused = { state: 'unserved', newNetwork: 'lan' } as const;
     await hypervisor.untilPort('vnet2', refused);

@@ -94,7 +94,7 @@ describe('the provider', skipFor(missingTofu), () => {
     test('creates a host for one of them', async () => {
       const operators = await Promise.all([0, 1].map((one) => open(machine('twice', `10.2.${one}.1`, one))));
       const { winner, refusal } = await race(operators);
-      expect(refusal).toContain('it exists. Nothing was written');
+      expect(refusal).toContain('it already exists. Nothing was written');
       expect(await read('/v1/data/nodes/twice')).toEqual({ release: `${winner}` });
     });
 
@@ -110,7 +110,7 @@ describe('the provider', skipFor(missingTofu), () => {
       for (const [one, tofu] of operators.entries()) tofu.write(machine('shared', '10.2.3.1', one));
       await operators[1].ok('import', 'metad_host.shared', 'shared');
       const { winner, refusal } = await race(operators);
-      expect(refusal).toContain('it has changed after the plan');
+      expect(refusal).toContain('these attributes changed in the cluster after the plan was created');
       expect(await read('/v1/data/nodes/shared')).toEqual({ release: `${winner}` });
     });
   });
@@ -164,7 +164,9 @@ describe('the provider', skipFor(missingTofu), () => {
       const restored = await version();
       expect(restored).toBeLessThan(planned);
       const output = await tofu.fails('apply', 'saved');
-      expect(output.match(/it has changed after the plan/g)).toHaveLength(2);
+      expect(
+        output.match(/these attributes changed in the cluster after the plan was created/g),
+      ).toHaveLength(2);
       expect(await version()).toBe(restored);
       expect(await tofu.apply()).toContain('1 added, 2 changed, 0 destroyed');
     });

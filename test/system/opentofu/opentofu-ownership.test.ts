@@ -121,7 +121,7 @@ describe('the provider', skipFor(missingTofu), () => {
     await tofu.apply();
     for (const [configuration, message] of [
       [named('web-1 '), '"web-1 " is not a host name'],
-      [named('taken'), 'it exists'],
+      [named('taken'), 'it already exists'],
       [named('web-2', 'addresses = ["10.4.0.2"]'), 'belongs to the host "taken"'],
       [named('web-2', 'addresses = []\nboot_files = { meta-data = "[" }'), 'meta-data'],
     ] as const)
@@ -130,7 +130,9 @@ describe('the provider', skipFor(missingTofu), () => {
     tofu.write(named('web-2'));
     await tofu.plan();
     await write('PUT', '/v1/data/nodes/web-2', 'theirs');
-    expect(await tofu.fails('apply', 'saved')).toContain('it stays, because the host "web-2" could not');
+    expect(await tofu.fails('apply', 'saved')).toContain(
+      'the resource was not removed, because the host "web-2" could not',
+    );
     expect(await read('/v1/data/nodes/web-1')).toEqual({ a: '1' });
   });
 
@@ -184,7 +186,9 @@ describe('the provider', skipFor(missingTofu), () => {
       const before = await version();
       for (const configuration of [keyed(9), keyed('late', 9)]) {
         tofu.write(configuration);
-        expect((await tofu.fails('apply', '-auto-approve')).match(/it stays, because/g)).toHaveLength(4);
+        expect(
+          (await tofu.fails('apply', '-auto-approve')).match(/the resource was not removed, because/g),
+        ).toHaveLength(4);
         expect(await version()).toBe(before);
       }
       tofu.write(keyed(2));
@@ -196,9 +200,9 @@ describe('the provider', skipFor(missingTofu), () => {
       const before = await version();
       tofu.write(keyed('late', 9));
       expect(await tofu.fails('plan', '-replace=metad_data.it')).toContain(
-        "can't be checked before that is removed",
+        "can't be checked before the old resource is removed",
       );
-      expect((await tofu.fails('apply', '-auto-approve')).match(/it exists/g)).toHaveLength(4);
+      expect((await tofu.fails('apply', '-auto-approve')).match(/it already exists/g)).toHaveLength(4);
       tofu.write(keyed('late', 2));
       await tofu.apply();
       expect(await version()).toBe(before);
@@ -213,7 +217,7 @@ describe('the provider', skipFor(missingTofu), () => {
     await cluster.add(2);
     const endpoints = `endpoints = ["127.0.0.1:${cluster.node(2).ports.manage}"]`;
     const tofu = await open(`provider "metad" {\n${endpoints}\ntimeout = "1s"\n}\n${data('it', '/early')}`);
-    expect(await tofu.plan()).toContain('it has not checked the planned writes');
+    expect(await tofu.plan()).toContain('the planned writes were not validated');
   });
 
   test('opens a state of 0.5.0 with an empty plan, and goes on', skipFor(whyNoReleases()), async () => {

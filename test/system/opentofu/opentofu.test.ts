@@ -247,7 +247,9 @@ describe('the provider, with three nodes', skipFor(missingTofu), () => {
         await tofu.ok('plan', '-out=saved', ...options);
         await write(method, path, body);
         const changed = await version();
-        expect(await tofu.fails('apply', 'saved')).toContain('it has changed after the plan');
+        expect(await tofu.fails('apply', 'saved')).toContain(
+          'these attributes changed in the cluster after the plan was created',
+        );
         expect(await version()).toBe(changed);
         tofu.write(resource(type, updated[0]));
         await tofu.apply();
@@ -262,7 +264,9 @@ describe('the provider, with three nodes', skipFor(missingTofu), () => {
       };
       using late = await relay(cluster.node(2).ports.manage, { beforeWrite });
       tofu.write(`provider "metad" {\nendpoints = ["${late.endpoint}"]\n}\n${resource(type, created[0])}`);
-      expect(await tofu.fails('apply', '-auto-approve')).toContain('it has changed after the plan');
+      expect(await tofu.fails('apply', '-auto-approve')).toContain(
+        'these attributes changed in the cluster after the plan was created',
+      );
       expect(await version()).toBe(changed);
     });
 
@@ -427,7 +431,7 @@ describe('the provider, with three nodes', skipFor(missingTofu), () => {
     await write('PUT', '/v1/hosts/reborn', { addresses: ['10.3.0.3'] });
     const added = await version();
     await tofu.apply('destroy');
-    expect(await tofu.fails('apply', '-auto-approve')).toContain('it exists');
+    expect(await tofu.fails('apply', '-auto-approve')).toContain('it already exists');
     expect(await version()).toBe(added);
   });
 
@@ -435,7 +439,9 @@ describe('the provider, with three nodes', skipFor(missingTofu), () => {
     await write('PUT', '/v1/data/nodes/shared', { secret: 's' });
     const withData = (data: string) => host('shared', `addresses = ["10.4.0.1"]\n${data}`);
     const tofu = await open(withData('data = { a = 1 }'));
-    expect(await tofu.fails('apply', '-auto-approve')).toContain('/nodes/shared has other data');
+    expect(await tofu.fails('apply', '-auto-approve')).toContain(
+      '/nodes/shared already contains different data',
+    );
     tofu.write(withData(''));
     await tofu.apply();
     await tofu.ok('state', 'rm', 'metad_host.shared');
@@ -445,14 +451,16 @@ describe('the provider, with three nodes', skipFor(missingTofu), () => {
     expect(await read('/v1/data/nodes/shared')).toEqual({ secret: 's' });
 
     tofu.write(withData('data = { secret = "s" }'));
-    expect(await tofu.apply()).toContain('Warning: /nodes/shared already had these data');
+    expect(await tofu.apply()).toContain('Warning: /nodes/shared already contained the configured data');
     await write('PUT', '/v1/data/nodes/shared/more', 'm');
     expect(await tofu.plan()).toContain('- more = "m"');
     using late = await relay(cluster.node(2).ports.manage, {
       beforeWrite: () => write('PUT', '/v1/data/nodes/shared/later', 'l'),
     });
     tofu.write(`provider "metad" {\nendpoints = ["${late.endpoint}"]\n}\n`);
-    expect(await tofu.fails('apply', '-auto-approve')).toContain('it has changed after the plan: data');
+    expect(await tofu.fails('apply', '-auto-approve')).toContain(
+      'these attributes changed in the cluster after the plan was created: data',
+    );
     tofu.write(withData(''));
     await tofu.apply();
     expect(await read('/v1/data/nodes/shared')).toBeNull();
@@ -470,11 +478,11 @@ describe('the provider, with three nodes', skipFor(missingTofu), () => {
     await tofu.expectEmptyPlan();
 
     tofu.write(host('leased', 'addresses = ["10.5.0.2@red"]'));
-    expect(await tofu.fails('apply', '-auto-approve')).toContain('it has the address 10.5.0.1@red');
+    expect(await tofu.fails('apply', '-auto-approve')).toContain('the host has the address 10.5.0.1@red');
     tofu.write(leased('addresses = ["10.5.0.1@red"]'));
     await tofu.apply();
     tofu.write(leased(''));
-    expect(await tofu.apply()).toContain('keeps its addresses');
+    expect(await tofu.apply()).toContain('keeps these addresses');
     await tofu.ok('plan', '-destroy', '-out=saved');
     await write('DELETE', '/v1/hosts/leased/addresses/10.5.0.1@red');
     await tofu.apply('saved');
@@ -505,7 +513,7 @@ describe('the provider, with three nodes', skipFor(missingTofu), () => {
       expect(JSON.parse(await tofu.ok('output', '-json', 'profiles'))).toEqual(['pool']);
       await tofu.expectEmptyPlan();
       const refusal = await tofu.fails('apply', '-auto-approve', '-replace=metad_profile.it');
-      expect(refusal).toMatch(/has the profile "pool".*first apply those hosts/);
+      expect(refusal).toMatch(/has the profile "pool".*those hosts or networks, first apply them/);
       await tofu.ok('destroy', '-auto-approve');
       for (const path of ['/v1/hosts/pooled', '/v1/profiles/pool', '/v1/data/profiles/pool'])
         expect(await read(path)).toBeNull();
@@ -637,13 +645,17 @@ describe('the provider, with three nodes', skipFor(missingTofu), () => {
         await tofu.ok('plan', '-out=saved', ...options);
         await hide(`later ${index}`);
         const output = await tofu.fails('apply', 'saved');
-        expect(output.match(/it has changed after the plan: hidden_sha256/g)).toHaveLength(2);
+        expect(
+          output.match(/these attributes changed in the cluster after the plan was created: hidden_sha256/g),
+        ).toHaveLength(2);
         expect(await hidden()).toMatchObject(everywhere(`later ${index}`));
       }
       using late = await relay(cluster.node(2).ports.manage, { beforeWrite: () => hide('last') });
       tofu.write(`provider "metad" {\nendpoints = ["${late.endpoint}"]\n}\n${configuration('2')}`);
       const output = await tofu.fails('apply', '-auto-approve');
-      expect(output.match(/it has changed after the plan: hidden_sha256/g)).toHaveLength(2);
+      expect(
+        output.match(/these attributes changed in the cluster after the plan was created: hidden_sha256/g),
+      ).toHaveLength(2);
       expect(await hidden()).toMatchObject(everywhere('last'));
     });
 
@@ -669,7 +681,7 @@ describe('the provider, with three nodes', skipFor(missingTofu), () => {
       await write('PUT', '/v1/data/many', many('theirs'));
       await tofu.ok('plan', '-destroy', '-out=saved');
       await write('PUT', '/v1/data/many/999', 'later');
-      expect(await tofu.fails('apply', 'saved')).toContain('after the plan: hidden_sha256');
+      expect(await tofu.fails('apply', 'saved')).toContain('after the plan was created: hidden_sha256');
       await tofu.ok('destroy', '-auto-approve');
     });
   });
@@ -688,9 +700,9 @@ describe('the provider, with three nodes', skipFor(missingTofu), () => {
         resource('metad_data', `path = "/nodes/\${metad_host.bad.name}/keys"\nvalue = 1`),
       '/nodes/bad/keys overlaps with the host "bad"',
     ],
-    [resource('metad_range', 'range = "10.0.8.5/24"'), 'the range around it is 10.0.8.0/24'],
+    [resource('metad_range', 'range = "10.0.8.5/24"'), 'the range that contains it is 10.0.8.0/24'],
     [resource('metad_network', 'name = "Red"'), 'lower-case letters'],
-    [host('bad', ''), 'set addresses, or the networks'],
+    [host('bad', ''), 'set at least one of addresses, macs and networks'],
     [host('bad', 'addresses = ["10.0.0.0/24"]'), '"10.0.0.0/24" is not an address'],
     [host('bad', 'addresses = []\nrules = { "/a" = "deny" }'), 'must be "allow" or "forbid"'],
     [host('bad', 'addresses = []\nboot_files = { userdata = "" }'), '"userdata" is not a boot file'],
@@ -727,10 +739,12 @@ describe('the provider, with three nodes', skipFor(missingTofu), () => {
     const source = (more: string) => `data "metad_host" "it" {\nname = metad_host.guest.name\n${more}\n}\n`;
     const guest = host('guest', 'addresses = ["127.0.0.13"]\ndata = { list = [1, 2], port = 80 }');
     const tofu = await open(guest + source('wait_for = "boot"'));
-    expect(await tofu.fails('apply', '-auto-approve')).toContain('none of its networks allows reports');
+    expect(await tofu.fails('apply', '-auto-approve')).toContain(
+      "none of the host's networks allows reports",
+    );
     await write('PUT', '/v1/networks/default', { reports: true });
     tofu.write(guest + source('wait_for = "boot"\ntimeout = "1s"'));
-    expect(await tofu.fails('plan')).toContain('it has not reported within 1s');
+    expect(await tofu.fails('plan')).toContain('the guest has not reported within 1s');
     expect(await tofu.ok('plan', '-destroy', '-refresh=false')).toContain('1 to destroy');
     tofu.write(`${guest + source('')}output "it" {\nvalue = data.metad_host.it\n}`);
     await tofu.apply();
