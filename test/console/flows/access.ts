@@ -156,5 +156,11 @@ export function accessFlows(stage: Stage): void {
     await tab.page.getByRole('list', { name: 'Results' }).getByText('/nodes/masked/password').waitFor();
     await tab.region('Values').getByRole('button').waitFor();
     expect(await tab.page.content()).not.toContain('hunter');
+    await client.profiles.put('masked', secret);
+    await tab.go('#/profiles/masked');
+    await tab.region('user-data').getByRole('button', { name: 'Show the value' }).waitFor();
+    await tab.region('Values').getByText('password').waitFor();
+    expect(await tab.page.content()).not.toContain('hunter');
+    await client.profiles.remove('masked');
   });
 }

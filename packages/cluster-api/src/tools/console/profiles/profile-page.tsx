@@ -10,7 +10,7 @@ import { type ProfileDraft, planProfileRemoval } from '../hosts/profile-plans.ts
 import { Pages } from '../parts/controls.tsx';
 import { Card, Facts, PageHead } from '../parts/layout.tsx';
 import { Empty, Loaded, Warnings } from '../parts/notice.tsx';
-import { count, DataLink, EnrolledLabel, MachineLink, shortened, Text } from '../parts/text.tsx';
+import { count, DataLink, EnrolledLabel, MachineLink, shortened, Text, Value } from '../parts/text.tsx';
 import { useDraft } from '../state/drafts.ts';
 import { LINKS } from '../state/route.ts';
 import { hasScope, mayAccess } from '../state/scopes.ts';
@@ -147,7 +147,7 @@ function Values({ path }: { readonly path: string }) {
       <Facts
         rows={value.leaves.map(([at, text]) => [
           shortened(at.slice(path.length + 1)),
-          <Text key={at} of={text} />,
+          <Value key={at} of={text} />,
         ])}
       />
       {!value.isComplete && (
