@@ -275,7 +275,7 @@ const ACCESS: readonly Row[] = [
     count('metad-api/features/gateways/gateway-keys', 'MAX_REVOKED_KEYS'),
     'the oldest is forgotten',
   ],
-  ['addresses of a gateway', count(`${GATEWAYS}/gateway-contacts`, 'MAX_SENDERS'), 'served, but not shown'],
+  ['addresses of a gateway', count(`${GATEWAYS}/gateway-contacts`, 'MAX_ENDPOINTS'), 'served, but not shown'],
   [
     "NICs in a gateway's report",
     count(`${GATEWAYS}/gateway-report`, 'MAX_NICS_PER_REPORT'),

@@ -50,7 +50,7 @@ import { GatewayRequests } from './features/gateways/requests/gateway-requests.t
 import { type GatewayStream, StreamExchange } from './features/gateways/requests/stream-exchange.ts';
 import { gatewayRoutes } from './features/gateways/routes/gateway-routes.ts';
 import { gatewayStatusRoutes } from './features/gateways/routes/gateway-status-routes.ts';
-import { HeardGateways } from './features/gateways/status/gateway-contacts.ts';
+import { GatewayContacts } from './features/gateways/status/gateway-contacts.ts';
 import type { GatewayParts } from './features/gateways/status/gateway-parts.ts';
 import { GatewayQueries } from './features/gateways/status/gateway-queries.ts';
 import { GatewayWatch } from './features/gateways/status/gateway-watch.ts';
@@ -210,9 +210,9 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   const gatewayConnections = new GatewayConnections({ gateways, feed, clock });
   const callers = new Callers({ ...dependencies, ...state, networks, gateways });
   const claimants = createBudgetAccounts({ ...state, callers });
-  const heardGateways = new HeardGateways(clock);
-  const inventories = new Inventories(heardGateways, clock, feed);
-  const gatewayQueries = new GatewayQueries({ ...state, gateways, heardGateways });
+  const gatewayContacts = new GatewayContacts(clock);
+  const inventories = new Inventories(gatewayContacts, clock, feed);
+  const gatewayQueries = new GatewayQueries({ ...state, gateways, gatewayContacts });
   const deliveryTracker = new DeliveryTracker({ ...dependencies, ...state, callers, gatewayQueries });
   const guestCounter = new GuestCounter({ feed, clock, deliveryTracker });
 
@@ -224,7 +224,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   const { freshness, staleness, waits, waiters, streams, catchUp, feedCatchUp, reader, transfers } = core;
   const sessions = new Sessions({ ...core, callers, networks, now });
   const permits = new OpenPermits({ sessions, feed, clock });
-  const parts = { ...core, observer, networks, callers, sessions, gateways, heardGateways, inventories };
+  const parts = { ...core, observer, networks, callers, sessions, gateways, gatewayContacts, inventories };
   const gatewayWatch = new GatewayWatch({ ...dependencies, ...parts, queries: gatewayQueries });
 
   // The metadata API.
@@ -308,7 +308,7 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
       countGuests: () => guestCounter.countGuests(),
     },
     enrollment: async () =>
-      freshness.findProblem() ? [] : await inTurns(readEnrollment({ feed, networks, heardGateways })),
+      freshness.findProblem() ? [] : await inTurns(readEnrollment({ feed, networks, gatewayContacts })),
     gatewayStatus: () =>
       freshness.findProblem() ? null : feed.read((view) => gatewayWatch.list(view).gateways),
     staleness,

@@ -30,7 +30,7 @@ import { Preconditions } from './preconditions.ts';
 import { backupSettingsAfter } from './settings/backup-records.ts';
 import { settingsAfter, withdrawals } from './settings/key-set.ts';
 import { rejoinSettingsAfter } from './settings/rejoin-records.ts';
-import { areGatewayNotes, SettingsTable } from './settings/settings-table.ts';
+import { areGatewayFlags, SettingsTable } from './settings/settings-table.ts';
 import { type ChangedRows, changesOf, clientsOf, joinChanges } from './tables/change.ts';
 import { findHidden } from './tables/hidden-rows.ts';
 import { LARGE_LIMITS, type LargeLimits } from './tables/large-edits.ts';
@@ -275,7 +275,7 @@ export class CommandApplier {
   }
 
   /**
-   * Applies a write that only sets notes on gateways, or whose command must be its only operation (`standsAlone`).
+   * Applies a write that only sets gateway flags, or whose command must be its only operation (`standsAlone`).
    * Returns null for an undo, and for all other writes.
    */
   #applyAlone(write: WriteCommand, time: number, before: Position): Effect | null {
@@ -284,7 +284,7 @@ export class CommandApplier {
       ...withoutChange({ type: 'applied', version: before.version }),
       updates: { time },
     });
-    if (only?.type === 'setSettings' && second === undefined && areGatewayNotes(only, before.featureLevel)) {
+    if (only?.type === 'setSettings' && second === undefined && areGatewayFlags(only, before.featureLevel)) {
       this.#settings.apply([only]);
       return unversioned();
     }

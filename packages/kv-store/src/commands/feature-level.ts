@@ -86,8 +86,8 @@ export const DIGEST_VERSIONS_LEVEL = 7;
 /** A repair is followed by a new version (the command `renewVersion`). */
 export const RENEWAL_LEVEL = 7;
 
-/** A write that only sets gateway notes creates no version: see `GATEWAY_NOTE_SETTING`. */
-export const GATEWAY_NOTES_LEVEL = 7;
+/** A write that only sets gateway flags creates no version: see `GATEWAY_FLAG_SETTING`. */
+export const GATEWAY_FLAGS_LEVEL = 7;
 
 /** `setNetwork` keeps every setting that its value omits. */
 export const NETWORK_MERGE_LEVEL = 7;

@@ -384,8 +384,8 @@ export function targetsOf(value: string): readonly string[] {
 }
 
 /**
- * The prefix of the settings that are notes on gateways, for example that a node has been contacted by a gateway. Nodes
+ * The prefix of the settings that are gateway flags, for example that a node has been contacted by a gateway. Nodes
  * write them by themselves, so they must not wake guests or fill the history. A write that is one `setSettings` of only
  * such names creates no version.
  */
-export const GATEWAY_NOTE_SETTING = 'gateway/note/';
+export const GATEWAY_FLAG_SETTING = 'gateway/note/';

@@ -4,7 +4,7 @@ import { INVITATION_USES_SETTING, REJOIN_SETTING } from '../apply/settings/rejoi
 import type { Position } from '../apply/tables/position.ts';
 import { BACKUP_PLACE_SETTING, BACKUP_SETTING, ERASED_SETTING } from '../commands/admin.ts';
 import { HOSTS_LEVEL } from '../commands/feature-level.ts';
-import { GATEWAY_NOTE_SETTING, isRecordKind } from '../commands/registry.ts';
+import { GATEWAY_FLAG_SETTING, isRecordKind } from '../commands/registry.ts';
 
 /**
  * Why a row differs between two states. `write`: a write between them changed the row. `none`: no write changed the
@@ -37,7 +37,7 @@ const UNVERSIONED_SETTINGS = [
   BACKUP_PLACE_SETTING,
   REJOIN_SETTING,
   INVITATION_USES_SETTING,
-  GATEWAY_NOTE_SETTING,
+  GATEWAY_FLAG_SETTING,
 ];
 
 /** Uses the newer of two states to determine what the log entries between the states have changed. */

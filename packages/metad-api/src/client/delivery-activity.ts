@@ -1,5 +1,5 @@
 import type { CallOptions } from './call.ts';
-import type { SilentNode } from './delivery.ts';
+import type { UnresponsiveNode } from './delivery.ts';
 import { type GuestCounts, isGuestCounts } from './delivery-guests.ts';
 import type { FleetStates, RosterOptions, RosterPage } from './delivery-states.ts';
 import { isList, isRecord } from './documents.ts';
@@ -39,7 +39,7 @@ export interface FleetActivity {
   /** False if a member has not answered or has lost requests. Then a host may have asked later than is shown. */
   readonly complete: boolean;
   /** The members that have not answered. */
-  readonly silent: readonly SilentNode[];
+  readonly silent: readonly UnresponsiveNode[];
 }
 
 /** Longer than a node waits for the other members. */

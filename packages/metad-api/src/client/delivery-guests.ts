@@ -1,5 +1,5 @@
 import type { ClaimStep } from './claim.ts';
-import type { SilentNode } from './delivery.ts';
+import type { UnresponsiveNode } from './delivery.ts';
 import { isList, isRecord } from './documents.ts';
 
 /**
@@ -68,7 +68,7 @@ export interface GuestCounts {
   /** Whether there are more than 1000 networks. */
   readonly truncated: boolean;
   /** The members that have not answered. Their guests are missing from the counts. */
-  readonly silent: readonly SilentNode[];
+  readonly silent: readonly UnresponsiveNode[];
 }
 
 export function isGuestCounts(found: unknown): found is GuestCounts {

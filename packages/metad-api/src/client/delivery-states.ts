@@ -1,5 +1,5 @@
 import type { ClaimStep } from './claim.ts';
-import type { SilentNode } from './delivery.ts';
+import type { UnresponsiveNode } from './delivery.ts';
 import type { RefusalCause } from './delivery-guests.ts';
 import type { HostVm, RebootState } from './delivery-vms.ts';
 import type { ManagedHost } from './managed-hosts.ts';
@@ -84,7 +84,7 @@ export interface RosterPage {
   /**
    * The members that have not answered. A host whose guest asks only these members may wrongly have the state `silent`.
    */
-  readonly silent: readonly SilentNode[];
+  readonly silent: readonly UnresponsiveNode[];
 }
 
 /** The number of hosts in all, and in each state. Here `silent` counts the hosts that have not asked lately. */
@@ -111,5 +111,5 @@ export interface FleetStates {
   readonly truncated: boolean;
   /** ISO 8601: when the members were asked. */
   readonly surveyed: string;
-  readonly silent: readonly SilentNode[];
+  readonly silent: readonly UnresponsiveNode[];
 }

@@ -67,7 +67,7 @@ export interface Reach {
  * An unresponsive member of the cluster: it has not answered the node that was asked, so its requests are missing from
  * the result. This has nothing to do with the host state `silent`.
  */
-export interface SilentNode {
+export interface UnresponsiveNode {
   readonly node: number;
   readonly reason: string;
   /** ISO 8601: since when the member has had no link with the node that was asked, if that is known. */
@@ -113,7 +113,7 @@ export interface GuestRequests {
   /** The newest first. */
   readonly requests: readonly GuestRequest[];
   readonly truncated: boolean;
-  readonly silent: readonly SilentNode[];
+  readonly silent: readonly UnresponsiveNode[];
   /**
    * Requests before these times may be missing: the node has restarted, a member was removed with its log, or the
    * node's log was at its limit.
@@ -214,7 +214,7 @@ export interface Rollout<State extends AppliedState = RolloutState> {
   readonly failingBefore?: number;
   readonly hosts: readonly RolloutHost<State>[];
   readonly truncated: boolean;
-  readonly silent: readonly SilentNode[];
+  readonly silent: readonly UnresponsiveNode[];
 }
 
 export interface RolloutOptions extends ManageReadOptions {

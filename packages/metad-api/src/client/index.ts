@@ -18,7 +18,7 @@ export type {
   RolloutHost,
   RolloutOptions,
   RolloutState,
-  SilentNode,
+  UnresponsiveNode,
 } from './delivery.ts';
 export type { Fleet, FleetActivity, FleetCounts, HostActivity } from './delivery-activity.ts';
 export type { GuestCounts, NetworkGuests, RefusalCause, StateTally } from './delivery-guests.ts';
@@ -34,6 +34,7 @@ export type {
   StateFilter,
 } from './delivery-states.ts';
 export type { DriveState, HostCondition, HostVm, RebootState } from './delivery-vms.ts';
+export type { ManagedGateway, SilentNode } from './deprecated.ts';
 export type {
   AccessRule,
   Batch,
@@ -108,7 +109,7 @@ export {
   type GatewayState,
   type GatewayStatus,
   type GatewayStatusList,
-  type ManagedGateway,
+  type ManagedGatewayKey,
   type ManagedGateways,
   type NetworkEnrollment,
   type NewGateway,

@@ -1,5 +1,5 @@
 import type { CallOptions } from './call.ts';
-import type { SilentNode } from './delivery.ts';
+import type { UnresponsiveNode } from './delivery.ts';
 import type { DriveState } from './delivery-vms.ts';
 import { isList, isRecord } from './documents.ts';
 import { targetOf } from './exchange.ts';
@@ -22,7 +22,7 @@ import { MetadError } from './metad-error.ts';
 import { pause } from './node-ring.ts';
 
 /** One key of a gateway. A gateway is listed twice while its key is rotated. */
-export interface ManagedGateway {
+export interface ManagedGatewayKey {
   readonly name: string;
   /** The networks whose NICs it may name, besides the assigned ones. */
   readonly networks: readonly string[];
@@ -52,7 +52,7 @@ export interface NewGateway {
 
 /** The response body of `GET /v1/gateways`. */
 export interface GatewayListBody {
-  readonly gateways: readonly ManagedGateway[];
+  readonly gateways: readonly ManagedGatewayKey[];
 }
 
 /**
@@ -115,7 +115,7 @@ export interface GatewayStatus {
   readonly lastContactMs: number | null;
   /** The IP addresses from which it is heard, or was last heard. Several may mean that hypervisors share its file. */
   readonly addresses: readonly string[];
-  /** The fingerprint of the key that it last used: see `ManagedGateway`. Null if `lastContactMs` is. */
+  /** The fingerprint of the key that it last used: see `ManagedGatewayKey`. Null if `lastContactMs` is. */
   readonly key: string | null;
   /** Its release, such as `0.7.0`. Untrusted text. */
   readonly release: string | null;
@@ -168,7 +168,7 @@ export interface GatewayStatusList {
   /** By name. */
   readonly gateways: readonly GatewayStatus[];
   /** The members that have not said which gateways they hear. */
-  readonly unresponsive: readonly SilentNode[];
+  readonly unresponsive: readonly UnresponsiveNode[];
   /** Absent if no network enrolls VMs, and up to release 0.7.0. */
   readonly enrollment?: readonly NetworkEnrollment[];
   /** The newest revision of assignments that the node knows. Absent before the first. */
@@ -196,7 +196,7 @@ export class ManagedGateways {
   }
 
   /** Lists the keys by name, and those of one name from the oldest to the newest. */
-  async list({ consistency, ...options }: ManageReadOptions = {}): Promise<readonly ManagedGateway[]> {
+  async list({ consistency, ...options }: ManageReadOptions = {}): Promise<readonly ManagedGatewayKey[]> {
     const target = targetOf('/v1/gateways', '/', { consistency });
     const { document, version } = await this.#calls.read(target, options);
     if (document === null)
@@ -205,7 +205,7 @@ export class ManagedGateways {
   }
 
   /** Accepts a key. Earlier keys of the name stay valid. Adding the same key again changes nothing. */
-  async add(name: string, gateway: NewGateway, options: WriteOptions = {}): Promise<ManagedGateway> {
+  async add(name: string, gateway: NewGateway, options: WriteOptions = {}): Promise<ManagedGatewayKey> {
     const request = { method: 'PUT', target: targetOfName(name), body: gateway } as const;
     const { document } = await this.#calls.make(request, options);
     return expectDocument(document, isGateway, 'a gateway');
@@ -357,7 +357,7 @@ function targetOfName(name: string, keep?: 'newest'): string {
   return targetOf('/v1/gateways', `/${segmentOf(name)}`, { keep });
 }
 
-function isGateway(document: unknown): document is ManagedGateway {
+function isGateway(document: unknown): document is ManagedGatewayKey {
   return isRecord(document) && typeof document.name === 'string' && Array.isArray(document.networks);
 }
 

@@ -1,15 +1,15 @@
 import type Database from 'better-sqlite3';
 import type { ContentCommand } from '../../commands/command.ts';
-import { GATEWAY_NOTES_LEVEL } from '../../commands/feature-level.ts';
-import { GATEWAY_NOTE_SETTING } from '../../commands/registry.ts';
+import { GATEWAY_FLAGS_LEVEL } from '../../commands/feature-level.ts';
+import { GATEWAY_FLAG_SETTING } from '../../commands/registry.ts';
 import type { Setting } from '../../commands/state-content.ts';
 import { type KeySet, readKeySet, type SettingsReader } from './key-set.ts';
 
 export type SettingsCommand = Extract<ContentCommand, { readonly type: 'setSettings' }>;
 
-export function areGatewayNotes({ settings }: SettingsCommand, featureLevel: number): boolean {
+export function areGatewayFlags({ settings }: SettingsCommand, featureLevel: number): boolean {
   return (
-    featureLevel >= GATEWAY_NOTES_LEVEL && settings.every(([name]) => name.startsWith(GATEWAY_NOTE_SETTING))
+    featureLevel >= GATEWAY_FLAGS_LEVEL && settings.every(([name]) => name.startsWith(GATEWAY_FLAG_SETTING))
   );
 }
 

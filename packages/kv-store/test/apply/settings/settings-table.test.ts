@@ -1,23 +1,23 @@
 import { expect, test } from 'vitest';
 import { writeOf } from '../../../src/commands/command.ts';
-import { GATEWAY_NOTE_SETTING } from '../../../src/commands/registry.ts';
+import { GATEWAY_FLAG_SETTING } from '../../../src/commands/registry.ts';
 import type { Setting } from '../../../src/commands/state-content.ts';
 import { levelOfWrite } from '../../../src/commands/write-level.ts';
 import { applyCommands, openBoth } from '../../support/fixtures.ts';
 
-const NOTE: Setting = [`${GATEWAY_NOTE_SETTING}heard/hv1`, '1'];
+const FLAG: Setting = [`${GATEWAY_FLAG_SETTING}heard/hv1`, '1'];
 const OTHER: Setting = ['other', '1'];
 
 test.each([
-  ['alone make no version', 7, [[NOTE]], 0],
-  ['make one below feature level 7', 6, [[NOTE]], 1],
-  ['make one with another setting', 7, [[NOTE, OTHER]], 1],
-  ['make one with another operation', 7, [[NOTE], [OTHER]], 1],
-])('notes on gateways %s', (_, level, lists, version) => {
+  ['alone make no version', 7, [[FLAG]], 0],
+  ['make one below feature level 7', 6, [[FLAG]], 1],
+  ['make one with another setting', 7, [[FLAG, OTHER]], 1],
+  ['make one with another operation', 7, [[FLAG], [OTHER]], 1],
+])('gateway flags %s', (_, level, lists, version) => {
   const { state, reader } = openBoth();
   const write = writeOf(lists.map((settings) => ({ type: 'setSettings', settings })));
   applyCommands(state, { type: 'setFeatureLevel', level }, { ...write, time: 1 });
-  expect([state.version, reader.read((view) => view.setting(NOTE[0]))]).toEqual([version, '1']);
+  expect([state.version, reader.read((view) => view.setting(FLAG[0]))]).toEqual([version, '1']);
 });
 
 test('a write can depend on the value of a setting, from feature level 8 on', () => {

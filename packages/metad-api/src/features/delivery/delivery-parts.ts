@@ -1,5 +1,5 @@
 import type { ManageParts } from '../../core/manage/base/common.ts';
-import type { HeardGateways } from '../gateways/status/gateway-contacts.ts';
+import type { GatewayContacts } from '../gateways/status/gateway-contacts.ts';
 import type { Networks } from '../networks/networks.ts';
 import type { DeliveryTracker } from './peer-queries/delivery-tracker.ts';
 import type { Scans } from './scan/scans.ts';
@@ -10,6 +10,6 @@ export interface DeliveryParts extends ManageParts {
   readonly networks: Networks;
   readonly deliveryTracker: DeliveryTracker;
   readonly guestCounter: GuestCounter;
-  readonly heardGateways: HeardGateways;
+  readonly gatewayContacts: GatewayContacts;
   readonly scans: Scans;
 }

@@ -1,6 +1,6 @@
 import { hash, type KeyObject } from 'node:crypto';
 import type { Setting } from '@metad/kv-store';
-import { GATEWAY_NOTE_SETTING, type SettingsReader } from '@metad/kv-store/internal';
+import { GATEWAY_FLAG_SETTING, type SettingsReader } from '@metad/kv-store/internal';
 import type { AssignedNetwork } from '../../client/gateway-assignments.ts';
 import { restoredAssignments } from './assignments.ts';
 
@@ -81,7 +81,7 @@ export function hasHadGateways(view: SettingsReader): boolean {
   return [GATEWAY_KEYS, REVOKED_KEYS].some((prefix) => view.settings(prefix).length > 0);
 }
 
-export interface GatewayNotes {
+export interface GatewayFlags {
   /** A node has heard the gateway at some time. */
   readonly heard: 1;
   /**
@@ -91,29 +91,29 @@ export interface GatewayNotes {
   readonly off: { readonly at: number; readonly runs: readonly string[] };
 }
 
-/** Returns the notes of one kind, by gateway. */
-export function gatewayNotesIn<Kind extends keyof GatewayNotes>(
+/** Returns the flags of one kind, by gateway. */
+export function gatewayFlagsIn<Kind extends keyof GatewayFlags>(
   view: SettingsReader,
   kind: Kind,
-): Map<string, GatewayNotes[Kind]> {
-  const prefix = `${GATEWAY_NOTE_SETTING}${kind}/`;
+): Map<string, GatewayFlags[Kind]> {
+  const prefix = `${GATEWAY_FLAG_SETTING}${kind}/`;
   return new Map(
     view.settings(prefix).map(([setting, text]) => [setting.slice(prefix.length), JSON.parse(text)]),
   );
 }
 
-/** Null removes the note. */
-export function gatewayNote<Kind extends keyof GatewayNotes>(
+/** Null removes the flag. */
+export function gatewayFlag<Kind extends keyof GatewayFlags>(
   kind: Kind,
   name: string,
-  value: GatewayNotes[Kind] | null,
+  value: GatewayFlags[Kind] | null,
 ): Setting {
-  return [`${GATEWAY_NOTE_SETTING}${kind}/${name}`, value === null ? '' : JSON.stringify(value)];
+  return [`${GATEWAY_FLAG_SETTING}${kind}/${name}`, value === null ? '' : JSON.stringify(value)];
 }
 
 /**
  * Returns the keys of gateways among the settings of a backup. A restore keeps them: a backup has no private key, and
- * otherwise no VM would boot until every hypervisor had a new file. It also keeps the notes and the revoked keys, so that
+ * otherwise no VM would boot until every hypervisor had a new file. It also keeps the flags and the revoked keys, so that
  * a gateway that does not find the restored cluster gets a warning. The assignments stay too.
  */
 export function restoredGatewayKeys(before: readonly Setting[]): Setting[] {
@@ -121,5 +121,5 @@ export function restoredGatewayKeys(before: readonly Setting[]): Setting[] {
   const keys = under(GATEWAY_KEYS);
   return keys.length === 0
     ? []
-    : [...keys, ...under(REVOKED_KEYS), ...under(GATEWAY_NOTE_SETTING), ...restoredAssignments(before)];
+    : [...keys, ...under(REVOKED_KEYS), ...under(GATEWAY_FLAG_SETTING), ...restoredAssignments(before)];
 }

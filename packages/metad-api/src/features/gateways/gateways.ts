@@ -32,7 +32,7 @@ const NIC = /^((?:[0-9a-f]{2}:){5}[0-9a-f]{2})@(.*)$/;
 const NO_NIC = refuse(badRequest('X-Metad-Gateway-Nic: expected a NIC such as 52:54:00:00:00:13@lan'));
 
 /** A node ignores further NICs and tags of a VM. */
-export const MAX_FACTS = 64;
+export const MAX_ITEMS_PER_VM = 64;
 
 /** What a gateway says about the guest that sent a request. See `Caller`. */
 interface NamedNic {
@@ -158,7 +158,7 @@ export class Gateways {
   /** Returns the NICs of a request's VM that the key allows, beginning with `nic`, and the tags that could name a profile. */
   describeVm(request: Sender, nic: string): Pick<EnrollHost, 'nics' | 'tags' | 'proof'> {
     const key = this.#find(request.gatewayKey ?? '');
-    const listed = (header: string) => request.header(header)?.split(',', MAX_FACTS) ?? [];
+    const listed = (header: string) => request.header(header)?.split(',', MAX_ITEMS_PER_VM) ?? [];
     const others = listed(OTHER_NICS_HEADER).flatMap((text) => {
       const [name = '', segment] = text.split('=', 2);
       const other = key && readNic(name, key, segment);

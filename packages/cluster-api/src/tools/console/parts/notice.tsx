@@ -1,4 +1,4 @@
-import { MetadError, type SilentNode } from '@metad/metad-api/client';
+import { MetadError, type UnresponsiveNode } from '@metad/metad-api/client';
 import type { ComponentChildren } from 'preact';
 import type { Read } from '../state/use-read.ts';
 import { errorText } from '../state/wording.ts';
@@ -114,7 +114,7 @@ export function Warnings({ of, title }: { readonly of: readonly string[]; readon
  * Warns that these members of the cluster did not respond to the node's query, so the guests' requests in their logs
  * are missing from the page.
  */
-export function UnreachableNodes({ of }: { readonly of: readonly SilentNode[] }) {
+export function UnreachableNodes({ of }: { readonly of: readonly UnresponsiveNode[] }) {
   if (of.length === 0) return null;
   const nodes = shortened(of.map(({ node }) => node).join(', '));
   return (

@@ -1,4 +1,4 @@
-import type { Claim, GuestRequest, GuestRequests, SilentNode } from '@metad/metad-api/client';
+import type { Claim, GuestRequest, GuestRequests, UnresponsiveNode } from '@metad/metad-api/client';
 import { canonicalClient, clientInAnySpelling } from '@metad/metad-api/internal';
 import { type Command, InvalidArgumentError } from 'commander';
 import { ago, printable } from '../../shared/text.ts';
@@ -96,7 +96,7 @@ async function readRequests(
  * all other nodes, and lists those that don't respond as `silent`.
  */
 export function warnOfUnreachable(
-  unreachable: readonly SilentNode[],
+  unreachable: readonly UnresponsiveNode[],
   { warn }: Pick<ManageSession, 'warn'>,
 ): void {
   for (const { node, reason } of unreachable)

@@ -1,4 +1,4 @@
-import type { SilentNode } from '@metad/metad-api/client';
+import type { UnresponsiveNode } from '@metad/metad-api/client';
 import { formatMs } from '../../../common/values/values.ts';
 import { plural } from '../../shared/text.ts';
 import { countHosts, type GateFlags, type GateResult } from './rollout-gate.ts';
@@ -95,7 +95,7 @@ export function warningsOn(rollout: GateResult, flags: GateFlags): string[] {
   return warnings;
 }
 
-function adviceOnUnreachable({ node, awaySince }: SilentNode, { active }: GateFlags): string {
+function adviceOnUnreachable({ node, awaySince }: UnresponsiveNode, { active }: GateFlags): string {
   const remedy = `start or repair it, or run metadctl member remove ${node} and use --active TIME`;
   if (awaySince === undefined)
     return `Node ${node} did not respond, and may have served some of the unknown hosts: ${remedy}.`;

@@ -2,7 +2,7 @@ import { createPublicKey, generateKeyPairSync, randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { ASSIGNMENTS_LEVEL, removeDurably, writeDurably } from '@metad/kv-store/internal';
 import { networkNameOf } from '@metad/kv-store/internal/host-model';
-import type { ManagedGateway, NewGateway } from '@metad/metad-api/client';
+import type { ManagedGatewayKey, NewGateway } from '@metad/metad-api/client';
 import { load } from 'js-yaml';
 import { z } from 'zod';
 import { readUserText } from '../../../common/files/user-file.ts';
@@ -38,7 +38,7 @@ export interface GatewayPlan {
   readonly resumes?: boolean;
 }
 
-export interface AddedGateway extends ManagedGateway {
+export interface AddedGateway extends ManagedGatewayKey {
   readonly file: string;
   /** The networks that were unused, and have got the setting `holdUnregistered`. */
   readonly createdNetworks: readonly string[];

@@ -1,7 +1,7 @@
 import {
   type GatewayDetails,
   type GatewayStatus,
-  type ManagedGateway,
+  type ManagedGatewayKey,
   MetadError,
 } from '@metad/metad-api/client';
 import {
@@ -59,7 +59,7 @@ export async function readStatuses({
 const QUORUM_PATIENCE_MS = 3_000;
 
 /** Without a quorum, returns the keys that one node knows: the list matters most during an outage. */
-async function readKeys({ client, signal, warn }: ManageSession): Promise<readonly ManagedGateway[]> {
+async function readKeys({ client, signal, warn }: ManageSession): Promise<readonly ManagedGatewayKey[]> {
   try {
     return await client.gateways.list({ signal, timeoutMs: QUORUM_PATIENCE_MS });
   } catch (error) {
@@ -103,7 +103,7 @@ function keyCells({
   expires,
   networks,
   managedBridges,
-}: ManagedGateway): string[] {
+}: ManagedGatewayKey): string[] {
   const end = expires === null ? 'never' : shortTime(expires);
   const assigned = managedBridges ? [`assigned:${managedBridges.join()}`] : [];
   return [name, shortDigest(fingerprint), shortTime(created), end, [...networks, ...assigned].join(' ')];

@@ -4,7 +4,7 @@ import { type HostRecord, isMacClient, type PutHost } from '@metad/kv-store/inte
 import type { DeliveryTracker } from '../../delivery/peer-queries/delivery-tracker.ts';
 import { isBootFile } from '../../delivery/request-log/reasons.ts';
 import { UUID } from '../../gateways/gateway-protocol.ts';
-import type { HeardGateways, Vm } from '../../gateways/status/gateway-contacts.ts';
+import type { GatewayContacts, Vm } from '../../gateways/status/gateway-contacts.ts';
 import { type BootOffer, describeVms, offerOf, PROTECTION } from '../../gateways/status/reboots.ts';
 import { areSameFiles, readerOf, WrittenFiles } from './written-files.ts';
 
@@ -15,7 +15,7 @@ const PEER_PATIENCE_MS = 500;
 
 interface Parts {
   readonly deliveryTracker: DeliveryTracker;
-  readonly heardGateways: HeardGateways;
+  readonly gatewayContacts: GatewayContacts;
 }
 
 /** A host whose boot files or instance id a write changes. */
@@ -78,7 +78,7 @@ export async function warningsOfBootedGuests(
   parts: Parts,
 ): Promise<string[]> {
   if (changes.length === 0) return [];
-  const vmsOf = ({ addresses, enrolled }: BootChange) => parts.heardGateways.find(addresses, enrolled);
+  const vmsOf = ({ addresses, enrolled }: BootChange) => parts.gatewayContacts.find(addresses, enrolled);
   const unreported = changes.filter((one) => one.before !== null && vmsOf(one).length === 0);
   const unbooted = await findUnbooted(unreported, parts);
   const found = changes.flatMap((change) => {

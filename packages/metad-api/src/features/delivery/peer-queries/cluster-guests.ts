@@ -1,4 +1,4 @@
-import type { SilentNode } from '../../../client/delivery.ts';
+import type { UnresponsiveNode } from '../../../client/delivery.ts';
 import type { RefusalCause } from '../../../client/delivery-guests.ts';
 import type { Clock } from '../../../core/wait/deadlines.ts';
 import { type GuestRow, readGuestPage } from './guest-page.ts';
@@ -37,7 +37,7 @@ export interface GuestTimes {
 /** The guests of all members, by address. */
 export interface ClusterGuests {
   /** The members that have not answered. */
-  readonly unresponsive: readonly SilentNode[];
+  readonly unresponsive: readonly UnresponsiveNode[];
   readonly guests: ReadonlyMap<string, Readonly<GuestTimes>>;
 }
 

@@ -1,4 +1,4 @@
-import type { SilentNode } from '../../../client/delivery.ts';
+import type { UnresponsiveNode } from '../../../client/delivery.ts';
 import { describeRefusal, isKnownRefusal, type NotEnrolled } from '../../../client/not-enrolled.ts';
 import type { Claims, NicPlace, RequestKind, TokenAndProxy } from '../request-log/client-record.ts';
 import type { Untracked } from '../request-log/former-records.ts';
@@ -154,7 +154,7 @@ export class ClusterRequests {
   }
 
   /** The members that have not answered, as the manage API lists them. */
-  unresponsiveNodes(): SilentNode[] {
+  unresponsiveNodes(): UnresponsiveNode[] {
     return this.nodes.flatMap(({ id, failureReason, awaySince }) => {
       const away = awaySince === null ? {} : { awaySince: new Date(awaySince).toISOString() };
       return failureReason === null ? [] : { node: id, reason: failureReason, ...away };

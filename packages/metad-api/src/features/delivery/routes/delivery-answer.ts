@@ -1,7 +1,7 @@
 import type { Version } from '@metad/kv-store';
 import { z } from 'zod';
 import { CLAIM_STEPS, type Claim } from '../../../client/claim.ts';
-import type { SilentNode } from '../../../client/delivery.ts';
+import type { UnresponsiveNode } from '../../../client/delivery.ts';
 import { type NetworkGuests, REFUSAL_CAUSES } from '../../../client/delivery-guests.ts';
 import type { Checked } from '../../../core/http/problem.ts';
 import { documentAnswer } from '../../../core/manage/base/common.ts';
@@ -18,7 +18,7 @@ export const UNRESPONSIVE_NODES = z
       node: z.int(),
       reason: z.string(),
       awaySince: z.iso.datetime().optional(),
-    } satisfies ShapeOf<SilentNode>),
+    } satisfies ShapeOf<UnresponsiveNode>),
   )
   .describe('The members that have not answered');
 

@@ -33,7 +33,7 @@ import type { PortApp } from '../../../core/routing/context.ts';
 import { respond } from '../../../core/routing/respond.ts';
 import { needs, queryOf, response, type ShapeOf, SWITCH } from '../../../core/routing/schemas.ts';
 import type { Steps } from '../../../core/steps.ts';
-import type { HeardGateways } from '../../gateways/status/gateway-contacts.ts';
+import type { GatewayContacts } from '../../gateways/status/gateway-contacts.ts';
 import { vmOfHost } from '../../gateways/status/reboots.ts';
 import { HOST, HostReader } from '../../hosts/routes/host-documents.ts';
 import { MAX_SEARCH_CHARACTERS } from '../../hosts/routes/host-read-routes.ts';
@@ -191,7 +191,7 @@ const HOST_LIST = createRoute({
  * with what all members have recently said about their guests. All requests share that result.
  */
 export function stateRoutes(app: PortApp, parts: DeliveryParts): void {
-  const { feed, guestCounter, scans, heardGateways } = parts;
+  const { feed, guestCounter, scans, gatewayContacts } = parts;
   addRoute(app, STATES, async (c) => {
     const problem = await ensureReadable(c.var, parts);
     if (problem !== null) return respond(c, problem);
@@ -219,7 +219,7 @@ export function stateRoutes(app: PortApp, parts: DeliveryParts): void {
     };
     const states = await (needsStates(query) ? guestCounter.states.any() : guestCounter.states.atOnce());
     const page = await scans.run(c.var.http, function* ({ view, version }) {
-      const document = yield* readHostListPage(view, query, states, heardGateways);
+      const document = yield* readHostListPage(view, query, states, gatewayContacts);
       if (document.type === 'problem') return document;
       const headers = { 'Cache-Control': 'no-store' };
       return ok(documentAnswer(document.value, c.var.form, { version, headers }));
@@ -233,7 +233,7 @@ function* readHostListPage(
   view: StateView,
   query: HostListQuery,
   states: GuestStates | null,
-  vms: HeardGateways,
+  vms: GatewayContacts,
 ): Steps<Checked<Document>> {
   const { rows, total } = yield* findRows(view, query, states, vms);
   const reader = new HostReader(view, vms.vms);

@@ -1,4 +1,4 @@
-import type { SilentNode } from '../../../client/delivery.ts';
+import type { UnresponsiveNode } from '../../../client/delivery.ts';
 import type { HostStanding, StateFilter } from '../../../client/delivery-states.ts';
 import { StepMeter, type Steps, stepwise } from '../../../core/steps.ts';
 import type { ChangeFeed } from '../../../core/wait/change-feed.ts';
@@ -34,7 +34,7 @@ export class GuestStates {
   /** ISO 8601: when the members were asked. */
   readonly queriedAt = new Date().toISOString();
   /** The members that have not answered. */
-  unresponsive: readonly SilentNode[] = [];
+  unresponsive: readonly UnresponsiveNode[] = [];
   #guests: ClusterGuests['guests'] = new Map();
   readonly #refused: string[] = [];
   #failures: ReadonlyMap<string, Failure> = new Map();

@@ -7,7 +7,7 @@ import { compareUtf8 } from '../../../core/sort.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../../core/steps.ts';
 import { isVmFoundBy } from '../../enrollment/enrollment.ts';
 import { hasVmNamed } from '../../gateways/status/conditions.ts';
-import type { HeardGateways } from '../../gateways/status/gateway-contacts.ts';
+import type { GatewayContacts } from '../../gateways/status/gateway-contacts.ts';
 import { vmOfHost } from '../../gateways/status/reboots.ts';
 import type { GuestStates } from './guest-states.ts';
 import { addressesIn, type NamedHost, readStep } from './host-scan.ts';
@@ -50,7 +50,7 @@ export function* findRows(
   view: StateView,
   query: HostListQuery,
   states: GuestStates | null,
-  vms: HeardGateways,
+  vms: GatewayContacts,
 ): Steps<{ readonly rows: readonly Row[]; readonly total: number | null }> {
   const { after, limit, sort = 'name', descending, natural, network, tenant, state, reboot } = query;
   const order = orderOf(query);
@@ -136,7 +136,7 @@ function* findShortlist(
 }
 
 /** Prepares a search text. `byInstance` has the hosts that have exactly this text as their instance id. */
-function searchOf(view: StateView, { vms }: HeardGateways, typed = '') {
+function searchOf(view: StateView, { vms }: GatewayContacts, typed = '') {
   const text = canonicalClient(typed) ?? lowerAscii(typed);
   // A MAC address without colons may also be a part of a name or an instance id.
   const address = clientInAnySpelling(typed) ?? text;

@@ -29,14 +29,14 @@ const conflict = (message: string) => refuse({ reason: 'conflict', message });
 
 /** `/v1/enrollments`: for a VM that has lost its host, as in a restore. It has booted, so it asks for no boot files. */
 export function enrollmentRoute(app: PortApp, parts: GatewayParts): void {
-  const { feed, freshness, gatewayWatch, heardGateways } = parts;
+  const { feed, freshness, gatewayWatch, gatewayContacts } = parts;
   addRoute(app, ROUTE, async (c) => {
     const nic = readClient(c.var.path.slice(1));
     if (nic.type === 'problem') return respond(c, nic.problem);
     await gatewayWatch.refresh();
     const problem = await freshness.passBarrier();
     if (problem !== null) return respond(c, problem);
-    const plan = () => feed.read((view) => planEnrollment(view, nic.value, heardGateways.vms));
+    const plan = () => feed.read((view) => planEnrollment(view, nic.value, gatewayContacts.vms));
     const command = plan();
     if (command.type === 'problem') return respond(c, command.problem);
     const result = await propose(c, { operations: [command.value] }, parts);
@@ -51,7 +51,7 @@ function planEnrollment(view: StateView, nic: string, vms: VmLookup): Checked<En
   const [vm, ...others] = vmsWithNic(vms, nic);
   if (vm === undefined) return conflict(`no gateway reports a running VM with the NIC ${nic}`);
   const { name, uuid, nics, tags, proof, source } = vm;
-  if (source.isHearsay)
+  if (source.isUntrusted)
     return conflict(`only an invited learner reports this VM; let the gateway ${source.name} reach a voter`);
   if (others.some((one) => one.uuid !== uuid)) return conflict(`several VMs have the NIC ${nic}`);
   const refusal = refusalOf(view, nic, vm, vms);

@@ -25,7 +25,7 @@ import { CONDITION, ENROLLED } from '../../hosts/routes/host-documents.ts';
 const ROUNDS = 2;
 const MAX_OPEN_ROUNDS = 4;
 const HOSTS_PER_STEP = 256;
-const NAMED_GATEWAYS = 5;
+const MAX_LISTED_GATEWAYS = 5;
 
 const ROUTE = createRoute({
   method: 'get',
@@ -72,7 +72,7 @@ async function findOrphans(
   network: string | undefined,
   parts: GatewayParts,
 ): Promise<Checked<VersionedBody>> {
-  const { feed, freshness, inventories, heardGateways, gatewayWatch } = parts;
+  const { feed, freshness, inventories, gatewayContacts, gatewayWatch } = parts;
   const problem = await freshness.passBarrier();
   if (problem !== null) return refuse(problem);
   if (feed.read((view) => view.featureLevel()) < ENROLLMENT_LEVEL)
@@ -91,18 +91,18 @@ async function findOrphans(
   // The report of stopped VMs is a little old, so it counts only in place of an inventory.
   const vms: VmLookup = {
     find: (marks) => [
-      ...heardGateways.vms
+      ...gatewayContacts.vms
         .find(marks)
         .filter(({ nics, source }) => nics.length > 0 || failed.has(source.name)),
       ...listed.find(marks),
     ],
   };
   const reportsStopped = (name: string) =>
-    heardGateways.senders
+    gatewayContacts.endpoints
       .get(name)
       ?.every(
         ({ report, confirmedAt }) =>
-          report?.body.stopped && !report.body.stoppedPartial && heardGateways.isRecent(confirmedAt),
+          report?.body.stopped && !report.body.stoppedPartial && gatewayContacts.isRecent(confirmedAt),
       );
   let found: Found = { hosts: [], doubtful: [] };
   for (let round = 0; round < ROUNDS && (round === 0 ? hosts : found.hosts).length > 0; round++) {
@@ -113,8 +113,8 @@ async function findOrphans(
     const blocking = failures.filter(({ name }) => required.value.has(name));
     if (blocking.length > 0) return refuse({ reason: 'conflict', message: describeFailures(blocking) });
     for (const { name } of failures) failed.add(name);
-    const unheard = [...failed].filter((name) => !reportsStopped(name));
-    found = await inTurns(classify(hosts, vms, unheard, parts));
+    const gatewaysWithoutList = [...failed].filter((name) => !reportsStopped(name));
+    found = await inTurns(classify(hosts, vms, gatewaysWithoutList, parts));
   }
   return ok({ body: { ...found, enrolled: hosts.length, uuidsOnly: [...listed.uuidsOnly] }, version });
 }
@@ -125,14 +125,14 @@ type EnrolledHost = HostRecord & OrphanList['hosts'][number];
 function* classify(
   all: readonly EnrolledHost[],
   vms: VmLookup,
-  unheard: readonly string[],
+  gatewaysWithoutList: readonly string[],
   { feed }: GatewayParts,
 ): Steps<Found> {
   const hosts = [];
   const doubtful = [];
   for (const [at, host] of all.entries()) {
     const { name, id, enrolled } = host;
-    const condition = feed.read((view) => conditionOf(view, name, host, vms, unheard));
+    const condition = feed.read((view) => conditionOf(view, name, host, vms, gatewaysWithoutList));
     if (condition?.code === 'gone') hosts.push({ name, id, enrolled });
     else if (condition?.remedy) doubtful.push({ name, condition });
     if (at % HOSTS_PER_STEP === HOSTS_PER_STEP - 1) yield;
@@ -178,9 +178,10 @@ function gatewaysOf(
 }
 
 function describeFailures(failures: readonly ListFailure[]): string {
-  const more = failures.length > NAMED_GATEWAYS ? `; and ${failures.length - NAMED_GATEWAYS} more` : '';
+  const more =
+    failures.length > MAX_LISTED_GATEWAYS ? `; and ${failures.length - MAX_LISTED_GATEWAYS} more` : '';
   const named = failures
-    .slice(0, NAMED_GATEWAYS)
+    .slice(0, MAX_LISTED_GATEWAYS)
     .map(({ name, problem }) =>
       problem === null
         ? `${name} has sent no list to this node`

@@ -5,7 +5,7 @@ import { quote } from '../../../core/render/quote.ts';
 import { maskOf, segmentId } from '../assignments.ts';
 import { accessOf } from '../gateway-access.ts';
 import type { GatewayKey } from '../gateway-keys.ts';
-import type { HeardGateways } from '../status/gateway-contacts.ts';
+import type { GatewayContacts } from '../status/gateway-contacts.ts';
 import type { GatewayParts } from '../status/gateway-parts.ts';
 import { formatList } from '../status/gateway-problems.ts';
 import type { GatewayReport } from '../status/gateway-report.ts';
@@ -22,7 +22,7 @@ export function disruptionsOfAssignment(
   draft: AssignmentDraft,
   { gateways: targets, add = [], accept }: AssignmentChange & { readonly gateways: readonly string[] },
   newestKeys: readonly GatewayKey[],
-  { gateways, heardGateways }: GatewayParts,
+  { gateways, gatewayContacts }: GatewayParts,
 ): string[] {
   if (targets.length === 0) return [];
   const before = gateways.assignments(view);
@@ -39,7 +39,7 @@ export function disruptionsOfAssignment(
       const segment = segments.get(id);
       return segment && segment.holders & maskOf(assignee) ? segment : undefined;
     };
-    for (const { report } of heardGateways.senders.get(name) ?? []) {
+    for (const { report } of gatewayContacts.endpoints.get(name) ?? []) {
       if (report === null) continue;
       const dropped = new Map(
         (accepting.has(name) ? lostInRestore(report) : []).map((one) => [segmentId(one), one]),
@@ -84,12 +84,12 @@ export function disruptionsOfKey(
   view: StateView,
   key: GatewayKey,
   others: readonly GatewayKey[],
-  { gateways, heardGateways }: GatewayParts,
+  { gateways, gatewayContacts }: GatewayParts,
 ): string[] {
   const { name, segments = [] } = key;
   const assignments = gateways.assignments(view);
   const current = new Map(others.map((one) => [one.name, one]));
-  const used = heardGateways.senders.get(name)?.map((sender) => sender.key);
+  const used = gatewayContacts.endpoints.get(name)?.map((endpoint) => endpoint.key);
   const previous = others.findLast(({ fingerprint }) => used?.includes(fingerprint)) ?? current.get(name);
   if (previous) current.set(name, previous);
   const known = [...current.values()].flatMap((one) => one.segments ?? []);
@@ -117,9 +117,9 @@ export function disruptionsOfKey(
   ].filter(Boolean);
 }
 
-export function disruptionsOfRevocation(revoked: readonly GatewayKey[], gateways: HeardGateways): string[] {
+export function disruptionsOfRevocation(revoked: readonly GatewayKey[], gateways: GatewayContacts): string[] {
   const vms = revoked.flatMap(({ name, fingerprint }) =>
-    (gateways.senders.get(name) ?? [])
+    (gateways.endpoints.get(name) ?? [])
       .filter(({ key, confirmedAt }) => key === fingerprint && gateways.isRecent(confirmedAt))
       .flatMap(({ report }) => report?.body.vms ?? [])
       .map((vm) => `${quote(vm.name || vm.nic)} on ${name}`),

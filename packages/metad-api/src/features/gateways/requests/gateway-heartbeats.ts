@@ -4,7 +4,7 @@ import type { ChangeFeed } from '../../../core/wait/change-feed.ts';
 import type { Clock } from '../../../core/wait/deadlines.ts';
 import type { GatewayAccess } from '../gateway-access.ts';
 import type { Gateways } from '../gateways.ts';
-import type { HeardGateways } from '../status/gateway-contacts.ts';
+import type { GatewayContacts } from '../status/gateway-contacts.ts';
 import type { Inventories } from '../status/inventories.ts';
 
 const BEAT_EVERY_MS = 1000;
@@ -15,7 +15,7 @@ interface HeartbeatParts {
   readonly feed: ChangeFeed;
   readonly gateways: Gateways;
   readonly freshness: Freshness;
-  readonly heardGateways: HeardGateways;
+  readonly gatewayContacts: GatewayContacts;
   readonly inventories: Inventories;
   readonly clock: Clock;
   readonly describeNode: ((gateways: number) => object) | undefined;
@@ -63,12 +63,12 @@ export class GatewayHeartbeats {
   }
 
   get condition(): Condition {
-    const { freshness, describeNode, heardGateways } = this.#parts;
+    const { freshness, describeNode, gatewayContacts } = this.#parts;
     return {
       current: !freshness.isStale && !freshness.isLastState && !freshness.isStopping,
       ...(this.#isServing && { heartbeats: true }),
       barrierMs: freshness.barrierMs,
-      ...describeNode?.(heardGateways.senders.size),
+      ...describeNode?.(gatewayContacts.endpoints.size),
     };
   }
 
@@ -116,7 +116,7 @@ export class GatewayHeartbeats {
 
   #takeAck(listener: Listener, digest: string | undefined): void {
     const key = this.#isServing ? this.#keyOf(listener) : null;
-    if (key !== null && this.#parts.heardGateways.noteProbe(key, listener.address, digest))
+    if (key !== null && this.#parts.gatewayContacts.noteProbe(key, listener.address, digest))
       this.#announce({ urgent: listener, wantsVms: true });
   }
 

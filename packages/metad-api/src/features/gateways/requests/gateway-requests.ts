@@ -15,7 +15,7 @@ import type { Recorder } from '../../delivery/request-log/recorder.ts';
 import { UNASSIGNED } from '../assignments.ts';
 import { NIC_HEADER, QUERY_HEADER, REPORT_HEADER } from '../gateway-protocol.ts';
 import type { Gateways } from '../gateways.ts';
-import type { HeardGateways } from '../status/gateway-contacts.ts';
+import type { GatewayContacts } from '../status/gateway-contacts.ts';
 import { MAX_REPORT_BYTES, readReport } from '../status/gateway-report.ts';
 import type { Inventories } from '../status/inventories.ts';
 import { ConfirmingWriter, confirmationOf } from './confirming-writer.ts';
@@ -37,7 +37,7 @@ interface RequestParts {
   readonly freshness: Freshness;
   readonly observer: Observer;
   readonly recorder: Recorder;
-  readonly heardGateways: HeardGateways;
+  readonly gatewayContacts: GatewayContacts;
   readonly transfers: Transfers;
   readonly inventories: Inventories;
   readonly heartbeats: GatewayHeartbeats;
@@ -63,11 +63,11 @@ export class GatewayRequests {
 
   /** Answers one request of a connection that has proved the key `fingerprint`. Never throws. */
   handle(request: ApiRequest, writer: ResponseWriter, fingerprint: string): void {
-    const { metadata, callers, heardGateways } = this.#parts;
+    const { metadata, callers, gatewayContacts } = this.#parts;
     try {
       const caller = request.header(QUERY_HEADER) === undefined ? callers.identify(request) : null;
       if (caller?.client) {
-        heardGateways.noteRequest(caller.gateway ?? '', addressOf(request), caller.client);
+        gatewayContacts.noteRequest(caller.gateway ?? '', addressOf(request), caller.client);
         const confirming = new ConfirmingWriter(this.#parts.gateways, writer, request, caller);
         metadata.handle(request, confirming);
         if (confirming.isWithdrawable) {
@@ -88,7 +88,7 @@ export class GatewayRequests {
    */
   noteRefusal(fingerprint: string, peer: Pick<ApiRequest, 'peerAddress'>): void {
     const key = this.#parts.gateways.recall(fingerprint);
-    if (key !== null) this.#parts.heardGateways.noteRefusal(key, addressOf(peer));
+    if (key !== null) this.#parts.gatewayContacts.noteRefusal(key, addressOf(peer));
   }
 
   #fail(request: ApiRequest, writer: ResponseWriter, error: unknown): void {
@@ -130,7 +130,7 @@ export class GatewayRequests {
   }
 
   #status(request: ApiRequest, fingerprint: string): Checked<Answer> {
-    const { heartbeats, gateways, heardGateways, inventories, callers } = this.#parts;
+    const { heartbeats, gateways, gatewayContacts, inventories, callers } = this.#parts;
     const key = gateways.check(fingerprint);
     if (key.type === 'problem') return key;
     const query = request.header(QUERY_HEADER);
@@ -142,7 +142,7 @@ export class GatewayRequests {
     const { name, networks, revision: assignment } = key.value;
     const caller = nic && callers.identify(request);
     const holder = !caller?.client || caller.refusal ? null : gateways.holders.get(caller.client);
-    const wantsVms = heardGateways.noteProbe(key.value, addressOf(request), request.header(REPORT_HEADER));
+    const wantsVms = gatewayContacts.noteProbe(key.value, addressOf(request), request.header(REPORT_HEADER));
     const { condition } = heartbeats;
     const about = caller ? { current: condition.current, host: holder?.host ?? null } : condition;
     const wantsInventory = inventories.wantedFrom(name, addressOf(request));
@@ -172,7 +172,7 @@ export class GatewayRequests {
   }
 
   async #takeReport(request: ApiRequest, fingerprint: string): Promise<Checked<Answer>> {
-    const { gateways, transfers, heardGateways, inventories } = this.#parts;
+    const { gateways, transfers, gatewayContacts, inventories } = this.#parts;
     const key = gateways.check(fingerprint);
     if (key.type === 'problem') return key;
     const [address, digest = ''] = [addressOf(request), request.header(REPORT_HEADER)];
@@ -184,7 +184,7 @@ export class GatewayRequests {
     }
     const report = readReport(body.value, digest, key.value);
     if (report.type === 'problem') return report;
-    heardGateways.noteReport(key.value, address, report.value);
+    gatewayContacts.noteReport(key.value, address, report.value);
     return ok(jsonAnswer({}));
   }
 }

@@ -4,7 +4,7 @@ import type { StateView } from '@metad/kv-store';
 import { ASSIGNMENTS_LEVEL, GATEWAYS_LEVEL } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import { type AssignedNetwork, specOf } from '../../../client/gateway-assignments.ts';
-import type { GatewayListBody, ManagedGateway, NewGateway } from '../../../client/managed-gateways.ts';
+import type { GatewayListBody, ManagedGatewayKey, NewGateway } from '../../../client/managed-gateways.ts';
 import { EXPECTED_NETWORK, NETWORK_NAME } from '../../../core/http/client-name.ts';
 import { readExpiry } from '../../../core/http/expiry.ts';
 import { badRequest, type Checked, ok, type Problem, refuse } from '../../../core/http/problem.ts';
@@ -40,8 +40,8 @@ import { findTakenByAssignment } from '../assignments/own-segments.ts';
 import {
   fingerprintOf,
   type GatewayKey,
+  gatewayFlag,
   gatewayKeysIn,
-  gatewayNote,
   hasExpired,
   MAX_GATEWAY_KEYS,
   revocationOf,
@@ -85,7 +85,7 @@ const GATEWAY = z
       .array(z.string())
       .optional()
       .describe('Only for a new key: the bridges and VLANs that it drops, or moves to another tenant'),
-  } satisfies ShapeOf<ManagedGateway>)
+  } satisfies ShapeOf<ManagedGatewayKey>)
   .meta({ id: 'Gateway' });
 const LIST = z.object({ gateways: z.array(GATEWAY) } satisfies ShapeOf<GatewayListBody>);
 
@@ -241,9 +241,9 @@ function removeRoute(app: PortApp, parts: GatewayParts): void {
     const revoked = c.req.valid('query').keep === undefined ? keys : keys.slice(0, -1);
     const now = clusterTimeOf(parts.replica);
     const settings = parts.feed.read((view) => revocationOf(view, revoked, now));
-    if (revoked === keys) settings.push(gatewayNote('heard', name, null), gatewayNote('off', name, null));
+    if (revoked === keys) settings.push(gatewayFlag('heard', name, null), gatewayFlag('off', name, null));
     const warnings = parts.feed.read((view) => [...warningsOfRevocation(view, revoked, parts)]);
-    warnings.push(...disruptionsOfRevocation(revoked, parts.heardGateways));
+    warnings.push(...disruptionsOfRevocation(revoked, parts.gatewayContacts));
     const assigned = parts.feed.read((view) => parts.gateways.assignments(view).networksOf(name));
     if (revoked === keys && assigned.length > 0)
       warnings.push(formatList(`if you add ${name} again, assign its networks again:`, assigned.map(specOf)));

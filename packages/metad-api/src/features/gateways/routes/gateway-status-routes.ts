@@ -1,5 +1,5 @@
 import { createRoute } from '@hono/zod-openapi';
-import { GATEWAY_NOTES_LEVEL } from '@metad/kv-store/internal';
+import { GATEWAY_FLAGS_LEVEL } from '@metad/kv-store/internal';
 import { z } from 'zod';
 import { DRIVE_STATES } from '../../../client/delivery-vms.ts';
 import { ASSIGNMENT_STATES, type AssignmentStatus } from '../../../client/gateway-assignments.ts';
@@ -25,7 +25,7 @@ import { inTurns } from '../../../core/steps.ts';
 import { respondWith, UNRESPONSIVE_NODES } from '../../delivery/routes/delivery-answer.ts';
 import { noGateway } from '../assignments/assignment-plan.ts';
 import { ASSIGNED_NETWORK } from '../assignments/assignment-schemas.ts';
-import { gatewayKeysIn, gatewayNote } from '../gateway-keys.ts';
+import { gatewayFlag, gatewayKeysIn } from '../gateway-keys.ts';
 import type { GatewayParts } from '../status/gateway-parts.ts';
 import { readEnrollment } from '../status/refused-vms.ts';
 import { levelTooLow } from './gateway-routes.ts';
@@ -107,7 +107,7 @@ export function gatewayStatusRoutes(app: PortApp, parts: GatewayParts): void {
   };
   const answer = async (c: PortContext, find: () => Promise<object> | object | null) => {
     await gatewayWatch.refresh();
-    await gatewayWatch.lookUpHosts();
+    await gatewayWatch.updateUnservedHosts();
     const problem = freshness.findProblem();
     if (problem !== null) return respond(c, problem);
     const body = await find();
@@ -162,16 +162,16 @@ function markRoute(app: PortApp, parts: GatewayParts): void {
   addRoute(app, route, async (c) => {
     const problem = await parts.freshness.passBarrier();
     if (problem !== null) return respond(c, problem);
-    if (parts.feed.read((view) => view.featureLevel()) < GATEWAY_NOTES_LEVEL)
-      return respond(c, levelTooLow('marks of gateways', GATEWAY_NOTES_LEVEL));
+    if (parts.feed.read((view) => view.featureLevel()) < GATEWAY_FLAGS_LEVEL)
+      return respond(c, levelTooLow('marks of gateways', GATEWAY_FLAGS_LEVEL));
     const name = nameIn(c);
     if (!parts.feed.read(gatewayKeysIn).some((key) => key.name === name)) return respond(c, noGateway(name));
-    const note = gatewayNote(
+    const flag = gatewayFlag(
       'off',
       name,
       c.req.valid('json').off ? await parts.gatewayWatch.newMark(name) : null,
     );
-    return write(c, { operations: [{ type: 'setSettings', settings: [note] }] }, parts);
+    return write(c, { operations: [{ type: 'setSettings', settings: [flag] }] }, parts);
   });
 }
 

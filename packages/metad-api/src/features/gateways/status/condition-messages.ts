@@ -9,7 +9,7 @@ import type { SeenVm } from './vm-index.ts';
 // is safe, it has placeholders, so that it can't be run without a decision.
 
 /** The code and the facts of a condition. */
-export interface Verdict {
+export interface Diagnosis {
   readonly code: HostCondition['code'];
   readonly vm?: SeenVm;
   readonly isOwn?: boolean;
@@ -28,12 +28,12 @@ export interface Verdict {
   /** The host's UUID is only in a snapshot or a pending change of the VM. */
   readonly isInSnapshot?: boolean;
   readonly tenants?: readonly [ofHost: string, ofVm: string];
-  readonly unheard?: readonly string[] | undefined;
+  readonly gatewaysWithoutList?: readonly string[] | undefined;
 }
 
-type Words = [message: string, remedy?: string, command?: string];
+type Explanation = [message: string, remedy?: string, command?: string];
 
-const NAMED_GATEWAYS = 5;
+const MAX_LISTED_GATEWAYS = 5;
 const OFFLINE =
   'If the guest is offline, cloud-init has pinned its old MAC address: give the NIC that address back, or see docs/operations/enrollment.md#a-new-nic';
 const SNIPPET_REFUSED =
@@ -41,11 +41,11 @@ const SNIPPET_REFUSED =
 const RESTORED =
   "that UUID is the host's instance id, so give that VM a UUID and a MAC address of its own. Only if it is a restore that replaces the host's VM, name both in metadctl host reattach HOST UUID NIC";
 
-export function describeCondition(name: string, host: HostRecord, verdict: Verdict): HostCondition {
-  const { code, vm, rival, original, isOwn: own = false } = verdict;
-  const [message, remedy = null, command = null] = wordsOf(hostArgument(name), host, verdict);
+export function describeCondition(name: string, host: HostRecord, diagnosis: Diagnosis): HostCondition {
+  const { code, vm, rival, original, isOwn: own = false } = diagnosis;
+  const [message, remedy = null, command = null] = explain(hostArgument(name), host, diagnosis);
   const notes = [
-    rival && `${titleOf(rival)} is not served by it, and has ${factsOf(rival)}`,
+    rival && `${titleOf(rival)} is not served by it, and has ${uuidAndNicsOf(rival)}`,
     rival && hasFormerUuid(host, rival) && RESTORED,
     original && `the served VM may be a copy, because another one has the host's proof: ${titleOf(original)}`,
   ];
@@ -68,18 +68,18 @@ export function describeCondition(name: string, host: HostRecord, verdict: Verdi
   };
 }
 
-function wordsOf(name: string, host: HostRecord, verdict: Verdict): Words {
-  const { code, vm, unheard, tenants: [ofHost, ofVm] = ['', ''] } = verdict;
+function explain(name: string, host: HostRecord, diagnosis: Diagnosis): Explanation {
+  const { code, vm, gatewaysWithoutList, tenants: [ofHost, ofVm] = ['', ''] } = diagnosis;
   if (code === 'gone') return ['no hypervisor has its VM', 'run metadctl host prune', 'metadctl host prune'];
   if (code === 'unknown' || vm === undefined)
-    return unheard
+    return gatewaysWithoutList
       ? [
-          `its VM may have moved to a gateway that has sent no list: ${unheard.slice(0, NAMED_GATEWAYS).join(', ')}`,
+          `its VM may have moved to a gateway that has sent no list: ${gatewaysWithoutList.slice(0, MAX_LISTED_GATEWAYS).join(', ')}`,
           'start or upgrade that gateway, or remove it if it is retired',
         ]
       : ['no gateway reports its VM', 'metadctl host prune --dry-run tells whether the VM is gone'];
   const title = titleOf(vm);
-  if (verdict.isInSnapshot)
+  if (diagnosis.isInSnapshot)
     return [
       `${title} has the host's UUID only in a snapshot or a pending change`,
       'start the VM, and look again. If it has another host, this one stays until that snapshot is deleted',
@@ -102,29 +102,29 @@ function wordsOf(name: string, host: HostRecord, verdict: Verdict): Words {
         `if it is, give it the UUID ${host.enrolled?.uuid} again`,
       ];
     case 'otherTenant':
-      if (verdict.added)
+      if (diagnosis.added)
         return [
-          `the host belongs to ${ownerOf(ofHost)}, but ${title} has the further NIC ${verdict.added} in a network of ${ownerOf(ofVm)}`,
+          `the host belongs to ${ownerOf(ofHost)}, but ${title} has the further NIC ${diagnosis.added} in a network of ${ownerOf(ofVm)}`,
           "its other NICs are served. If this one needs metadata too, move it to a network with the host's tenant",
         ];
       return [
-        `the host belongs to the tenant ${quote(ofHost)}, but ${title} is in a network of ${quote(ofVm)}, with ${factsOf(vm)}`,
-        verdict.isOwn
+        `the host belongs to the tenant ${quote(ofHost)}, but ${title} is in a network of ${quote(ofVm)}, with ${uuidAndNicsOf(vm)}`,
+        diagnosis.isOwn
           ? 'move the VM back, or hand it over without its data with metadctl host remove HOST'
           : 'move the VM back, or give it a UUID and a MAC address of its own',
       ];
     case 'otherNic':
     case 'otherUuid':
-      return wordsOfChange(name, host, vm, verdict);
+      return explainChange(name, host, vm, diagnosis);
     default:
       return unreachable(code);
   }
 }
 
-function wordsOfChange(name: string, host: HostRecord, vm: SeenVm, verdict: Verdict): Words {
-  const { code, isOwn, isSafe, added, blocker, nics = [] } = verdict;
+function explainChange(name: string, host: HostRecord, vm: SeenVm, diagnosis: Diagnosis): Explanation {
+  const { code, isOwn, isSafe, added, blocker, nics = [] } = diagnosis;
   const doubt = isOwn ? '' : '; nothing proves that it is the same VM';
-  const message = `${titleOf(vm)} has ${added ? `the further NIC ${added}` : factsOf(vm)}${doubt}`;
+  const message = `${titleOf(vm)} has ${added ? `the further NIC ${added}` : uuidAndNicsOf(vm)}${doubt}`;
   const hasOldMac = host.addresses.some((one) => vm.macs.some((mac) => one.startsWith(mac)));
   const note = hasOldMac ? '' : `. ${vm.drive === 'snippet' ? SNIPPET_REFUSED : OFFLINE}`;
   if (vm.nics.length === 0) return [message, 'start the VM, and look again'];
@@ -163,6 +163,6 @@ function titleOf({ name, source }: SeenVm): string {
   return `${name === '' ? 'a VM' : `the VM ${quote(name)}`} on ${source.name}`;
 }
 
-function factsOf({ uuid, nics, macs }: SeenVm): string {
+function uuidAndNicsOf({ uuid, nics, macs }: SeenVm): string {
   return `${uuid ? `the UUID ${uuid}` : 'no UUID'} and the NIC ${(nics.length > 0 ? nics : macs).join(', ')}`;
 }

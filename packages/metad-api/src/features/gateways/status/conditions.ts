@@ -9,7 +9,7 @@ import {
 import type { HostCondition } from '../../../client/delivery-vms.ts';
 import { addressOf } from '../../../core/http/client-name.ts';
 import { readNetwork } from '../../networks/networks.ts';
-import { describeCondition, type Verdict } from './condition-messages.ts';
+import { type Diagnosis, describeCondition } from './condition-messages.ts';
 import type { SeenVm, VmLookup } from './vm-index.ts';
 
 // Compares a host with the VMs that the hypervisors report. All tools show this result, and none reasons on its own.
@@ -21,13 +21,13 @@ interface Match {
   readonly vm: SeenVm;
   readonly hasUuid: boolean;
   readonly hasMac: boolean;
-  readonly isProven: boolean;
+  readonly hasFingerprint: boolean;
   /** Whether the host serves it, or would if it ran. */
   readonly fits: boolean;
 }
 
 /**
- * Returns null for a host that is not enrolled, unless a VM matches it. `unheard` names the gateways whose VMs are missing
+ * Returns null for a host that is not enrolled, unless a VM matches it. `gatewaysWithoutList` names the gateways whose VMs are missing
  * from `vms`. Only a caller that has asked all gateways can pass it, and only with an empty list is a VM `gone`.
  */
 export function conditionOf(
@@ -35,35 +35,38 @@ export function conditionOf(
   name: string,
   host: HostRecord,
   vms: VmLookup,
-  unheard?: readonly string[],
+  gatewaysWithoutList?: readonly string[],
 ): HostCondition | null {
   const [best, ...others] = findMatches(view, name, host, vms);
   if (best === undefined)
     return host.enrolled
-      ? describeCondition(name, host, { code: unheard?.length === 0 ? 'gone' : 'unknown', unheard })
+      ? describeCondition(name, host, {
+          code: gatewaysWithoutList?.length === 0 ? 'gone' : 'unknown',
+          gatewaysWithoutList,
+        })
       : null;
   const isAnother = ({ uuid, nics }: SeenVm) =>
     nics.some((nic) => uuid !== best.vm.uuid || !best.vm.nics.includes(nic));
   const rival = others.find(({ vm, fits }) => !fits && isAnother(vm))?.vm;
-  const isOwn = best.fits || best.isProven;
-  const verdict = judge(view, name, host, best);
+  const isOwn = best.fits || best.hasFingerprint;
+  const diagnosis = diagnose(view, name, host, best);
   // Two running VMs with one proof prove nothing, and an invited learner can make up a VM.
-  const hasTwin = others.some(({ vm, isProven }) => isProven && vm.nics.length > 0);
-  const isSafe = verdict.isSafe && !hasTwin && !best.vm.source.isHearsay;
+  const hasTwin = others.some(({ vm, hasFingerprint }) => hasFingerprint && vm.nics.length > 0);
+  const isSafe = diagnosis.isSafe && !hasTwin && !best.vm.source.isUntrusted;
   const original = findOriginal(host, best, vms);
-  return describeCondition(name, host, { ...verdict, vm: best.vm, rival, original, isOwn, isSafe });
+  return describeCondition(name, host, { ...diagnosis, vm: best.vm, rival, original, isOwn, isSafe });
 }
 
 /** A copy with both the UUID and the MAC address is served, so only the proof gives it away. */
 function findOriginal(
   { enrolled }: HostRecord,
-  { vm, fits, isProven }: Match,
+  { vm, fits, hasFingerprint }: Match,
   vms: VmLookup,
 ): SeenVm | undefined {
-  if (!enrolled?.proof || !fits || isProven || vm.nics.length === 0) return undefined;
+  if (!enrolled?.proof || !fits || hasFingerprint || vm.nics.length === 0) return undefined;
   return vms
     .find([enrolled.proof])
-    .find((one) => !one.transient && (one.source === vm.source || !isFileOf(vm, one)));
+    .find((one) => !one.transient && (one.source === vm.source || !isDefinitionOf(vm, one)));
 }
 
 /** Whether a lower-case search text is a part of the present name of an enrolled host's VM. */
@@ -75,7 +78,7 @@ export function hasVmNamed(
   host = view.registry().host(name),
 ): boolean {
   const [best] = host?.enrolled ? findMatches(view, name, host, vms) : [];
-  return best !== undefined && (best.fits || best.isProven) && lowerAscii(best.vm.name).includes(text);
+  return best !== undefined && (best.fits || best.hasFingerprint) && lowerAscii(best.vm.name).includes(text);
 }
 
 /** Returns the VMs that may be the host's, the likeliest first. */
@@ -86,32 +89,32 @@ function findMatches(view: StateView, name: string, host: HostRecord, vms: VmLoo
   const uuid = enrolled?.uuid ?? instanceId;
   const macs = addresses.filter(isMacClient).map(addressOf);
   const matches = vms.find([uuid, instanceId, enrolled?.proof ?? '', ...macs]).flatMap((vm): Match | [] => {
-    const [hasUuid, isProven] = [vm.uuids.includes(uuid), vm.proof === enrolled?.proof];
+    const [hasUuid, hasFingerprint] = [vm.uuids.includes(uuid), vm.proof === enrolled?.proof];
     const hasMac = vm.macs.some((mac) => macs.includes(mac));
     // The files of a stopped VM don't tell its networks.
     const hasNic =
       vm.nics.length > 0 ? vm.nics.some((nic) => addresses.includes(nic)) : hasMac || vm.macs.length === 0;
     const fits = hasNic && (hasUuid || enrolled === undefined);
     if (enrolled === undefined && !(vm.nics.length > 0 && (hasNic || hasUuid))) return [];
-    return hasUuid || isProven || fits || !fitsOtherHost(view, name, vm)
-      ? { vm, hasUuid, hasMac, isProven, fits }
+    return hasUuid || hasFingerprint || fits || !fitsOtherHost(view, name, vm)
+      ? { vm, hasUuid, hasMac, hasFingerprint, fits }
       : [];
   });
-  const rankOf = ({ vm, fits, isProven, hasUuid, hasMac }: Match): number => {
+  const rankOf = ({ vm, fits, hasFingerprint, hasUuid, hasMac }: Match): number => {
     const [runs, exists] = [vm.nics.length > 0, !vm.transient];
     // Each sign outweighs all later ones.
-    const ofOwn = [fits && runs, isProven && runs, fits && exists, isProven && exists];
+    const ofOwn = [fits && runs, hasFingerprint && runs, fits && exists, hasFingerprint && exists];
     const signs = [...ofOwn, hasUuid, exists, hasMac, runs];
     return signs.reduce((rank, sign) => 2 * rank + Number(sign), 0);
   };
   const running = matches.filter(({ vm }) => vm.nics.length > 0);
   return matches
-    .filter(({ vm }) => !running.some((one) => isFileOf(one.vm, vm)))
+    .filter(({ vm }) => !running.some((one) => isDefinitionOf(one.vm, vm)))
     .sort((a, b) => rankOf(b) - rankOf(a));
 }
 
 /** An inventory lists the running VMs too, and a migration may leave a definition behind. */
-function isFileOf(running: SeenVm, { nics, name, uuid, macs }: SeenVm): boolean {
+function isDefinitionOf(running: SeenVm, { nics, name, uuid, macs }: SeenVm): boolean {
   return (
     nics.length === 0 &&
     name === running.name &&
@@ -137,12 +140,12 @@ function fitsOtherHost(view: StateView, name: string, { uuids, macs }: SeenVm): 
     );
 }
 
-function judge(
+function diagnose(
   view: StateView,
   name: string,
   host: HostRecord,
-  { vm, fits, hasUuid, isProven }: Match,
-): Verdict {
+  { vm, fits, hasUuid, hasFingerprint }: Match,
+): Diagnosis {
   if (vm.transient) return { code: 'transient' };
   const [registry, { enrolled }] = [view.registry(), host];
   const settingsAt = (nic: string) => readNetwork(view, networkNameOf(nic));
@@ -176,6 +179,6 @@ function judge(
     code: hasUuid ? 'otherNic' : 'otherUuid',
     nics,
     blocker,
-    isSafe: isProven && nics.length > 0 && blocker === undefined,
+    isSafe: hasFingerprint && nics.length > 0 && blocker === undefined,
   };
 }

@@ -14,10 +14,10 @@ export const PROBE_INTERVAL_MS = 5000;
 /** A gateway that no node has heard for this long is silent. */
 export const SILENCE_MS = 4 * PROBE_INTERVAL_MS;
 /** The maximum number of addresses from which one gateway is heard. */
-const MAX_SENDERS = 4;
+const MAX_ENDPOINTS = 4;
 /** The text of all reports together: about 250,000 served NICs. Invited learners can fill only half of it. */
 const MAX_TOTAL_SIZE = 64 * 1024 * 1024;
-/** A VM may ask before its gateway has reported it. This many such NICs are remembered for one sender. */
+/** A VM may ask before its gateway has reported it. This many such NICs are remembered for one endpoint. */
 const MAX_UNREPORTED_NICS = 100;
 
 /** In a `Vm`, `nic` is the name of a client. */
@@ -28,7 +28,7 @@ export type Vm = ServedNic & { readonly gateway: string };
  * replacing each other's report. Times are those of this node's clock, and include what other members have told;
  * `-Infinity` means never.
  */
-export class Sender {
+export class GatewayEndpoint {
   readonly name: string;
   readonly address: string;
   /** The fingerprint of the key that it last used. */
@@ -36,8 +36,8 @@ export class Sender {
   acceptedAt = -Infinity;
   /** When it last came with a key that is revoked or has expired. */
   refusedAt = -Infinity;
-  /** Whether only an invited learner, which is trusted less than other nodes, says that it has heard this sender. */
-  isHearsay = false;
+  /** Whether only an invited learner, which is trusted less than other nodes, says that it has heard this endpoint. */
+  isUntrusted = false;
   report: GatewayReport | null = null;
   /** When it last said that `report` is still current. */
   confirmedAt = -Infinity;
@@ -45,25 +45,25 @@ export class Sender {
   runsSince = -Infinity;
   /** By client: since when its reports have had that NIC. */
   readonly presentSince = new Map<string, number>();
-  /** By client: the first request of that NIC through this sender. */
-  readonly askedSince = new Map<string, number>();
+  /** By client: the first request of that NIC through this endpoint. */
+  readonly firstRequestAt = new Map<string, number>();
 
   constructor(name: string, address: string) {
     this.name = name;
     this.address = address;
   }
 
-  get heardAt(): number {
+  get lastSeenAt(): number {
     return Math.max(this.acceptedAt, this.refusedAt);
   }
 }
 
 /** The last contact and the last report of each gateway. They are kept only in this node's memory. */
-export class HeardGateways {
+export class GatewayContacts {
   readonly vms = new VmIndex((time) => this.isRecent(time));
   readonly #clock: Clock;
-  readonly #byName = new Map<string, Sender[]>();
-  readonly #byNic = new Groups<string, Sender>();
+  readonly #byName = new Map<string, GatewayEndpoint[]>();
+  readonly #byNic = new Groups<string, GatewayEndpoint>();
   /** The NICs that several gateways report. */
   readonly #repeated = new Set<string>();
   #size = 0;
@@ -72,7 +72,7 @@ export class HeardGateways {
     this.#clock = clock;
   }
 
-  get senders(): ReadonlyMap<string, readonly Sender[]> {
+  get endpoints(): ReadonlyMap<string, readonly GatewayEndpoint[]> {
     return this.#byName;
   }
 
@@ -80,118 +80,118 @@ export class HeardGateways {
     return this.#clock.now() - time < SILENCE_MS;
   }
 
-  at(name: string, address: string): Sender | undefined {
-    for (const sender of this.#byName.get(name) ?? []) if (sender.address === address) return sender;
+  at(name: string, address: string): GatewayEndpoint | undefined {
+    for (const endpoint of this.#byName.get(name) ?? []) if (endpoint.address === address) return endpoint;
     return undefined;
   }
 
   /** Like `admit`, for a contact with a trusted node. It replaces all that invited learners have said of the gateway. */
-  admitTrusted(name: string, address: string): Sender | null {
-    for (const one of this.#byName.get(name) ?? []) if (one.isHearsay) this.drop(one);
+  admitTrusted(name: string, address: string): GatewayEndpoint | null {
+    for (const one of this.#byName.get(name) ?? []) if (one.isUntrusted) this.drop(one);
     return this.admit(name, address);
   }
 
   /**
-   * Finds or adds a sender. Returns null if `address` is empty, as for a closed connection, or if the gateway already
-   * has `MAX_SENDERS` that were all accepted recently.
+   * Finds or adds an endpoint. Returns null if `address` is empty, as for a closed connection, or if the gateway already
+   * has `MAX_ENDPOINTS` that were all accepted recently.
    */
-  admit(name: string, address: string): Sender | null {
+  admit(name: string, address: string): GatewayEndpoint | null {
     const known = this.at(name, address);
     if (known !== undefined || address === '') return known ?? null;
-    const senders = this.#byName.get(name) ?? [];
-    if (senders.length === MAX_SENDERS) {
-      const oldest = senders.reduce((a, b) => (b.acceptedAt < a.acceptedAt ? b : a));
+    const endpoints = this.#byName.get(name) ?? [];
+    if (endpoints.length === MAX_ENDPOINTS) {
+      const oldest = endpoints.reduce((a, b) => (b.acceptedAt < a.acceptedAt ? b : a));
       if (this.isRecent(oldest.acceptedAt)) return null;
       this.drop(oldest);
     }
-    const sender = new Sender(name, address);
-    this.#byName.set(name, [...(this.#byName.get(name) ?? []), sender]);
-    return sender;
+    const endpoint = new GatewayEndpoint(name, address);
+    this.#byName.set(name, [...(this.#byName.get(name) ?? []), endpoint]);
+    return endpoint;
   }
 
   /** Notes a probe or an acknowledgement with a valid key. Returns whether this node wants the report with that digest. */
   noteProbe(key: GatewayAccess, address: string, digest: string | undefined): boolean {
-    const sender = this.admitTrusted(key.name, address);
-    if (sender === null) return false;
+    const endpoint = this.admitTrusted(key.name, address);
+    if (endpoint === null) return false;
     const now = this.#clock.now();
     // `metad-gateway setup` tries a new key without a digest, while the running gateway still needs the old one.
-    if (digest !== undefined || !this.isRecent(sender.confirmedAt)) sender.key = key.fingerprint;
-    sender.acceptedAt = now;
+    if (digest !== undefined || !this.isRecent(endpoint.confirmedAt)) endpoint.key = key.fingerprint;
+    endpoint.acceptedAt = now;
     if (digest === undefined) return false;
-    if (sender.report?.digest !== digest) return true;
-    sender.confirmedAt = now;
-    this.review(sender, key);
+    if (endpoint.report?.digest !== digest) return true;
+    endpoint.confirmedAt = now;
+    this.review(endpoint, key);
     return false;
   }
 
   /** Judges the NICs of a report again, if the gateway's assignment has changed since. */
-  review(sender: Sender, key: GatewayAccess): void {
-    const { report } = sender;
+  review(endpoint: GatewayEndpoint, key: GatewayAccess): void {
+    const { report } = endpoint;
     if (report === null || report.revision === key.revision) return;
     const read = readReport(textOf(report), report.digest, key);
-    if (read.type === 'ok') this.put(sender, read.value, sender.confirmedAt);
+    if (read.type === 'ok') this.put(endpoint, read.value, endpoint.confirmedAt);
   }
 
   noteReport(key: GatewayAccess, address: string, report: GatewayReport): void {
     this.noteProbe(key, address, undefined);
-    const sender = this.at(key.name, address);
-    if (sender === undefined) return;
-    sender.key = key.fingerprint;
-    this.put(sender, report, this.#clock.now());
+    const endpoint = this.at(key.name, address);
+    if (endpoint === undefined) return;
+    endpoint.key = key.fingerprint;
+    this.put(endpoint, report, this.#clock.now());
   }
 
   /** Notes a connection or a probe with a key that was valid once. */
   noteRefusal(key: GatewayAccess, address: string): void {
-    const sender = this.admitTrusted(key.name, address);
-    if (sender === null) return;
-    sender.key = key.fingerprint;
-    sender.refusedAt = this.#clock.now();
+    const endpoint = this.admitTrusted(key.name, address);
+    if (endpoint === null) return;
+    endpoint.key = key.fingerprint;
+    endpoint.refusedAt = this.#clock.now();
   }
 
   /** Notes a guest's request. This is a hot path. */
   noteRequest(gateway: string, address: string, client: string): void {
-    const sender = this.at(gateway, address);
-    if (sender === undefined || sender.askedSince.has(client)) return;
-    if (sender.askedSince.size < sender.presentSince.size + MAX_UNREPORTED_NICS)
-      sender.askedSince.set(client, this.#clock.now());
+    const endpoint = this.at(gateway, address);
+    if (endpoint === undefined || endpoint.firstRequestAt.has(client)) return;
+    if (endpoint.firstRequestAt.size < endpoint.presentSince.size + MAX_UNREPORTED_NICS)
+      endpoint.firstRequestAt.set(client, this.#clock.now());
   }
 
-  /** Replaces the report of a sender. If the node has no free space for it, its NICs stay unknown. */
-  put(sender: Sender, report: GatewayReport | null, confirmedAt: number): void {
-    if (sender.report?.body.run !== report?.body.run) sender.runsSince = confirmedAt;
-    this.#size -= sender.report?.size ?? 0;
-    const limit = sender.isHearsay ? MAX_TOTAL_SIZE / 2 : MAX_TOTAL_SIZE;
-    sender.report = report !== null && this.#size + report.size > limit ? shortened(report) : report;
-    this.#size += sender.report?.size ?? 0;
-    sender.confirmedAt = confirmedAt;
-    this.vms.set(sender, sender.report);
-    const { presentSince, askedSince } = sender;
-    for (const client of new Set([...presentSince.keys(), ...askedSince.keys()])) {
-      if (sender.report?.served.has(client)) continue;
-      askedSince.delete(client);
-      if (presentSince.delete(client)) this.#byNic.delete(client, sender);
+  /** Replaces the report of an endpoint. If the node has no free space for it, its NICs stay unknown. */
+  put(endpoint: GatewayEndpoint, report: GatewayReport | null, confirmedAt: number): void {
+    if (endpoint.report?.body.run !== report?.body.run) endpoint.runsSince = confirmedAt;
+    this.#size -= endpoint.report?.size ?? 0;
+    const limit = endpoint.isUntrusted ? MAX_TOTAL_SIZE / 2 : MAX_TOTAL_SIZE;
+    endpoint.report = report !== null && this.#size + report.size > limit ? shortened(report) : report;
+    this.#size += endpoint.report?.size ?? 0;
+    endpoint.confirmedAt = confirmedAt;
+    this.vms.set(endpoint, endpoint.report);
+    const { presentSince, firstRequestAt } = endpoint;
+    for (const client of new Set([...presentSince.keys(), ...firstRequestAt.keys()])) {
+      if (endpoint.report?.served.has(client)) continue;
+      firstRequestAt.delete(client);
+      if (presentSince.delete(client)) this.#byNic.delete(client, endpoint);
       if (!areSeveralGateways([...this.#byNic.get(client)])) this.#repeated.delete(client);
     }
-    for (const client of sender.report?.served.keys() ?? []) {
+    for (const client of endpoint.report?.served.keys() ?? []) {
       if (presentSince.has(client)) continue;
       presentSince.set(client, confirmedAt);
-      this.#byNic.add(client, sender);
+      this.#byNic.add(client, endpoint);
       if (areSeveralGateways([...this.#byNic.get(client)])) this.#repeated.add(client);
     }
   }
 
-  /** Forgets the silent senders of a gateway. With `keepsLast`, they stay until the gateway is accepted again. */
+  /** Forgets the silent endpoints of a gateway. With `keepsLast`, they stay until the gateway is accepted again. */
   dropSilent(name: string, { keepsLast }: { readonly keepsLast: boolean }): void {
-    const senders = this.#byName.get(name) ?? [];
-    if (keepsLast && !senders.some(({ acceptedAt }) => this.isRecent(acceptedAt))) return;
-    for (const one of senders) if (!this.isRecent(one.heardAt)) this.drop(one);
+    const endpoints = this.#byName.get(name) ?? [];
+    if (keepsLast && !endpoints.some(({ acceptedAt }) => this.isRecent(acceptedAt))) return;
+    for (const one of endpoints) if (!this.isRecent(one.lastSeenAt)) this.drop(one);
   }
 
-  drop(sender: Sender): void {
-    this.put(sender, null, -Infinity);
-    const others = this.#byName.get(sender.name)?.filter((one) => one !== sender) ?? [];
-    if (others.length > 0) this.#byName.set(sender.name, others);
-    else this.#byName.delete(sender.name);
+  drop(endpoint: GatewayEndpoint): void {
+    this.put(endpoint, null, -Infinity);
+    const others = this.#byName.get(endpoint.name)?.filter((one) => one !== endpoint) ?? [];
+    if (others.length > 0) this.#byName.set(endpoint.name, others);
+    else this.#byName.delete(endpoint.name);
   }
 
   /**
@@ -207,19 +207,19 @@ export class HeardGateways {
     );
   }
 
-  /** Returns the NICs that several gateways report now, each with its senders. */
-  contested(): (readonly [client: string, senders: Sender[]])[] {
+  /** Returns the NICs that several gateways report now, each with its endpoints. */
+  contested(): (readonly [client: string, endpoints: GatewayEndpoint[]])[] {
     return [...this.#repeated]
       .map((client) => [client, this.#runningAt(client)] as const)
-      .filter(([, senders]) => areSeveralGateways(senders));
+      .filter(([, endpoints]) => areSeveralGateways(endpoints));
   }
 
-  #runningAt(client: string): Sender[] {
+  #runningAt(client: string): GatewayEndpoint[] {
     return [...this.#byNic.get(client)].filter(({ confirmedAt }) => this.isRecent(confirmedAt));
   }
 }
 
 /** Senders of one name count as one gateway, because a hypervisor may use several source addresses. */
-function areSeveralGateways(senders: readonly Sender[]): boolean {
-  return senders.some(({ name }) => name !== senders[0]?.name);
+function areSeveralGateways(endpoints: readonly GatewayEndpoint[]): boolean {
+  return endpoints.some(({ name }) => name !== endpoints[0]?.name);
 }

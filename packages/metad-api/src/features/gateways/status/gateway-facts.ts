@@ -2,26 +2,26 @@ import type { StateView } from '@metad/kv-store';
 import type { EnrolledCounts } from '@metad/kv-store/internal';
 import type { GatewayNic } from '../../../client/managed-gateways.ts';
 import { isOtherVm, readHolder } from '../../enrollment/enrollment.ts';
-import { type Sender, SILENCE_MS } from './gateway-contacts.ts';
+import { type GatewayEndpoint, SILENCE_MS } from './gateway-contacts.ts';
 import type { GatewayReport } from './gateway-report.ts';
 import { refusalOf } from './refused-vms.ts';
 import { type VmLookup, vmsWithNic } from './vm-index.ts';
 
-// Builds the status of one gateway, the metadata proxy on a hypervisor, from its reports. A `Sender` is that gateway at
-// one source address. Callers must pass the most recently heard sender first.
+// Builds the status of one gateway, the metadata proxy on a hypervisor, from its reports. A `GatewayEndpoint` is that gateway at
+// one source address. Callers must pass the most recently heard endpoint first.
 
 /** Returns the summary that the list of gateways shows. */
-export function factsOf(senders: readonly Sender[], now: number) {
-  const bodies = reportsOf(senders).map(({ body }) => body);
-  const [[last], [first]] = [senders, bodies];
+export function summaryOf(endpoints: readonly GatewayEndpoint[], now: number) {
+  const bodies = reportsOf(endpoints).map(({ body }) => body);
+  const [[last], [first]] = [endpoints, bodies];
   const counts = { served: 0, unserved: 0, ignored: 0 };
   for (const { vms, unserved } of bodies) {
     counts.served += vms.length;
     for (const { state } of unserved) counts[state] += 1;
   }
   return {
-    lastContactMs: last ? Math.round(now - last.heardAt) : null,
-    addresses: senders.map(({ address }) => address).sort(),
+    lastContactMs: last ? Math.round(now - last.lastSeenAt) : null,
+    addresses: endpoints.map(({ address }) => address).sort(),
     key: last?.key ?? null,
     release: first?.release ?? null,
     guard: first ? bodies.every(({ guard }) => guard) : null,
@@ -32,10 +32,10 @@ export function factsOf(senders: readonly Sender[], now: number) {
 }
 
 /** Returns the gateway's NICs, the unserved ones first, and its warnings. */
-export function detailsOf(senders: readonly Sender[], view: StateView, vms: VmLookup) {
-  const reports = reportsOf(senders);
+export function detailsOf(endpoints: readonly GatewayEndpoint[], view: StateView, vms: VmLookup) {
+  const reports = reportsOf(endpoints);
   const counts: EnrolledCounts = new Map();
-  const accepted = new Set(senders.map((one) => one.acceptedAt > one.refusedAt && one.report?.digest));
+  const accepted = new Set(endpoints.map((one) => one.acceptedAt > one.refusedAt && one.report?.digest));
   const nics = reports.flatMap(({ served, body, digest }): GatewayNic[] => [
     ...servedNics(served, view, vms, counts).map((nic) =>
       accepted.has(digest) ? nic : { ...nic, reason: "the gateway's key is revoked or has expired" },
@@ -80,8 +80,8 @@ function servedNics(
  * Returns each report once: a hypervisor may send it from several addresses. A report is left out if its gateway went on
  * probing without it, as after a downgrade to release 0.6.0.
  */
-function reportsOf(senders: readonly Sender[]): GatewayReport[] {
-  const reports = senders.flatMap(({ report, acceptedAt, confirmedAt }) =>
+function reportsOf(endpoints: readonly GatewayEndpoint[]): GatewayReport[] {
+  const reports = endpoints.flatMap(({ report, acceptedAt, confirmedAt }) =>
     report !== null && acceptedAt - confirmedAt < SILENCE_MS ? report : [],
   );
   return [...new Map(reports.map((report) => [report.digest, report])).values()];

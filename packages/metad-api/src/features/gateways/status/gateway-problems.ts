@@ -4,11 +4,11 @@ import {
   type GatewayProblemKind,
 } from '../../../client/managed-gateways.ts';
 import { quote } from '../../../core/render/quote.ts';
-import { type HeardGateways, type Sender, SILENCE_MS } from './gateway-contacts.ts';
+import { type GatewayContacts, type GatewayEndpoint, SILENCE_MS } from './gateway-contacts.ts';
 import type { GatewayReport } from './gateway-report.ts';
 
 // Finds the problems of a gateway, the metadata proxy on a hypervisor. The metrics, health and the console all show
-// them. A `Sender` is a gateway at one source address.
+// them. A `GatewayEndpoint` is a gateway at one source address.
 
 /** After a migrated VM has begun to run, its old hypervisor removes the tap within this time. */
 const HAND_OVER_MS = 30_000;
@@ -17,11 +17,11 @@ const MAX_MIGRATION_MS = 3_600_000;
 const MAX_LISTED_ITEMS = 5;
 
 /** Returns, by gateway, a text for each of its NICs that is also active elsewhere. */
-export function findDuplicates(gateways: HeardGateways): Map<string, string[]> {
+export function findDuplicates(gateways: GatewayContacts): Map<string, string[]> {
   const found = new Map<string, string[]>();
-  for (const [client, senders] of gateways.contested())
-    for (const one of senders) {
-      const other = senders.find((two) => two.name !== one.name && isDuplicate(client, one, two));
+  for (const [client, endpoints] of gateways.contested())
+    for (const one of endpoints) {
+      const other = endpoints.find((two) => two.name !== one.name && isDuplicate(client, one, two));
       if (other === undefined) continue;
       const texts = found.get(one.name) ?? [];
       texts.push(`${one.report?.served.get(client)?.nic} also at ${other.name} (${other.address})`);
@@ -36,32 +36,34 @@ export function findDuplicates(gateways: HeardGateways): Map<string, string[]> {
  * at the newer hypervisor, and both still report it after the hand-over. If it is unknown which is newer, it must have
  * made a request at both. After `MAX_MIGRATION_MS` at both, it is a duplicate even without a request.
  */
-function isDuplicate(client: string, one: Sender, other: Sender): boolean {
-  const presentSince = (sender: Sender) => sender.presentSince.get(client) ?? Infinity;
+function isDuplicate(client: string, one: GatewayEndpoint, other: GatewayEndpoint): boolean {
+  const presentSince = (endpoint: GatewayEndpoint) => endpoint.presentSince.get(client) ?? Infinity;
   const latest = Math.max(presentSince(one), presentSince(other));
-  const vmRunsSince = (sender: Sender) =>
-    latest - presentSince(sender) >= SILENCE_MS ? latest : (sender.askedSince.get(client) ?? Infinity);
+  const vmRunsSince = (endpoint: GatewayEndpoint) =>
+    latest - presentSince(endpoint) >= SILENCE_MS
+      ? latest
+      : (endpoint.firstRequestAt.get(client) ?? Infinity);
   const bothRunSince = Math.max(latest, vmRunsSince(one), vmRunsSince(other));
   const confirmedAt = Math.min(one.confirmedAt, other.confirmedAt);
   return confirmedAt >= Math.min(bothRunSince + HAND_OVER_MS, latest + MAX_MIGRATION_MS);
 }
 
 /** Returns the problem of a gateway that no node hears any more. It names the VMs of its last report. */
-export function silenceOf(last: Sender | undefined): GatewayProblem {
+export function silenceOf(last: GatewayEndpoint | undefined): GatewayProblem {
   const vms = last?.report?.body.vms.map(({ name, nic }) => name || nic) ?? [];
   return { kind: 'silent', message: formatList('is silent; its VMs were', vms) || 'is silent' };
 }
 
-/** Returns the problems of a gateway that is not silent. `heard` are its senders. */
+/** Returns the problems of a gateway that is not silent. */
 export function problemsOf(
-  heard: readonly Sender[],
-  gateways: HeardGateways,
+  endpoints: readonly GatewayEndpoint[],
+  gateways: GatewayContacts,
   { duplicates, unserved, moves }: Record<'duplicates' | 'unserved' | 'moves', readonly string[]>,
 ): GatewayProblem[] {
-  const bodies = heard.flatMap(
+  const bodies = endpoints.flatMap(
     ({ report, confirmedAt }) => (gateways.isRecent(confirmedAt) && report?.body) || [],
   );
-  const refused = heard.filter(({ refusedAt }) => gateways.isRecent(refusedAt));
+  const refused = endpoints.filter(({ refusedAt }) => gateways.isRecent(refusedAt));
   const messages: Partial<Record<GatewayProblemKind, string>> = {
     unguarded: bodies.some(({ guard }) => !guard) ? 'has no guard' : '',
     key: formatList(
@@ -79,7 +81,9 @@ export function problemsOf(
     duplicate: formatList('has NICs that are active on two hypervisors:', duplicates),
     shared: formatList(
       'runs on several hypervisors, at',
-      heard.filter((one) => heard.some((other) => runConcurrently(one, other))).map(({ address }) => address),
+      endpoints
+        .filter((one) => endpoints.some((other) => runConcurrently(one, other)))
+        .map(({ address }) => address),
     ),
     restore:
       formatList(
@@ -120,10 +124,10 @@ function unservedVmsOf({ unserved }: GatewayReport['body']): string[] {
 }
 
 /**
- * Whether two senders are different processes that run at the same time. One hypervisor may have several addresses, but
+ * Whether two endpoints are different processes that run at the same time. One hypervisor may have several addresses, but
  * has only one process, except for a moment after a restart.
  */
-function runConcurrently(one: Sender, other: Sender): boolean {
+function runConcurrently(one: GatewayEndpoint, other: GatewayEndpoint): boolean {
   const overlap = Math.min(one.confirmedAt, other.confirmedAt) - Math.max(one.runsSince, other.runsSince);
   return one.report?.body.run !== other.report?.body.run && overlap >= SILENCE_MS;
 }

@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import type { SilentNode } from '../../../client/delivery.ts';
+import type { UnresponsiveNode } from '../../../client/delivery.ts';
 import { isInvited, type Replica } from '../../../core/replica.ts';
 import type { ChangeFeed } from '../../../core/wait/change-feed.ts';
 import type { Clock } from '../../../core/wait/deadlines.ts';
@@ -13,7 +13,12 @@ import {
 } from '../../delivery/peer-queries/peer-query.ts';
 import type { GatewayAccess } from '../gateway-access.ts';
 import type { Gateways } from '../gateways.ts';
-import { type HeardGateways, PROBE_INTERVAL_MS, type Sender, SILENCE_MS } from './gateway-contacts.ts';
+import {
+  type GatewayContacts,
+  type GatewayEndpoint,
+  PROBE_INTERVAL_MS,
+  SILENCE_MS,
+} from './gateway-contacts.ts';
 import { DIGEST, listOf, MAX_REPORT_BYTES, readReport, textOf } from './gateway-report.ts';
 
 /**
@@ -21,7 +26,7 @@ import { DIGEST, listOf, MAX_REPORT_BYTES, readReport, textOf } from './gateway-
  * row may add up to 60 KB.
  */
 const PAGE_CHARACTERS = 60_000;
-/** Enough for the largest report, and for 20,000 senders. */
+/** Enough for the largest report, and for 20,000 endpoints. */
 const MAX_PAGES = 100;
 /** An invited learner lists only its own gateways. This is enough for 2,000, and limits the work that it can cause. */
 const MAX_INVITED_PAGES = 10;
@@ -36,7 +41,7 @@ const TRUSTED_CONTACT_MS = SILENCE_MS - PROBE_INTERVAL_MS;
 /** The time since an event, in ms. Null: never. */
 const AGE = COUNT.nullable();
 
-/** One `Sender` as members exchange it. Times are sent as ages, because the members' clocks differ. */
+/** One `GatewayEndpoint` as members exchange it. Times are sent as ages, because the members' clocks differ. */
 const ROW = z.object({
   key: NAME,
   address: z.string().regex(/^[\w.:%-]{0,64}$/),
@@ -49,7 +54,7 @@ const ROW = z.object({
 });
 type Row = z.output<typeof ROW>;
 
-const SENDER_PAGE = z.object({ rows: listOf(ROW, 1000), next: COUNT.nullable() });
+const ENDPOINT_PAGE = z.object({ rows: listOf(ROW, 1000), next: COUNT.nullable() });
 /** A part of a report's JSON. It is empty if the member no longer has that report. */
 const REPORT_PAGE = z.object({ text: z.string().max(PAGE_CHARACTERS), next: COUNT.nullable() });
 
@@ -57,22 +62,22 @@ export interface QueryParts {
   readonly replica: Replica;
   readonly feed: ChangeFeed;
   readonly gateways: Gateways;
-  readonly heardGateways: HeardGateways;
+  readonly gatewayContacts: GatewayContacts;
   readonly clock: Clock;
 }
 
 /** A report that a member has, and this node may lack. */
 interface RemoteReport {
   readonly key: GatewayAccess;
-  readonly sender: Sender;
+  readonly endpoint: GatewayEndpoint;
   readonly digest: string;
   readonly confirmedAt: number;
-  readonly isHearsay: boolean;
+  readonly isUntrusted: boolean;
 }
 
 /**
  * Asks the other members of the cluster which gateways (the metadata proxies on hypervisors) they have heard, and
- * merges the answers into `HeardGateways`. A gateway may use only some nodes. Members also pass on what they were told, so
+ * merges the answers into `GatewayContacts`. A gateway may use only some nodes. Members also pass on what they were told, so
  * one broken link hides nothing, and a restarted node gets the last report of a silent gateway back. A report is sent
  * only to a node that lacks it.
  *
@@ -90,15 +95,15 @@ export class GatewayQueries {
   }
 
   /** The members that have not answered their last query. */
-  get unresponsive(): SilentNode[] {
+  get unresponsive(): UnresponsiveNode[] {
     return this.#others().flatMap((node) => {
       const reason = this.#failures.get(node);
       return reason === undefined ? [] : { node, reason };
     });
   }
 
-  async askAll(): Promise<void> {
-    const contested = this.#parts.heardGateways.contested().slice(0, MAX_CONTESTED_NICS);
+  async queryAll(): Promise<void> {
+    const contested = this.#parts.gatewayContacts.contested().slice(0, MAX_CONTESTED_NICS);
     const nics = contested.map(([client]) => client);
     for (const node of this.#others())
       if (!this.#running.has(node))
@@ -111,28 +116,28 @@ export class GatewayQueries {
 
   /** Returns one page of this node's answer to another member's query. */
   answer(query: GatewayQuery): string {
-    const { heardGateways, gateways, clock } = this.#parts;
+    const { gatewayContacts, gateways, clock } = this.#parts;
     if (query.kind === 'gatewayReport') {
       const { report } =
-        heardGateways.senders.get(query.name)?.find((one) => one.report?.digest === query.digest) ?? {};
+        gatewayContacts.endpoints.get(query.name)?.find((one) => one.report?.digest === query.digest) ?? {};
       const whole = report ? textOf(report) : '';
       const end = query.from + PAGE_CHARACTERS;
       return JSON.stringify({ text: whole.slice(query.from, end), next: end < whole.length ? end : null });
     }
-    const senders = [...heardGateways.senders.values()].flat();
+    const endpoints = [...gatewayContacts.endpoints.values()].flat();
     const rows: string[] = [];
     let at = query.from;
     for (let size = 0; size < PAGE_CHARACTERS; at += 1) {
-      const sender = senders[at];
-      if (sender === undefined) break;
-      // An invited learner never evaluates the gateways, so nothing else would drop its old senders.
-      if (!heardGateways.isRecent(sender.heardAt) && gateways.recall(sender.key) === null)
-        heardGateways.drop(sender);
-      const row = JSON.stringify(rowOf(sender, query.nics, clock.now()));
+      const endpoint = endpoints[at];
+      if (endpoint === undefined) break;
+      // An invited learner never evaluates the gateways, so nothing else would drop its old endpoints.
+      if (!gatewayContacts.isRecent(endpoint.lastSeenAt) && gateways.recall(endpoint.key) === null)
+        gatewayContacts.drop(endpoint);
+      const row = JSON.stringify(rowOf(endpoint, query.nics, clock.now()));
       rows.push(row);
       size += row.length;
     }
-    return `{"rows":[${rows.join()}],"next":${at < senders.length ? at : null}}`;
+    return `{"rows":[${rows.join()}],"next":${at < endpoints.length ? at : null}}`;
   }
 
   #others(): number[] {
@@ -143,13 +148,13 @@ export class GatewayQueries {
   /** `nics` are those that several gateways report. */
   async #ask(node: number, nics: string[]): Promise<void> {
     const isLearnerInvited = isInvited(this.#parts.replica.status(), node);
-    const remotes = new Map<Sender, RemoteReport>();
-    const failure = await this.#query(node, { kind: 'gateways', nics, from: 0 }, (text, askedAt) => {
+    const remotes = new Map<GatewayEndpoint, RemoteReport>();
+    const failure = await this.#query(node, { kind: 'gateways', nics, from: 0 }, (text, queriedAt) => {
       // After a stop, the state may be closed.
-      const page = this.#parts.feed.isLive ? parseWithSchema(SENDER_PAGE, text) : null;
+      const page = this.#parts.feed.isLive ? parseWithSchema(ENDPOINT_PAGE, text) : null;
       for (const row of page?.rows ?? []) {
-        const remote = this.#merge({ ...row, hearsay: row.hearsay || isLearnerInvited }, askedAt);
-        if (remote !== null) remotes.set(remote.sender, remote);
+        const remote = this.#merge({ ...row, hearsay: row.hearsay || isLearnerInvited }, queriedAt);
+        if (remote !== null) remotes.set(remote.endpoint, remote);
       }
       return page ?? MALFORMED_ANSWER;
     });
@@ -164,63 +169,66 @@ export class GatewayQueries {
   }
 
   /**
-   * Merges the times of a row into its sender. Returns the member's report if it differs from ours. An age counts from
-   * `askedAt`, the earliest possible time, so passing a contact around never makes it look more recent.
+   * Merges the times of a row into its endpoint. Returns the member's report if it differs from ours. An age counts from
+   * `queriedAt`, the earliest possible time, so passing a contact around never makes it look more recent.
    */
-  #merge(row: Row, askedAt: number): RemoteReport | null {
-    const timeOf = (age: number | null) => (age === null ? -Infinity : askedAt - age);
-    const heardAt = Math.max(timeOf(row.accepted), timeOf(row.refused));
-    const key = heardAt === -Infinity ? null : this.#parts.gateways.recall(row.key);
-    const sender = key && this.#admit(key.name, row, heardAt);
-    if (key === null || sender === null) return null;
-    if (heardAt > sender.heardAt) sender.key = row.key;
-    sender.acceptedAt = Math.max(sender.acceptedAt, timeOf(row.accepted));
-    sender.refusedAt = Math.max(sender.refusedAt, timeOf(row.refused));
-    const { digest, hearsay: isHearsay } = row;
+  #merge(row: Row, queriedAt: number): RemoteReport | null {
+    const timeOf = (age: number | null) => (age === null ? -Infinity : queriedAt - age);
+    const lastSeenAt = Math.max(timeOf(row.accepted), timeOf(row.refused));
+    const key = lastSeenAt === -Infinity ? null : this.#parts.gateways.recall(row.key);
+    const endpoint = key && this.#admit(key.name, row, lastSeenAt);
+    if (key === null || endpoint === null) return null;
+    if (lastSeenAt > endpoint.lastSeenAt) endpoint.key = row.key;
+    endpoint.acceptedAt = Math.max(endpoint.acceptedAt, timeOf(row.accepted));
+    endpoint.refusedAt = Math.max(endpoint.refusedAt, timeOf(row.refused));
+    const { digest, hearsay: isUntrusted } = row;
     const confirmedAt = timeOf(row.confirmed);
     if (digest === null) return null;
-    if (digest !== sender.report?.digest) return { key, sender, digest, confirmedAt, isHearsay };
-    sender.confirmedAt = Math.max(sender.confirmedAt, confirmedAt);
-    if (row.key === sender.key) this.#parts.heardGateways.review(sender, key);
-    if (this.#parts.heardGateways.isRecent(confirmedAt)) mergeNics(sender, row.nics, this.#parts.clock.now());
+    if (digest !== endpoint.report?.digest) return { key, endpoint, digest, confirmedAt, isUntrusted };
+    endpoint.confirmedAt = Math.max(endpoint.confirmedAt, confirmedAt);
+    if (row.key === endpoint.key) this.#parts.gatewayContacts.review(endpoint, key);
+    if (this.#parts.gatewayContacts.isRecent(confirmedAt))
+      mergeNics(endpoint, row.nics, this.#parts.clock.now());
     return null;
   }
 
-  /** Returns the sender that a row describes, or null if the row is to be ignored. */
-  #admit(name: string, row: Row, heardAt: number): Sender | null {
-    const { gateways, heardGateways, clock } = this.#parts;
-    const known = heardGateways.senders.get(name) ?? [];
+  /** Returns the endpoint that a row describes, or null if the row is to be ignored. */
+  #admit(name: string, row: Row, lastSeenAt: number): GatewayEndpoint | null {
+    const { gateways, gatewayContacts, clock } = this.#parts;
+    const known = gatewayContacts.endpoints.get(name) ?? [];
     // An old contact matters only as the last one of a gateway that should still run.
     const isObsolete =
-      !heardGateways.isRecent(heardAt) &&
-      (known.some((one) => heardGateways.isRecent(one.acceptedAt)) ||
+      !gatewayContacts.isRecent(lastSeenAt) &&
+      (known.some((one) => gatewayContacts.isRecent(one.acceptedAt)) ||
         gateways.check(row.key).type === 'problem');
     if (isObsolete) return null;
-    const outweighsHearsay = (time: number) => clock.now() - time < TRUSTED_CONTACT_MS;
+    const overridesUntrusted = (time: number) => clock.now() - time < TRUSTED_CONTACT_MS;
     if (!row.hearsay) {
-      const isOutdated = !outweighsHearsay(heardAt) && known.some((one) => one.isHearsay);
-      return isOutdated ? null : heardGateways.admitTrusted(name, row.address);
+      const isOutdated = !overridesUntrusted(lastSeenAt) && known.some((one) => one.isUntrusted);
+      return isOutdated ? null : gatewayContacts.admitTrusted(name, row.address);
     }
-    if (known.some((one) => !one.isHearsay && outweighsHearsay(one.heardAt))) return null;
-    const sender = heardGateways.admit(name, row.address);
-    if (sender !== null) sender.isHearsay = true;
-    return sender;
+    if (known.some((one) => !one.isUntrusted && overridesUntrusted(one.lastSeenAt))) return null;
+    const endpoint = gatewayContacts.admit(name, row.address);
+    if (endpoint !== null) endpoint.isUntrusted = true;
+    return endpoint;
   }
 
   /**
    * Whether to fetch a member's report. It must be clearly newer than ours, so that a report straight from the gateway
    * wins.
    */
-  #wants({ sender, confirmedAt, isHearsay }: RemoteReport): boolean {
-    const isCurrent = this.#parts.heardGateways.at(sender.name, sender.address) === sender;
+  #wants({ endpoint, confirmedAt, isUntrusted }: RemoteReport): boolean {
+    const isCurrent = this.#parts.gatewayContacts.at(endpoint.name, endpoint.address) === endpoint;
     return (
-      isCurrent && sender.isHearsay === isHearsay && confirmedAt > sender.confirmedAt + PROBE_INTERVAL_MS
+      isCurrent &&
+      endpoint.isUntrusted === isUntrusted &&
+      confirmedAt > endpoint.confirmedAt + PROBE_INTERVAL_MS
     );
   }
 
   /** Returns the length of the text that the member has sent. */
   async #fetch(node: number, remote: RemoteReport): Promise<number> {
-    const { key, sender, digest, confirmedAt } = remote;
+    const { key, endpoint, digest, confirmedAt } = remote;
     let whole = '';
     await this.#query(node, { kind: 'gatewayReport', name: key.name, digest, from: 0 }, (text) => {
       const page = parseWithSchema(REPORT_PAGE, text);
@@ -229,11 +237,11 @@ export class GatewayQueries {
     });
     const report = readReport(whole, digest, key);
     if (report.type === 'ok' && this.#wants(remote))
-      this.#parts.heardGateways.put(sender, report.value, confirmedAt);
+      this.#parts.gatewayContacts.put(endpoint, report.value, confirmedAt);
     return whole.length;
   }
 
-  #query(node: number, query: GatewayQuery, takePage: (text: string, askedAt: number) => PageResult) {
+  #query(node: number, query: GatewayQuery, takePage: (text: string, queriedAt: number) => PageResult) {
     const { replica, clock } = this.#parts;
     const members = { replica, answer: async () => '' };
     const queryAt = (from: number) => ({ ...query, from });
@@ -247,34 +255,34 @@ export class GatewayQueries {
  * Keeps the earlier of two times. Ages count from `now`, the latest possible time: otherwise a time would move further
  * back with each round.
  */
-function mergeNics({ presentSince, askedSince }: Sender, nics: Row['nics'], now: number): void {
+function mergeNics({ presentSince, firstRequestAt }: GatewayEndpoint, nics: Row['nics'], now: number): void {
   const keepEarlier = (times: Map<string, number>, client: string, age: number | null) => {
     if (age !== null) times.set(client, Math.min(times.get(client) ?? Infinity, now - age));
   };
   for (const { client, present, asked } of nics) {
     if (!presentSince.has(client)) continue;
     keepEarlier(presentSince, client, present);
-    keepEarlier(askedSince, client, asked);
+    keepEarlier(firstRequestAt, client, asked);
   }
 }
 
-function rowOf(sender: Sender, nics: readonly string[], now: number): Row {
+function rowOf(endpoint: GatewayEndpoint, nics: readonly string[], now: number): Row {
   const ageOf = (time = -Infinity) => (time === -Infinity ? null : Math.ceil(now - time));
-  const { key, address, presentSince, askedSince } = sender;
+  const { key, address, presentSince, firstRequestAt } = endpoint;
   return {
     key,
     address,
-    accepted: ageOf(sender.acceptedAt),
-    refused: ageOf(sender.refusedAt),
-    hearsay: sender.isHearsay,
-    confirmed: ageOf(sender.confirmedAt),
-    digest: sender.report?.digest ?? null,
+    accepted: ageOf(endpoint.acceptedAt),
+    refused: ageOf(endpoint.refusedAt),
+    hearsay: endpoint.isUntrusted,
+    confirmed: ageOf(endpoint.confirmedAt),
+    digest: endpoint.report?.digest ?? null,
     nics: nics
       .filter((client) => presentSince.has(client))
       .map((client) => ({
         client,
         present: ageOf(presentSince.get(client)),
-        asked: ageOf(askedSince.get(client)),
+        asked: ageOf(firstRequestAt.get(client)),
       })),
   };
 }

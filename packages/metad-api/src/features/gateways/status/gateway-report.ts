@@ -5,7 +5,7 @@ import { badRequest, type Checked, ok, refuse } from '../../../core/http/problem
 import { parseWithSchema } from '../../delivery/peer-queries/parse-json.ts';
 import type { GatewayAccess } from '../gateway-access.ts';
 import { MAX_VM_NAME_BYTES, PROOF, UUID } from '../gateway-protocol.ts';
-import { MAX_FACTS, readNic } from '../gateways.ts';
+import { MAX_ITEMS_PER_VM, readNic } from '../gateways.ts';
 
 // Parses the report that a gateway, the metadata proxy on a hypervisor, sends to the nodes: its VMs' NICs, and its
 // warnings. All its texts are untrusted. integrations/gateway/relay/report.go writes it.
@@ -33,8 +33,8 @@ const PROOF_OR_NONE = z.string().regex(PROOF).or(z.literal(''));
 export const LISTED_VM = z.object({
   name: TEXT,
   proof: PROOF_OR_NONE,
-  uuids: listOf(z.string().regex(UUID), MAX_FACTS),
-  macs: listOf(z.string().regex(/^(?:[\da-f]{2}:){5}[\da-f]{2}$/), MAX_FACTS),
+  uuids: listOf(z.string().regex(UUID), MAX_ITEMS_PER_VM),
+  macs: listOf(z.string().regex(/^(?:[\da-f]{2}:){5}[\da-f]{2}$/), MAX_ITEMS_PER_VM),
   /** A domain of libvirt that has run without a definition. */
   transient: z.boolean(),
 });

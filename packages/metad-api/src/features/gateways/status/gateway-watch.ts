@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Setting, type StateView, writeOf } from '@metad/kv-store';
-import { GATEWAY_NOTES_LEVEL } from '@metad/kv-store/internal';
+import { GATEWAY_FLAGS_LEVEL } from '@metad/kv-store/internal';
 import type { AssignmentStatus } from '../../../client/gateway-assignments.ts';
 import type {
   GatewayDetails,
@@ -14,14 +14,14 @@ import { compareUtf8 } from '../../../core/sort.ts';
 import { stepwise } from '../../../core/steps.ts';
 import { type Assignee, revisionIn, segmentId, UNASSIGNED } from '../assignments.ts';
 import {
-  type GatewayNotes,
+  type GatewayFlags,
+  gatewayFlag,
+  gatewayFlagsIn,
   gatewayKeysIn,
-  gatewayNote,
-  gatewayNotesIn,
   hasHadGateways,
 } from '../gateway-keys.ts';
-import type { Sender } from './gateway-contacts.ts';
-import { detailsOf, factsOf } from './gateway-facts.ts';
+import type { GatewayEndpoint } from './gateway-contacts.ts';
+import { detailsOf, summaryOf } from './gateway-facts.ts';
 import { findDuplicates, problemsOf, silenceOf } from './gateway-problems.ts';
 import type { GatewayQueries, QueryParts } from './gateway-queries.ts';
 import { describeMoves, lostInRestore } from './segment-moves.ts';
@@ -32,7 +32,7 @@ const SHUTDOWN_MS = 3_600_000;
 /** A request waits this long for the members. Then it uses their earlier answers. */
 const PEER_TIMEOUT_MS = 500;
 /** For the metrics, the hosts of unserved NICs are looked up this often. */
-const LOOK_UP_EVERY_MS = 30_000;
+const UNSERVED_UPDATE_MS = 30_000;
 
 interface WatchParts extends QueryParts {
   readonly freshness: Freshness;
@@ -44,18 +44,18 @@ interface WatchParts extends QueryParts {
 /** What the replicated state and the recent contacts say about one gateway. */
 interface KnownGateway {
   readonly name: string;
-  /** The senders that are heard, or else the last one of a gateway that should run. The one that was last heard comes first. */
-  readonly senders: readonly Sender[];
+  /** The endpoints that are heard, or else the last one of a gateway that should run. The one that was last heard comes first. */
+  readonly endpoints: readonly GatewayEndpoint[];
   readonly removed: boolean;
-  readonly wasHeard: boolean;
+  readonly wasSeen: boolean;
   readonly markedOff: string | null;
-  /** The changes that its notes need. */
-  readonly notes: readonly Setting[];
+  /** The changes that its flags need. */
+  readonly flagUpdates: readonly Setting[];
 }
 
 /**
  * Decides whether each gateway, the metadata proxy on a hypervisor, is up, silent or off. It uses the probes that all
- * members have received. Two facts, called notes, are replicated, because they must survive a restart of all nodes:
+ * members have received. Two flags are replicated, because they must survive a restart of all nodes:
  * that a gateway was heard once, and that an admin has marked it as off. Writing them creates no new version.
  */
 export class GatewayWatch {
@@ -64,12 +64,12 @@ export class GatewayWatch {
   #servingSince: number | null;
   #isWriting = false;
   readonly #unserved: UnservedHosts;
-  #lookedUpAt = -Infinity;
+  #unservedUpdatedAt = -Infinity;
   readonly #stopTimer: (() => void) | undefined;
 
   constructor(parts: WatchParts) {
     this.#parts = parts;
-    this.#unserved = new UnservedHosts(parts.feed, parts.heardGateways);
+    this.#unserved = new UnservedHosts(parts.feed, parts.gatewayContacts);
     const { clock, gatewayPollMs, onError = console.error } = parts;
     this.#servingSince = clock.now();
     if (gatewayPollMs !== undefined)
@@ -80,21 +80,21 @@ export class GatewayWatch {
     this.#stopTimer?.();
   }
 
-  /** Asks the members, forgets the senders that no longer matter, and on a voter brings the notes up to date. */
+  /** Asks the members, forgets the endpoints that no longer matter, and on a voter brings the flags up to date. */
   async #poll(): Promise<void> {
-    const { replica, feed, freshness, heardGateways, clock } = this.#parts;
+    const { replica, feed, freshness, gatewayContacts, clock } = this.#parts;
     this.#servingSince = freshness.findProblem() === null ? (this.#servingSince ?? clock.now()) : null;
     await this.refresh();
-    if (clock.now() - this.#lookedUpAt >= LOOK_UP_EVERY_MS) await this.lookUpHosts();
+    if (clock.now() - this.#unservedUpdatedAt >= UNSERVED_UPDATE_MS) await this.updateUnservedHosts();
     if (!feed.isLive || freshness.findProblem() !== null) return;
     const gateways = feed.read((view) => this.#collect(view));
-    for (const { name, wasHeard } of gateways) heardGateways.dropSilent(name, { keepsLast: wasHeard });
-    const notes = feed.read(supportsNotes) ? gateways.flatMap((one) => one.notes) : [];
-    // A node that is out of touch would write notes for an old state, and could remove a newer mark.
-    if (notes.length === 0 || !replica.status().isVoter || freshness.isStale || this.#isWriting) return;
+    for (const { name, wasSeen } of gateways) gatewayContacts.dropSilent(name, { keepsLast: wasSeen });
+    const settings = feed.read(supportsFlags) ? gateways.flatMap((one) => one.flagUpdates) : [];
+    // A node that is out of touch would write flags for an old state, and could remove a newer mark.
+    if (settings.length === 0 || !replica.status().isVoter || freshness.isStale || this.#isWriting) return;
     this.#isWriting = true;
-    // After a failure, the next round finds the same notes.
-    await replica.propose(writeOf([{ type: 'setSettings', settings: notes }])).finally(() => {
+    // After a failure, the next round finds the same updates.
+    await replica.propose(writeOf([{ type: 'setSettings', settings }])).finally(() => {
       this.#isWriting = false;
     });
   }
@@ -103,19 +103,19 @@ export class GatewayWatch {
   async refresh(): Promise<void> {
     const { feed, queries, freshness } = this.#parts;
     if (freshness.findProblem() !== null || !feed.read(hasHadGateways)) return;
-    await Promise.race([queries.askAll(), sleep(PEER_TIMEOUT_MS, null, { ref: false })]);
+    await Promise.race([queries.queryAll(), sleep(PEER_TIMEOUT_MS, null, { ref: false })]);
   }
 
   /** Brings the problem `unserved` up to date. */
-  async lookUpHosts(): Promise<void> {
+  async updateUnservedHosts(): Promise<void> {
     const { clock, freshness } = this.#parts;
-    this.#lookedUpAt = clock.now();
+    this.#unservedUpdatedAt = clock.now();
     if (freshness.findProblem() === null) await stepwise(this.#unserved.update());
   }
 
   list(view: StateView): GatewayStatusList {
     // Release 0.6.0 answers an unknown query like a node that does not serve.
-    const otherCause = supportsNotes(view) ? '' : ', or its release is too old';
+    const otherCause = supportsFlags(view) ? '' : ', or its release is too old';
     const unresponsive = this.#parts.queries.unresponsive.map((one) => ({
       ...one,
       reason: one.reason + otherCause,
@@ -133,14 +133,14 @@ export class GatewayWatch {
     const known = this.#collect(view, name);
     const [status] = this.#statusesOf(view, known);
     if (status === undefined) return null;
-    const { gateways, heardGateways } = this.#parts;
+    const { gateways, gatewayContacts } = this.#parts;
     const assigned = gateways
       .assignments(view)
       .networksOf(name)
       .map(({ handover: _, ...one }) => one);
     return {
       ...status,
-      ...detailsOf(known[0]?.senders ?? [], view, heardGateways.vms),
+      ...detailsOf(known[0]?.endpoints ?? [], view, gatewayContacts.vms),
       ...(status.assignment && { assigned }),
     };
   }
@@ -152,11 +152,11 @@ export class GatewayWatch {
   confirmationOf(
     name: string,
   ): { readonly applied: number; readonly otherCluster: string | undefined } | null {
-    const { heardGateways, replica } = this.#parts;
-    const reported = (heardGateways.senders.get(name) ?? [])
+    const { gatewayContacts, replica } = this.#parts;
+    const reported = (gatewayContacts.endpoints.get(name) ?? [])
       .toSorted((a, b) => b.acceptedAt - a.acceptedAt)
-      .filter(({ acceptedAt }, at) => at === 0 || heardGateways.isRecent(acceptedAt))
-      .map(({ isHearsay, report }) => (isHearsay ? undefined : report?.body.assignment));
+      .filter(({ acceptedAt }, at) => at === 0 || gatewayContacts.isRecent(acceptedAt))
+      .map(({ isUntrusted, report }) => (isUntrusted ? undefined : report?.body.assignment));
     if (!reported.some(Boolean)) return null;
     const cluster = replica.status().trusted?.cluster;
     return {
@@ -181,73 +181,73 @@ export class GatewayWatch {
   }
 
   /**
-   * Returns the note that marks a gateway as off. It lists the ids of the gateway's processes, so that a new process
+   * Returns the flag that marks a gateway as off. It lists the ids of the gateway's processes, so that a new process
    * ends the mark even after all nodes have restarted.
    */
-  async newMark(name: string): Promise<GatewayNotes['off']> {
-    const { replica, heardGateways } = this.#parts;
+  async newMark(name: string): Promise<GatewayFlags['off']> {
+    const { replica, gatewayContacts } = this.#parts;
     await this.refresh();
-    const runs = heardGateways.senders.get(name)?.flatMap(({ report }) => report?.body.run ?? []) ?? [];
+    const runs = gatewayContacts.endpoints.get(name)?.flatMap(({ report }) => report?.body.run ?? []) ?? [];
     return { at: clusterTimeOf(replica), runs };
   }
 
   /** Returns the gateway named `only`, or else all gateways, sorted by name. */
   #collect(view: StateView, only?: string): KnownGateway[] {
-    const { heardGateways } = this.#parts;
+    const { gatewayContacts } = this.#parts;
     const keysByName = Map.groupBy(gatewayKeysIn(view), ({ name }) => name);
-    const [heardOnce, marks] = [gatewayNotesIn(view, 'heard'), gatewayNotesIn(view, 'off')];
-    const maps = [keysByName, heardGateways.senders, heardOnce, marks];
+    const [seenFlags, marks] = [gatewayFlagsIn(view, 'heard'), gatewayFlagsIn(view, 'off')];
+    const maps = [keysByName, gatewayContacts.endpoints, seenFlags, marks];
     const names = only === undefined ? new Set(maps.flatMap((map) => [...map.keys()])) : [only];
     return [...names].sort(compareUtf8).map((name) => {
-      const [keys, all] = [keysByName.get(name) ?? [], heardGateways.senders.get(name) ?? []];
+      const [keys, all] = [keysByName.get(name) ?? [], gatewayContacts.endpoints.get(name) ?? []];
       const removed = keys.length === 0;
       // A gateway that was removed and added again has other keys, so it is new.
-      const wasHeard = keys.some(
-        ({ fingerprint }) => heardOnce.has(name) || all.some(({ key }) => key === fingerprint),
+      const wasSeen = keys.some(
+        ({ fingerprint }) => seenFlags.has(name) || all.some(({ key }) => key === fingerprint),
       );
-      const senders = all
-        .toSorted((a, b) => b.heardAt - a.heardAt)
-        .filter(({ heardAt }, at) => heardGateways.isRecent(heardAt) || (at === 0 && wasHeard));
+      const endpoints = all
+        .toSorted((a, b) => b.lastSeenAt - a.lastSeenAt)
+        .filter(({ lastSeenAt }, at) => gatewayContacts.isRecent(lastSeenAt) || (at === 0 && wasSeen));
       const mark = marks.get(name);
-      const isOff = mark !== undefined && !removed && !this.#isBack(senders, mark);
-      const notes: Setting[] = [];
-      if (wasHeard !== heardOnce.has(name)) notes.push(gatewayNote('heard', name, wasHeard ? 1 : null));
-      if (isOff !== marks.has(name)) notes.push(gatewayNote('off', name, null));
+      const isOff = mark !== undefined && !removed && !this.#isBack(endpoints, mark);
+      const flagUpdates: Setting[] = [];
+      if (wasSeen !== seenFlags.has(name)) flagUpdates.push(gatewayFlag('heard', name, wasSeen ? 1 : null));
+      if (isOff !== marks.has(name)) flagUpdates.push(gatewayFlag('off', name, null));
       const markedOff = isOff ? new Date(mark.at).toISOString() : null;
-      return { name, senders, removed, wasHeard, markedOff, notes };
+      return { name, endpoints, removed, wasSeen, markedOff, flagUpdates };
     });
   }
 
   /** A removed gateway has a status only while it is heard. */
   #statusesOf(view: StateView, gateways: readonly KnownGateway[]): GatewayStatus[] {
-    const { heardGateways, clock } = this.#parts;
-    const duplicates = findDuplicates(heardGateways);
-    const canStoreNotes = supportsNotes(view);
+    const { gatewayContacts, clock } = this.#parts;
+    const duplicates = findDuplicates(gatewayContacts);
+    const canStoreFlags = supportsFlags(view);
     const { assignees } = this.#parts.gateways.assignments(view);
     return gateways.flatMap((known) => {
-      const { name, senders, removed, markedOff } = known;
-      if (removed && senders.length === 0) return [];
-      const state = this.#stateOf(known, canStoreNotes);
+      const { name, endpoints, removed, markedOff } = known;
+      if (removed && endpoints.length === 0) return [];
+      const state = this.#stateOf(known, canStoreFlags);
       const problems =
         state === 'silent'
-          ? [silenceOf(senders[0])]
-          : problemsOf(senders, heardGateways, {
+          ? [silenceOf(endpoints[0])]
+          : problemsOf(endpoints, gatewayContacts, {
               duplicates: duplicates.get(name) ?? [],
-              unserved: this.#unserved.at(senders),
+              unserved: this.#unserved.at(endpoints),
               moves: this.#movesOf(view, known),
             });
-      const status = { name, state, problems, removed, markedOff, ...factsOf(senders, clock.now()) };
+      const status = { name, state, problems, removed, markedOff, ...summaryOf(endpoints, clock.now()) };
       const assignment = removed ? null : this.#assignmentOf(status, assignees.get(name));
       return { ...status, ...(assignment && { assignment }) };
     });
   }
 
   /** The segments that would pass to another tenant if an admin accepted the restored assignment. */
-  #movesOf(view: StateView, { senders }: KnownGateway): string[] {
-    const { gateways, heardGateways } = this.#parts;
+  #movesOf(view: StateView, { endpoints }: KnownGateway): string[] {
+    const { gateways, gatewayContacts } = this.#parts;
     const { segments } = gateways.assignments(view);
-    const lost = senders.flatMap(({ report, confirmedAt }) =>
-      report && heardGateways.isRecent(confirmedAt) ? lostInRestore(report) : [],
+    const lost = endpoints.flatMap(({ report, confirmedAt }) =>
+      report && gatewayContacts.isRecent(confirmedAt) ? lostInRestore(report) : [],
     );
     const restored = lost
       .flatMap((one) => segments.get(segmentId(one)) ?? [])
@@ -256,32 +256,32 @@ export class GatewayWatch {
   }
 
   /** Whether the gateway has started again, or runs although the time for its shutdown is over. */
-  #isBack(senders: readonly Sender[], { at, runs }: GatewayNotes['off']): boolean {
-    const { replica, heardGateways, clock } = this.#parts;
+  #isBack(endpoints: readonly GatewayEndpoint[], { at, runs }: GatewayFlags['off']): boolean {
+    const { replica, gatewayContacts, clock } = this.#parts;
     const marked = clock.now() + (at - clusterTimeOf(replica));
-    return senders.some(
+    return endpoints.some(
       ({ acceptedAt, confirmedAt, report }) =>
-        heardGateways.isRecent(acceptedAt) &&
+        gatewayContacts.isRecent(acceptedAt) &&
         (acceptedAt > marked + SHUTDOWN_MS ||
           (report !== null && confirmedAt > marked && !runs.includes(report.body.run))),
     );
   }
 
-  #stateOf({ senders, wasHeard, markedOff }: KnownGateway, canStoreNotes: boolean): GatewayState {
-    const { replica, heardGateways, queries, freshness, clock } = this.#parts;
+  #stateOf({ endpoints, wasSeen, markedOff }: KnownGateway, canStoreFlags: boolean): GatewayState {
+    const { replica, gatewayContacts, queries, freshness, clock } = this.#parts;
     this.#servingSince ??= clock.now();
-    if (senders.some((one) => heardGateways.isRecent(one.heardAt)))
-      return senders.some((one) => one.acceptedAt > one.refusedAt) ? 'up' : 'refused';
+    if (endpoints.some((one) => gatewayContacts.isRecent(one.lastSeenAt)))
+      return endpoints.some((one) => one.acceptedAt > one.refusedAt) ? 'up' : 'refused';
     if (markedOff !== null) return 'off';
     // An invited learner can't ask the members.
     if (isInvited(replica.status())) return 'unknown';
     // The members that don't answer may hear it: this node is cut off, or they have release 0.6.0.
-    if (queries.unresponsive.length > 0 && (freshness.isStale || !canStoreNotes)) return 'unknown';
-    if (!wasHeard) return canStoreNotes ? 'new' : 'unknown';
-    return heardGateways.isRecent(this.#servingSince) ? 'unknown' : 'silent';
+    if (queries.unresponsive.length > 0 && (freshness.isStale || !canStoreFlags)) return 'unknown';
+    if (!wasSeen) return canStoreFlags ? 'new' : 'unknown';
+    return gatewayContacts.isRecent(this.#servingSince) ? 'unknown' : 'silent';
   }
 }
 
-function supportsNotes(view: StateView): boolean {
-  return view.featureLevel() >= GATEWAY_NOTES_LEVEL;
+function supportsFlags(view: StateView): boolean {
+  return view.featureLevel() >= GATEWAY_FLAGS_LEVEL;
 }

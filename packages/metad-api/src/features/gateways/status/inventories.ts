@@ -5,7 +5,7 @@ import type { ChangeFeed } from '../../../core/wait/change-feed.ts';
 import type { Clock } from '../../../core/wait/deadlines.ts';
 import { parseWithSchema } from '../../delivery/peer-queries/parse-json.ts';
 import { UUID } from '../gateway-protocol.ts';
-import { type HeardGateways, PROBE_INTERVAL_MS } from './gateway-contacts.ts';
+import { type GatewayContacts, PROBE_INTERVAL_MS } from './gateway-contacts.ts';
 import { LISTED_VM, listOf } from './gateway-report.ts';
 import { VmIndex } from './vm-index.ts';
 
@@ -65,14 +65,14 @@ interface Round {
  * that it was made after the round began.
  */
 export class Inventories {
-  readonly #heardGateways: HeardGateways;
+  readonly #gatewayContacts: GatewayContacts;
   readonly #clock: Clock;
   readonly #feed: ChangeFeed;
   readonly #rounds = new Map<string, Round>();
 
-  constructor(heardGateways: HeardGateways, clock: Clock, feed: ChangeFeed) {
+  constructor(gatewayContacts: GatewayContacts, clock: Clock, feed: ChangeFeed) {
     this.#feed = feed;
-    this.#heardGateways = heardGateways;
+    this.#gatewayContacts = gatewayContacts;
     this.#clock = clock;
   }
 
@@ -83,7 +83,7 @@ export class Inventories {
   /** The id of a round that waits for this gateway. */
   wantedFrom(gateway: string, address: string): string | undefined {
     for (const [id, { gateways, answers }] of this.#rounds) {
-      const run = this.#heardGateways.at(gateway, address)?.report?.body.run ?? '';
+      const run = this.#gatewayContacts.at(gateway, address)?.report?.body.run ?? '';
       if (gateways.has(gateway) && !answers.get(gateway)?.has(run)) return id;
     }
     return undefined;
@@ -128,9 +128,9 @@ export class Inventories {
 
   /** The processes that use a gateway's name. Several hypervisors may share its file, and each has VMs of its own. */
   #runsOf(gateway: string): string[] {
-    const senders = this.#heardGateways.senders.get(gateway) ?? [];
-    return senders
-      .filter(({ heardAt }) => this.#heardGateways.isRecent(heardAt))
+    const endpoints = this.#gatewayContacts.endpoints.get(gateway) ?? [];
+    return endpoints
+      .filter(({ lastSeenAt }) => this.#gatewayContacts.isRecent(lastSeenAt))
       .map(({ report }) => report?.body.run ?? '');
   }
 }

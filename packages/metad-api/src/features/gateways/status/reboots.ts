@@ -3,7 +3,7 @@ import type { HostRecord } from '@metad/kv-store/internal';
 import type { HostVm, RebootState } from '../../../client/delivery-vms.ts';
 import { fileReader } from '../../boot-files/boot-files.ts';
 import { isForOtherAgent } from '../../boot-files/user-data/other-agents.ts';
-import type { HeardGateways, Vm } from './gateway-contacts.ts';
+import type { GatewayContacts, Vm } from './gateway-contacts.ts';
 
 // Finds the VMs that cloud-init would set up anew if they rebooted while metad is unreachable. At each boot, cloud-init
 // checks whether it still runs on the same instance. Only its OpenStack source can do so without a request: it compares
@@ -36,7 +36,7 @@ export function vmOfHost(
   view: StateView,
   name: string,
   host: HostRecord,
-  gateways: HeardGateways,
+  gateways: GatewayContacts,
 ): HostVm | null {
   const running = gateways.find(host.addresses, host.enrolled);
   return running.length === 0 ? null : describeVms(running, offerOf(view, name, host));

@@ -7,7 +7,7 @@ import type { ChangeFeed } from '../../../core/wait/change-feed.ts';
 import { explainNotEnrolled, isOtherVm, readHolder } from '../../enrollment/enrollment.ts';
 import type { Networks } from '../../networks/networks.ts';
 import { conditionOf } from './conditions.ts';
-import type { HeardGateways } from './gateway-contacts.ts';
+import type { GatewayContacts } from './gateway-contacts.ts';
 import type { SeenVm, VmLookup } from './vm-index.ts';
 
 // Finds the running VMs that can't get a host. It uses the gateways' reports, because such a VM may be offline, and never ask.
@@ -42,11 +42,11 @@ export function countEnrolled(view: StateView, network: string): number {
 export function* readEnrollment({
   feed,
   networks,
-  heardGateways: { vms },
+  gatewayContacts: { vms },
 }: {
   readonly feed: ChangeFeed;
   readonly networks: Networks;
-  readonly heardGateways: HeardGateways;
+  readonly gatewayContacts: GatewayContacts;
 }): Steps<NetworkEnrollment[]> {
   const all = new Map<string, NetworkEnrollment>();
   const [meter, counts, seen] = [new StepMeter(), new Map<string, number>(), new Set<string>()];

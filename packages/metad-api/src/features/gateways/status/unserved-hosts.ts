@@ -2,7 +2,7 @@ import type { StateView } from '@metad/kv-store';
 import { inNetwork } from '../../../core/http/client-name.ts';
 import { QUERY_COST, StepMeter, type Steps } from '../../../core/steps.ts';
 import type { ChangeFeed } from '../../../core/wait/change-feed.ts';
-import type { HeardGateways, Sender } from './gateway-contacts.ts';
+import type { GatewayContacts, GatewayEndpoint } from './gateway-contacts.ts';
 import type { GatewayReport, UnservedNic } from './gateway-report.ts';
 
 interface Owner {
@@ -16,12 +16,12 @@ interface Owner {
  */
 export class UnservedHosts {
   readonly #feed: ChangeFeed;
-  readonly #gateways: HeardGateways;
-  readonly #owners = new WeakMap<Sender, readonly Owner[]>();
+  readonly #gateways: GatewayContacts;
+  readonly #owners = new WeakMap<GatewayEndpoint, readonly Owner[]>();
   /** The report for which `#owners` is up to date. */
-  #lookedUp = new WeakMap<Sender, GatewayReport | null>();
+  #lookedUp = new WeakMap<GatewayEndpoint, GatewayReport | null>();
 
-  constructor(feed: ChangeFeed, gateways: HeardGateways) {
+  constructor(feed: ChangeFeed, gateways: GatewayContacts) {
     this.#feed = feed;
     this.#gateways = gateways;
     feed.listen((changes) => {
@@ -32,9 +32,9 @@ export class UnservedHosts {
   /** Looks up the hosts of the unserved NICs of each gateway, unless neither its report nor any host has changed. */
   *update(): Steps<void> {
     const meter = new StepMeter();
-    for (const sender of [...this.#gateways.senders.values()].flat()) {
-      const [{ report }, lookedUp] = [sender, this.#lookedUp];
-      if (lookedUp.get(sender) === report) continue;
+    for (const endpoint of [...this.#gateways.endpoints.values()].flat()) {
+      const [{ report }, lookedUp] = [endpoint, this.#lookedUp];
+      if (lookedUp.get(endpoint) === report) continue;
       const owners: Owner[] = [];
       for (const nic of report?.body.unserved ?? []) {
         if (!this.#feed.isLive) return;
@@ -42,16 +42,16 @@ export class UnservedHosts {
         owners.push(...found);
         if (meter.shouldYieldAfter((1 + 2 * found.length) * QUERY_COST)) yield;
       }
-      this.#owners.set(sender, owners);
+      this.#owners.set(endpoint, owners);
       // If a host has changed meanwhile, the next update repeats the lookup.
-      if (lookedUp === this.#lookedUp) lookedUp.set(sender, report);
-      else this.#lookedUp.delete(sender);
+      if (lookedUp === this.#lookedUp) lookedUp.set(endpoint, report);
+      else this.#lookedUp.delete(endpoint);
     }
   }
 
-  /** Names the hosts that the last update has found at these senders, unless some gateway serves them now. */
-  at(senders: readonly Sender[]): string[] {
-    return senders
+  /** Names the hosts that the last update has found at these endpoints, unless some gateway serves them now. */
+  at(endpoints: readonly GatewayEndpoint[]): string[] {
+    return endpoints
       .flatMap((one) => (this.#gateways.isRecent(one.confirmedAt) && this.#owners.get(one)) || [])
       .filter(({ addresses }) => this.#gateways.find(addresses).length === 0)
       .map(({ name }) => name);

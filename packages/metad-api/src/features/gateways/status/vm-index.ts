@@ -1,13 +1,13 @@
 import type { DriveState } from '../../../client/delivery-vms.ts';
 import { Groups } from '../../../core/compact-set.ts';
 import { addressOf } from '../../../core/http/client-name.ts';
-import { MAX_FACTS } from '../gateways.ts';
+import { MAX_ITEMS_PER_VM } from '../gateways.ts';
 import type { GatewayReport, ListedVm } from './gateway-report.ts';
 
 /** A VM that a hypervisor has. Unless it runs, it has no `nics`. */
 export interface SeenVm extends Readonly<ListedVm> {
-  /** The gateway, and when it last confirmed its list. See `Sender`. */
-  readonly source: { readonly name: string; readonly confirmedAt: number; readonly isHearsay?: boolean };
+  /** The gateway, and when it last confirmed its list. See `GatewayEndpoint`. */
+  readonly source: { readonly name: string; readonly confirmedAt: number; readonly isUntrusted?: boolean };
   /** The present one of its `uuids`, or ''. */
   readonly uuid: string;
   /** Its served NICs, as clients. */
@@ -35,9 +35,9 @@ function runningVmsOf(source: SeenVm['source'], { served }: GatewayReport): Seen
   );
   return [...groups.values()].map((rows) => {
     const { name = '', uuid = '', key, proof = '', tags, drive } = rows[0]?.[1] ?? {};
-    const nics = rows.slice(0, MAX_FACTS).map(([nic]) => nic);
+    const nics = rows.slice(0, MAX_ITEMS_PER_VM).map(([nic]) => nic);
     const listed = { name, proof, uuids: uuid ? [uuid] : [], macs: nics.map(addressOf), transient: false };
-    return { ...listed, source, uuid, nics, key, drive, tags: tags?.split(',', MAX_FACTS) };
+    return { ...listed, source, uuid, nics, key, drive, tags: tags?.split(',', MAX_ITEMS_PER_VM) };
   });
 }
 

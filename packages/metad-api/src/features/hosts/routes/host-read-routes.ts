@@ -174,7 +174,7 @@ export function fileRoutes(app: PortApp, owner: 'Host' | 'Profile', parts: Deliv
 
 /** The routes that read hosts and their boot files, and `/v1/clients`, which lists the addresses without a host. */
 export function hostReadRoutes(app: PortApp, parts: DeliveryParts): void {
-  const { scheduler, heardGateways } = parts;
+  const { scheduler, gatewayContacts } = parts;
   // The gateways' reports change without a new version, so an answer that uses them is not shared.
   const keyOf = (query: Filter) =>
     (query.conditions ?? query.search) ? randomUUID() : JSON.stringify(query);
@@ -188,7 +188,7 @@ export function hostReadRoutes(app: PortApp, parts: DeliveryParts): void {
   const list = (c: PortContext, collection: 'hosts' | 'clients', query: Filter) =>
     ifReadable(c, () =>
       answerDocument(c, scheduler, `${collection} ${keyOf(query)}`, (view) =>
-        readPage(view, collection, query, heardGateways.vms),
+        readPage(view, collection, query, gatewayContacts.vms),
       ),
     );
   addRoute(app, LIST, (c) => list(c, 'hosts', c.req.valid('query')));
