@@ -161,6 +161,6 @@ export function accessFlows(stage: Stage): void {
     await tab.region('user-data').getByRole('button', { name: 'Show the value' }).waitFor();
     await tab.region('Values').getByText('password').waitFor();
     expect(await tab.page.content()).not.toContain('hunter');
-    await client.profiles.remove('masked');
+    await client.profiles.delete('masked');
   });
 }
