@@ -13,8 +13,9 @@ const REVISION = `${PREFIX}revision`;
 const SEGMENTS = `${PREFIX}segment/`;
 const ASSIGNEES = `${PREFIX}gateway/`;
 
-/** It outlives its withdrawal, so that its next network is known to be another one. */
+/** A bridge or VLAN. The record is kept after a withdrawal, so that a handover to another network can be detected. */
 export interface Segment extends AssignedNetwork {
+  /** The gateways to which the segment is assigned, as a bit mask: see `maskOf`. */
   readonly holders: bigint;
   /** The gateways that have lost it, and may not know that yet. */
   readonly leavers: bigint;
@@ -39,6 +40,7 @@ export interface Assignee {
 
 export const UNASSIGNED: Assignee = { revision: 0, prefer: [] };
 
+/** Returns the bit that stands for a gateway in `holders` and `leavers`, or 0 if the gateway has no slot. */
 export function maskOf({ slot }: Assignee = UNASSIGNED): bigint {
   return slot === undefined ? 0n : 1n << BigInt(slot);
 }

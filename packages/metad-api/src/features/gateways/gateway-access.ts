@@ -4,7 +4,7 @@ import type { GatewayKey } from './gateway-keys.ts';
 
 /** A key, with what it may read now: its own networks, and the assigned ones on the bridges that it has opted in for. */
 export interface GatewayAccess extends GatewayKey {
-  /** That of its gateway's assignment, if there is one. */
+  /** The revision of the gateway's assignment, if it has an assignment. */
   readonly revision: number | undefined;
   manages(bridge: string): boolean;
   /**
@@ -16,21 +16,22 @@ export interface GatewayAccess extends GatewayKey {
 
 export function accessOf(key: GatewayKey, { assignees, byName, byNetwork }: Assignments): GatewayAccess {
   const assignee = assignees.get(key.name);
-  const mask = maskOf(assignee);
+  const gatewayBit = maskOf(assignee);
   const patterns = key.managedBridges?.map(matcherOf) ?? [];
   const manages = (bridge: string) => patterns.some((matches) => matches(bridge));
-  const holds = ({ holders, bridge }: Segment) => (holders & mask) !== 0n && manages(bridge);
+  // `holders` has one bit for each gateway to which the segment is assigned. The key must also allow the bridge.
+  const serves = ({ holders, bridge }: Segment) => (holders & gatewayBit) !== 0n && manages(bridge);
   return {
     ...key,
     revision: assignee?.revision,
     manages,
     reads(network, segment) {
       if (segment === undefined)
-        return key.networks.includes(network) || (byNetwork.get(network)?.some(holds) ?? false);
+        return key.networks.includes(network) || (byNetwork.get(network)?.some(serves) ?? false);
       const [name = '', handover = 0] = segment.split('@', 2);
       const found = byName.get(name) ?? byName.get(decode(name));
-      // A gateway knows a later handover than this node if the node lags, or if a restore has lost that one.
-      return found?.network === network && holds(found) && Number(handover) >= (found.handover ?? 0);
+      // A gateway knows a later handover than this node if the node lags, or if a restore has lost that handover.
+      return found?.network === network && serves(found) && Number(handover) >= (found.handover ?? 0);
     },
   };
 }

@@ -40,6 +40,8 @@ type ListedVersion = Omit<HistoryEntry, 'changes'> & { readonly edits: readonly 
 const MAX_PAGE_CHARACTERS = 1024 * 1024;
 /** The history limits only the old values of a version. This limit includes the new ones. */
 const MAX_VERSION_CHARACTERS = 8 * 1024 * 1024;
+/** The mark with which the history records that a change removed the value: see `PriorValue` in kv-store. */
+const REMOVED = 1;
 
 /**
  * Reads the versions after `from`, oldest first. A page ends before a version that can't be listed, and the next page
@@ -49,8 +51,8 @@ export function* readChangePage(view: StateView, query: ChangeQuery): Steps<Chec
   const { from } = query;
   // The history of a restored cluster lacks the versions that were lost, so it can't say how they were taken back.
   if (from > view.version() || Math.floor(from / VERSION_STEP) < Math.floor(view.version() / VERSION_STEP))
-    return listAnew(`the cluster was restored or replaced since version ${from}`);
-  if (from < view.historyStart()) return listAnew(`version ${from} is no longer kept`);
+    return mustListAgain(`the cluster was restored or replaced since version ${from}`);
+  if (from < view.historyStart()) return mustListAgain(`version ${from} is no longer kept`);
   const found = yield* collect(view, query);
   if (found.type === 'problem') return found;
   const page: Page<Document> = { changes: [], next: from };
@@ -81,7 +83,7 @@ function* collect(view: StateView, { scope, from, limit }: ChangeQuery): Steps<C
       for (const edit of newest.values()) edit.successor = 'unknown';
       if (page.changes.length > 0) break;
       // The damaged node may have sent wrong changes, or versions that the cluster has used for others.
-      return isRepair(entry) ? listAnew('a damaged node was repaired') : tooLargeToList(entry.version);
+      return isRepair(entry) ? mustListAgain('a damaged node was repaired') : tooLargeToList(entry.version);
     }
     const edits: Edit[] = [];
     for (const change of entry.changes ?? []) {
@@ -121,8 +123,7 @@ function* dropKnownResults(
       if (meter.shouldYieldAfter(edit ? costOf(edit.change) : 1, before?.length)) yield;
       if (edit?.version !== version) continue;
       const isStored = view.effects().lastWriteOf(kind, path) === version;
-      // The mark 1 means a removal.
-      if (!isStored && mark !== 1) continue;
+      if (!isStored && mark !== REMOVED) continue;
       edit.successor = isStored ? 'none' : 'removed';
       newest.delete(key);
     }
@@ -176,10 +177,10 @@ function resultOf(view: StateView, { change, successor }: Edit): Document | unde
 }
 
 function tooLargeToList(version: Version): Refused {
-  return listAnew(`the changes of version ${version} are too large to list, or were not kept`);
+  return mustListAgain(`the changes of version ${version} are too large to list, or were not kept`);
 }
 
-function listAnew(message: string): Refused {
+function mustListAgain(message: string): Refused {
   const advice = 'ask without "from" for the present version, list anew, and follow from that version';
   return refuse(advised({ reason: 'noLongerKept', message } as const, advice, 'listAnew'));
 }

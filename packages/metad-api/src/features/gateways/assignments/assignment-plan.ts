@@ -4,7 +4,6 @@ import {
   type AssignmentChange,
   type AssignmentResult,
   type SkippedGateway,
-  segmentName,
   specOf,
 } from '../../../client/gateway-assignments.ts';
 import { badRequest, type Checked, ok, type Problem, refuse } from '../../../core/http/problem.ts';
@@ -154,7 +153,7 @@ function warningsOf(
     if (bridge === undefined) return byNetwork.has(network) ? [] : network;
     return segments.get(segmentId({ bridge, vlan }))?.network === network
       ? []
-      : `${network}=${segmentName({ bridge, vlan })}`;
+      : specOf({ network, bridge, vlan });
   });
   const keepers = targets.filter((name) => ownOf(name).some((network) => removed.has(network)));
   const uncopied = ownOf(like).filter((network) => targets.some((name) => !keys.get(name)?.reads(network)));

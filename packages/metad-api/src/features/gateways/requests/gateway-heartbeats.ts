@@ -139,20 +139,23 @@ export class GatewayHeartbeats {
     if (hasChanged) this.#announcedBarrierMs = barrierMs;
     this.#announced = text;
     const beat = Buffer.from(`${condition.version ?? 0}\n`);
-    for (const listener of hasChanged || isBeat ? this.#listeners.values() : urgent ? [urgent] : []) {
+    const send = (listener: Listener): void => {
       const key = this.#keyOf(listener);
-      if (key === null) continue;
+      if (key === null) return;
       const { name, networks, revision: assignment } = key;
       const wantsInventory = this.#parts.inventories.wantedFrom(name, listener.address);
       const isUrgent = listener === urgent;
+      const hasOwnNews = isUrgent || wantsInventory !== undefined || assignment !== listener.assignment;
       const line =
-        hasChanged || isUrgent || wantsInventory !== undefined || assignment !== listener.assignment
+        hasChanged || hasOwnNews
           ? `${JSON.stringify({ name, networks, assignment, ...condition, ...(isUrgent && { wantsVms }), wantsInventory })}\n`
           : beat;
       listener.assignment = assignment;
       // A gateway that does not read must not fill this node's memory.
       if (!listener.sink.write(line)) listener.sink.destroy();
-    }
+    };
+    if (hasChanged || isBeat) this.#listeners.forEach(send);
+    else if (urgent) send(urgent);
   }
 
   /** Ends the stream if its key is no longer valid. */

@@ -31,7 +31,7 @@ export interface Diagnosis {
   readonly gatewaysWithoutList?: readonly string[] | undefined;
 }
 
-type Explanation = [message: string, remedy?: string, command?: string];
+type Explanation = [message: string, remedy?: string, command?: string | null];
 
 const MAX_LISTED_GATEWAYS = 5;
 const OFFLINE =
@@ -121,34 +121,39 @@ function explain(name: string, host: HostRecord, diagnosis: Diagnosis): Explanat
   }
 }
 
+/** Explains a VM whose UUID or NICs differ from those of the host. */
 function explainChange(name: string, host: HostRecord, vm: SeenVm, diagnosis: Diagnosis): Explanation {
-  const { code, isOwn, isSafe, added, blocker, nics = [] } = diagnosis;
-  const doubt = isOwn ? '' : '; nothing proves that it is the same VM';
-  const message = `${titleOf(vm)} has ${added ? `the further NIC ${added}` : uuidAndNicsOf(vm)}${doubt}`;
-  const hasOldMac = host.addresses.some((one) => vm.macs.some((mac) => one.startsWith(mac)));
-  const note = hasOldMac ? '' : `. ${vm.drive === 'snippet' ? SNIPPET_REFUSED : OFFLINE}`;
+  const { isOwn, isSafe, added, blocker, nics = [] } = diagnosis;
+  const title = titleOf(vm);
+  const change = added ? `${title} has the further NIC ${added}` : `${title} has ${uuidAndNicsOf(vm)}`;
+  const message = isOwn ? change : `${change}; nothing proves that it is the same VM`;
   if (vm.nics.length === 0) return [message, 'start the VM, and look again'];
   if (blocker !== undefined)
     return [
       `${message}; the host ${quote(blocker)} has one of these`,
       'give the VM a UUID and MAC addresses that no other host has',
     ];
-  if (isSafe) {
-    const command = `metadctl host ${added ? `bind ${name} ${added}` : `reattach ${name} ${vm.uuid} ${nics.join(' ')}`}`;
-    return [message, `run ${command}${note}`, command];
-  }
-  const owner = host.tenant === '' ? '' : ` of the tenant ${quote(host.tenant)}`;
-  const join = host.enrolled && !added ? 'reattach HOST UUID NIC' : 'bind HOST NIC';
-  const part =
-    code === 'otherNic'
-      ? 'give it a new UUID'
-      : hasFormerUuid(host, vm)
-        ? 'give it a UUID and a MAC address of its own'
-        : "give it another MAC address. Only if the host's own VM is deleted, free the address with metadctl host release HOST NIC";
-  return [
-    message,
-    `if it is the same VM${owner}, name both in metadctl host ${join}. Otherwise ${part}${note}`,
-  ];
+  const command = added
+    ? `metadctl host bind ${name} ${added}`
+    : `metadctl host reattach ${name} ${vm.uuid} ${nics.join(' ')}`;
+  const advice = isSafe
+    ? [`run ${command}`]
+    : [adviceIfSameVm(host, diagnosis), adviceIfOtherVm(host, vm, diagnosis)];
+  const hasOldMac = host.addresses.some((one) => vm.macs.some((mac) => one.startsWith(mac)));
+  if (!hasOldMac) advice.push(vm.drive === 'snippet' ? SNIPPET_REFUSED : OFFLINE);
+  return [message, advice.join('. '), isSafe ? command : null];
+}
+
+function adviceIfSameVm({ enrolled, tenant }: HostRecord, { added }: Diagnosis): string {
+  const command = enrolled && !added ? 'metadctl host reattach HOST UUID NIC' : 'metadctl host bind HOST NIC';
+  if (tenant === '') return `if it is the same VM, name both in ${command}`;
+  return `if it is the same VM of the tenant ${quote(tenant)}, name both in ${command}`;
+}
+
+function adviceIfOtherVm(host: HostRecord, vm: SeenVm, { code }: Diagnosis): string {
+  if (code === 'otherNic') return 'Otherwise give it a new UUID';
+  if (hasFormerUuid(host, vm)) return 'Otherwise give it a UUID and a MAC address of its own';
+  return "Otherwise give it another MAC address. Only if the host's own VM is deleted, free the address with metadctl host release HOST NIC";
 }
 
 function hasFormerUuid({ enrolled, instanceId }: HostRecord, { uuid }: SeenVm): boolean {

@@ -22,9 +22,11 @@ interface Match {
   readonly hasUuid: boolean;
   readonly hasMac: boolean;
   readonly hasFingerprint: boolean;
-  /** Whether the host serves it, or would if it ran. */
+  /** Whether the host serves the VM, or would serve it if it were running. */
   readonly fits: boolean;
 }
+
+const isRunning = (vm: SeenVm): boolean => vm.nics.length > 0;
 
 /**
  * Returns null for a host that is not enrolled, unless a VM matches it. `gatewaysWithoutList` names the gateways whose VMs are missing
@@ -38,32 +40,28 @@ export function conditionOf(
   gatewaysWithoutList?: readonly string[],
 ): HostCondition | null {
   const [best, ...others] = findMatches(view, name, host, vms);
-  if (best === undefined)
-    return host.enrolled
-      ? describeCondition(name, host, {
-          code: gatewaysWithoutList?.length === 0 ? 'gone' : 'unknown',
-          gatewaysWithoutList,
-        })
-      : null;
+  if (best === undefined) {
+    const code = gatewaysWithoutList?.length === 0 ? 'gone' : 'unknown';
+    return host.enrolled ? describeCondition(name, host, { code, gatewaysWithoutList }) : null;
+  }
   const isAnother = ({ uuid, nics }: SeenVm) =>
     nics.some((nic) => uuid !== best.vm.uuid || !best.vm.nics.includes(nic));
   const rival = others.find(({ vm, fits }) => !fits && isAnother(vm))?.vm;
-  const isOwn = best.fits || best.hasFingerprint;
-  const diagnosis = diagnose(view, name, host, best);
-  // Two running VMs with one proof prove nothing, and an invited learner can make up a VM.
-  const hasTwin = others.some(({ vm, hasFingerprint }) => hasFingerprint && vm.nics.length > 0);
-  const isSafe = diagnosis.isSafe && !hasTwin && !best.vm.source.isUntrusted;
   const original = findOriginal(host, best, vms);
-  return describeCondition(name, host, { ...diagnosis, vm: best.vm, rival, original, isOwn, isSafe });
+  const found = { vm: best.vm, rival, original, isOwn: best.fits || best.hasFingerprint };
+  if (best.vm.transient) return describeCondition(name, host, { ...found, code: 'transient' });
+  const diagnosis = best.fits
+    ? diagnoseServed(view, host, best.vm)
+    : diagnoseUnserved(view, name, host, best);
+  // Two running VMs with one proof prove nothing, and an invited learner can make up a VM.
+  const hasTwin = others.some(({ vm, hasFingerprint }) => hasFingerprint && isRunning(vm));
+  const isSafe = diagnosis.isSafe && !hasTwin && !best.vm.source.isUntrusted;
+  return describeCondition(name, host, { ...found, ...diagnosis, isSafe });
 }
 
 /** A copy with both the UUID and the MAC address is served, so only the proof gives it away. */
-function findOriginal(
-  { enrolled }: HostRecord,
-  { vm, fits, hasFingerprint }: Match,
-  vms: VmLookup,
-): SeenVm | undefined {
-  if (!enrolled?.proof || !fits || hasFingerprint || vm.nics.length === 0) return undefined;
+function findOriginal({ enrolled }: HostRecord, { vm, fits, hasFingerprint }: Match, vms: VmLookup) {
+  if (!enrolled?.proof || !fits || hasFingerprint || !isRunning(vm)) return undefined;
   return vms
     .find([enrolled.proof])
     .find((one) => !one.transient && (one.source === vm.source || !isDefinitionOf(vm, one)));
@@ -92,25 +90,32 @@ function findMatches(view: StateView, name: string, host: HostRecord, vms: VmLoo
     const [hasUuid, hasFingerprint] = [vm.uuids.includes(uuid), vm.proof === enrolled?.proof];
     const hasMac = vm.macs.some((mac) => macs.includes(mac));
     // The files of a stopped VM don't tell its networks.
-    const hasNic =
-      vm.nics.length > 0 ? vm.nics.some((nic) => addresses.includes(nic)) : hasMac || vm.macs.length === 0;
+    const hasNic = isRunning(vm)
+      ? vm.nics.some((nic) => addresses.includes(nic))
+      : hasMac || vm.macs.length === 0;
     const fits = hasNic && (hasUuid || enrolled === undefined);
-    if (enrolled === undefined && !(vm.nics.length > 0 && (hasNic || hasUuid))) return [];
+    if (enrolled === undefined && !(isRunning(vm) && (hasNic || hasUuid))) return [];
     return hasUuid || hasFingerprint || fits || !fitsOtherHost(view, name, vm)
       ? { vm, hasUuid, hasMac, hasFingerprint, fits }
       : [];
   });
-  const rankOf = ({ vm, fits, hasFingerprint, hasUuid, hasMac }: Match): number => {
-    const [runs, exists] = [vm.nics.length > 0, !vm.transient];
-    // Each sign outweighs all later ones.
-    const ofOwn = [fits && runs, hasFingerprint && runs, fits && exists, hasFingerprint && exists];
-    const signs = [...ofOwn, hasUuid, exists, hasMac, runs];
-    return signs.reduce((rank, sign) => 2 * rank + Number(sign), 0);
-  };
-  const running = matches.filter(({ vm }) => vm.nics.length > 0);
-  return matches
-    .filter(({ vm }) => !running.some((one) => isDefinitionOf(one.vm, vm)))
-    .sort((a, b) => rankOf(b) - rankOf(a));
+  const running = matches.filter(({ vm }) => isRunning(vm));
+  return matches.filter(({ vm }) => !running.some((one) => isDefinitionOf(one.vm, vm))).sort(byLikelihood);
+}
+
+/** Sorts the likeliest VM first. The first criterion in which two matches differ decides. */
+function byLikelihood(a: Match, b: Match): number {
+  const prefer = (criterion: (match: Match) => boolean) => Number(criterion(b)) - Number(criterion(a));
+  return (
+    prefer(({ vm, fits }) => fits && isRunning(vm)) ||
+    prefer(({ vm, hasFingerprint }) => hasFingerprint && isRunning(vm)) ||
+    prefer(({ vm, fits }) => fits && !vm.transient) ||
+    prefer(({ vm, hasFingerprint }) => hasFingerprint && !vm.transient) ||
+    prefer(({ hasUuid }) => hasUuid) ||
+    prefer(({ vm }) => !vm.transient) ||
+    prefer(({ hasMac }) => hasMac) ||
+    prefer(({ vm }) => isRunning(vm))
+  );
 }
 
 /** An inventory lists the running VMs too, and a migration may leave a definition behind. */
@@ -140,34 +145,36 @@ function fitsOtherHost(view: StateView, name: string, { uuids, macs }: SeenVm): 
     );
 }
 
-function diagnose(
-  view: StateView,
-  name: string,
-  host: HostRecord,
-  { vm, fits, hasUuid, hasFingerprint }: Match,
-): Diagnosis {
-  if (vm.transient) return { code: 'transient' };
-  const [registry, { enrolled }] = [view.registry(), host];
-  const settingsAt = (nic: string) => readNetwork(view, networkNameOf(nic));
-  const tenant = tenantOf(view, host);
-  const tenantAt = (nic: string) =>
-    settingsAt(nic)?.tenant ?? (host.networks.includes(networkNameOf(nic)) ? tenant : '');
-  const isFree = (nic: string) => !registry.binding(nic) && !registry.row('unnamed', nic);
-  if (fits) {
-    if (enrolled && vm.uuid !== enrolled.uuid) return { code: 'otherUuid', isInSnapshot: true };
-    const further = vm.nics.filter(
-      (nic) => !host.addresses.includes(nic) && settingsAt(nic)?.enroll && isFree(nic),
-    );
-    const added = further.find((nic) => tenantAt(nic) === tenant);
-    if (added) return { code: 'otherNic', added, isSafe: vm.key !== undefined };
-    if (further[0])
-      return { code: 'otherTenant', added: further[0], tenants: [tenant, tenantAt(further[0])] };
-    if (enrolled && vm.name !== '' && vm.name !== enrolled.vm) return { code: 'renamed' };
-    return { code: vm.nics.length > 0 ? 'running' : 'stopped' };
-  }
+/** Returns the tenant of a NIC's network. One of the host's own networks defaults to the host's tenant. */
+function tenantOfNic(view: StateView, host: HostRecord, nic: string): string {
+  const network = networkNameOf(nic);
+  return readNetwork(view, network)?.tenant ?? (host.networks.includes(network) ? tenantOf(view, host) : '');
+}
+
+/** The host serves this VM. Finds what has changed nevertheless: the VM's UUID, its set of NICs, or its name. */
+function diagnoseServed(view: StateView, host: HostRecord, vm: SeenVm): Diagnosis {
+  const [registry, tenant, { enrolled }] = [view.registry(), tenantOf(view, host), host];
+  if (enrolled && vm.uuid !== enrolled.uuid) return { code: 'otherUuid', isInSnapshot: true };
+  const unbound = vm.nics
+    .filter((nic) => !host.addresses.includes(nic) && readNetwork(view, networkNameOf(nic))?.enroll)
+    .filter((nic) => !registry.binding(nic) && !registry.row('unnamed', nic));
+  const added = unbound.find((nic) => tenantOfNic(view, host, nic) === tenant);
+  if (added) return { code: 'otherNic', added, isSafe: vm.key !== undefined };
+  if (unbound[0])
+    return { code: 'otherTenant', added: unbound[0], tenants: [tenant, tenantOfNic(view, host, unbound[0])] };
+  if (enrolled && vm.name !== '' && vm.name !== enrolled.vm) return { code: 'renamed' };
+  return { code: isRunning(vm) ? 'running' : 'stopped' };
+}
+
+/** The host does not serve this VM. Finds out why, and whether the host can safely be reattached to it. */
+function diagnoseUnserved(view: StateView, name: string, host: HostRecord, match: Match): Diagnosis {
+  const { vm, hasUuid, hasFingerprint } = match;
   if (vm.uuid === '') return { code: 'noUuid' };
-  const nics = vm.nics.filter((nic) => host.addresses.includes(nic) || tenantAt(nic) === tenant);
-  const foreign = vm.nics.map(tenantAt).find((one) => one !== '');
+  const [registry, tenant] = [view.registry(), tenantOf(view, host)];
+  const nics = vm.nics.filter(
+    (nic) => host.addresses.includes(nic) || tenantOfNic(view, host, nic) === tenant,
+  );
+  const foreign = vm.nics.map((nic) => tenantOfNic(view, host, nic)).find((one) => one !== '');
   if (nics.length === 0 && tenant !== '' && foreign)
     return { code: 'otherTenant', tenants: [tenant, foreign] };
   const owners = [
