@@ -15,7 +15,7 @@ import {
 import { unreachable } from '@metad/raft-core';
 import type { EnrollmentRefusal } from '../../client/not-enrolled.ts';
 
-// Enrollment gives a VM a host when it first asks for boot files. This file says which VM an enrolled host serves, and
+// Enrollment gives a VM a host when it first requests boot files. This file says which VM an enrolled host serves, and
 // why a VM is not enrolled.
 
 /** The host that has a NIC. */
@@ -122,7 +122,7 @@ export function isVmFoundBy(
   return lowerAscii(vm).includes(text) || uuid.includes(text) || hostnameOf(vm).includes(text);
 }
 
-/** A DNS name that Linux takes as a host name. Its first and last labels have a letter, so it is no IP address. */
+/** A DNS name that Linux takes as a host name. Its first and last labels have a letter, so it is not an IP address. */
 const FQDN = /^(?=.{3,64}$)(?=[\d-]*[a-z])(?:(?!-)[a-z\d-]+(?<!-)\.)+[a-z][a-z\d-]*(?<!-)$/;
 
 /** The default host name of an enrolled guest, or ''. cloud-init splits a name with dots into a host name and an FQDN. */
@@ -142,7 +142,7 @@ const SPELLINGS: Readonly<Record<string, string>> = {
 };
 
 /**
- * Makes a VM's name a DNS label: `Büro_PC.1` becomes `buro-pc-1`. Returns '' if no letter is left, because resolvers read
+ * Converts a VM's name to a DNS label: `Büro_PC.1` becomes `buro-pc-1`. Returns '' if no letter is left, because resolvers read
  * a number as an IP address.
  */
 export function hostnameOf(vm: string): string {

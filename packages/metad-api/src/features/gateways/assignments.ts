@@ -136,7 +136,7 @@ function* changedSettings<Item>(
     if (!isDeepStrictEqual(item, before.get(name))) yield [prefix + name, JSON.stringify(item, masksInHex)];
 }
 
-/** An admin's acceptance was for the cluster that made the backup, so a restore drops it. */
+/** An admin's acceptance was for the cluster that created the backup, so a restore drops it. */
 export function restoredAssignments(before: readonly Setting[]): Setting[] {
   return before
     .filter(([name]) => name.startsWith(PREFIX))

@@ -21,7 +21,7 @@ export interface GatewayKey {
   /** See `fingerprintOf`. */
   readonly fingerprint: string;
   readonly name: string;
-  /** The networks whose NICs the gateway may name without an assignment. `GatewayAccess` knows all. */
+  /** The networks whose NICs the gateway may serve without an assignment. `GatewayAccess` knows all. */
   readonly networks: readonly string[];
   /** Where its file has those networks, as far as that is known. This grants nothing. */
   readonly segments?: readonly AssignedNetwork[];
@@ -82,11 +82,11 @@ export function hasHadGateways(view: SettingsReader): boolean {
 }
 
 export interface GatewayFlags {
-  /** A node has heard the gateway at some time. */
+  /** A node has been contacted by the gateway at some time. */
   readonly heard: 1;
   /**
    * An admin has marked it as off. `at` is that time, in ms since 1970. `runs` has the ids of the gateway's processes
-   * at that time, so that a new process can end the mark.
+   * at that time, so that a new process can clear the mark.
    */
   readonly off: { readonly at: number; readonly runs: readonly string[] };
 }

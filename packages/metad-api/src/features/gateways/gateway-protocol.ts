@@ -1,11 +1,11 @@
 // What a gateway and a node say to each other: see docs/gateway-protocol.md. The other side is integrations/gateway/relay.
 
-/** The ALPN protocol with which a connection to the manage port asks for the metadata API, over HTTP/1.1. */
+/** The ALPN protocol with which a connection to the manage port requests the metadata API, over HTTP/1.1. */
 export const GATEWAY_PROTOCOL = 'metad-gateway/1';
 /** The same over HTTP/2. Gateways offer both, and release 0.6.0 knows only the first. */
 export const MULTIPLEXED_PROTOCOL = 'metad-gateway/2';
 
-/** The guest's NIC, as `MAC@NETWORK`. An answer repeats it, and a gateway relays no answer without it. */
+/** The guest's NIC, as `MAC@NETWORK`. A response repeats it, and a gateway relays no response without it. */
 export const NIC_HEADER = 'x-metad-gateway-nic';
 /** Only for a NIC in an assigned network: `BRIDGE[:VLAN][@HANDOVER]`, with a percent-encoded bridge. */
 export const SEGMENT_HEADER = 'x-metad-gateway-segment';
@@ -22,19 +22,19 @@ export const TAGS_HEADER = 'x-metad-gateway-tags';
 /** See `EnrollHost.proof`. */
 export const PROOF_HEADER = 'x-metad-gateway-proof';
 export const PROOF = /^[\da-f]{32}$/;
-/** The digest of the gateway's report of its running VMs. A node that lacks it answers the probe with `wantsVms`. */
+/** The digest of the gateway's report of its running VMs. A node that does not have the report responds to the probe with `wantsVms`. */
 export const REPORT_HEADER = 'x-metad-gateway-vms';
 /** Present if the guest sent `X-Forwarded-For`. */
 export const GUEST_FORWARDED_HEADER = 'x-metad-gateway-forwarded';
 /** Marks a gateway's own request: `status` for a probe, `heartbeats` for their stream, or `vms`, `inventory` or `assignment` for that list. */
 export const QUERY_HEADER = 'x-metad-gateway-query';
-/** In an answer: the name of the host that has the NIC, percent-encoded. */
+/** In a response: the name of the host that has the NIC, percent-encoded. */
 export const HOST_HEADER = 'x-metad-gateway-host';
-/** In an answer: the version that gave the NIC to that host. An older state shows an earlier host, or none. */
+/** In a response: the version that gave the NIC to that host. An older state shows an earlier host, or none. */
 export const SINCE_HEADER = 'x-metad-gateway-since';
-/** In an answer: why the VM is not enrolled, percent-encoded. */
+/** In a response: why the VM is not enrolled, percent-encoded. */
 export const REASON_HEADER = 'x-metad-gateway-reason';
-/** In an answer over HTTP/2: the node is about to stop. Over HTTP/1.1, `Connection: close` says that. */
+/** In a response over HTTP/2: the node is about to stop. Over HTTP/1.1, `Connection: close` says that. */
 export const DRAINING_HEADER = 'x-metad-gateway-draining';
 
 export const GATEWAY_NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;

@@ -25,7 +25,8 @@ import {
 
 const UNKNOWN_KEY = refuse({
   reason: 'unauthorized',
-  message: 'the key of this gateway is unknown or revoked; make a new file with metadctl gateway add',
+  message:
+    'the key of this gateway is unknown or revoked; create a new configuration file with metadctl gateway add',
 });
 
 const NIC = /^((?:[0-9a-f]{2}:){5}[0-9a-f]{2})@(.*)$/;
@@ -56,7 +57,7 @@ interface KnownNic {
 /** Valid headers of a `KnownNic` are shorter. */
 const MAX_KEPT_CHARACTERS = 512;
 
-/** The gateways in the state of this node. A gateway runs on a hypervisor, and names each guest by its NIC. */
+/** The gateways in the state of this node. A gateway runs on a hypervisor, and identifies each guest by its NIC. */
 export class Gateways {
   /** The host of each NIC. */
   readonly holders: RecordCache<Holder | null>;
@@ -69,7 +70,7 @@ export class Gateways {
   /** The last result of `findNic`, which is called several times for one request. */
   #last: { readonly request: Sender; readonly key: GatewayAccess; readonly nic: Checked<NamedNic> } | null =
     null;
-  /** By the header with the NIC. A guest's requests all name it alike. */
+  /** By the header with the NIC. A guest's requests all have the same value there. */
   readonly #nics = new Map<string, KnownNic>();
   readonly #maxNics: number;
   /** The number of clients that have changed their owner since `#forgetRemovedNics` last cleared `#nics`. */
@@ -106,7 +107,7 @@ export class Gateways {
     const key = this.#find(fingerprint);
     if (key === null) return UNKNOWN_KEY;
     if (!hasExpired(key, this.#now())) return ok(key);
-    const message = `the key of the gateway ${key.name} has expired; make a new file with metadctl gateway add`;
+    const message = `the key of the gateway ${key.name} has expired; create a new configuration file with metadctl gateway add`;
     return refuse({ reason: 'unauthorized', message });
   }
 
@@ -134,7 +135,7 @@ export class Gateways {
     return key && accessOf(key, this.assignments(view));
   }
 
-  /** Returns the NIC that a request names, if the key of its connection allows that. */
+  /** Returns the NIC that a request specifies, if the key of its connection allows that. */
   findNic(request: Sender, fingerprint: string): Checked<NamedNic> {
     const key = this.check(fingerprint);
     if (key.type === 'problem') return key;
@@ -155,7 +156,7 @@ export class Gateways {
     return read.result;
   }
 
-  /** Returns the NICs of a request's VM that the key allows, beginning with `nic`, and the tags that could name a profile. */
+  /** Returns the NICs of a request's VM that the key allows, beginning with `nic`, and the tags that could select a profile. */
   describeVm(request: Sender, nic: string): Pick<EnrollHost, 'nics' | 'tags' | 'proof'> {
     const key = this.#find(request.gatewayKey ?? '');
     const listed = (header: string) => request.header(header)?.split(',', MAX_ITEMS_PER_VM) ?? [];
@@ -172,7 +173,7 @@ export class Gateways {
     };
   }
 
-  /** Whether a gateway with a valid key may name NICs of this network. It reads all keys. */
+  /** Whether a gateway with a valid key may serve NICs of this network. It reads all keys. */
   serves(view: StateView, network: string): boolean {
     const now = this.#now();
     return this.keys(view).some((key) => key.reads(network) && !hasExpired(key, now));
@@ -227,8 +228,8 @@ export function readNic(
   if (reads(network, segment)) return ok(inNetwork(mac, network));
   const advice = managedBridges
     ? `see its networks and bridges in metadctl gateway show ${name}`
-    : 'make a new file with metadctl gateway add';
-  const message = `the gateway ${name} may not ask for the network ${network}; ${advice}`;
+    : 'create a new configuration file with metadctl gateway add';
+  const message = `the gateway ${name} is not allowed to serve the network ${network}; ${advice}`;
   return refuse({ reason: 'forbidden', message });
 }
 

@@ -2,12 +2,12 @@ import { claimedVersion } from '../../../client/claim.ts';
 import type { Claims, FirstFailure } from '../request-log/client-record.ts';
 import type { SeenRequest } from './cluster-requests.ts';
 
-// A *claim* is a guest's statement that it has applied an answer, or has failed to. Each node knows only the claims that
+// A *claim* is a guest's statement that it has applied a response, or has failed to. Each node knows only the claims that
 // it got. This file combines them for one guest, by path.
 
 /** A guest's requests for its paths come back within this time of each other: after a change, and after a fail-over. */
 export const PAUSE_MS = 5000;
-/** The longer pause for a path whose last answer has no claim yet. The guest may still be applying that answer. */
+/** The longer pause for a path whose last response has no claim yet. The guest may still be applying that response. */
 const APPLY_MS = 30_000;
 /** A guest that drops a path may begin its next long poll this much before it closes the old one. */
 const OVERLAP_MS = 1000;
@@ -47,14 +47,14 @@ function hasOutlived(survivor: ClaimedPath, { requests, claims }: ClaimedPath): 
   return !isNewFailure && claimedAt > endedAt && aliveAt - endedAt >= APPLY_MS;
 }
 
-/** Takes the requests for one path. Tells whether the guest was sent a new answer after its last claim. */
+/** Takes the requests for one path. Tells whether the guest was sent a new response after its last claim. */
 export function owesClaim(requests: readonly SeenRequest[], { latest }: Claims): boolean {
   return requests.some(({ sameSince }) => (sameSince ?? 0) > claimedVersion(latest));
 }
 
 /**
  * Returns the version since which a guest has been failing without a break, or null if it is not failing. If several
- * paths fail, the newest start counts: an agent reports a failure at all its paths, some of them with an older version.
+ * paths fail, the newest start is used: an agent reports a failure at all its paths, some of them with an older version.
  */
 export function findFailingSince(requests: readonly SeenRequest[]): number | null {
   const starts = claimedPathsOf(requests).flatMap(({ requests, claims: { latest } }) => {

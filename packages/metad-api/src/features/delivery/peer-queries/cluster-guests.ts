@@ -18,17 +18,17 @@ import { readRequestPage } from './request-page.ts';
 const MAX_PAGES = 250;
 const MAX_GUESTS = 500_000;
 
-const RELEASE_TOO_OLD: QueryFailure = { reason: 'its release does not count guests' };
+const RELEASE_TOO_OLD: QueryFailure = { reason: 'its release is too old to count guests' };
 
 /** What all members know of one address. Times are those of this node's clock; `-Infinity` means never. */
 export interface GuestTimes {
   servedAt: number;
   refusedAt: number;
   cause: RefusalCause | null;
-  /** When it last asked for boot files that it lacks. */
+  /** When it last requested boot files that it does not have. */
   emptyBootAt: number;
   /**
-   * Whether the last thing that the guest told some member about a path is that it failed to apply the answer. It may
+   * Whether the last thing that the guest told some member about a path is that it failed to apply the response. It may
    * have told another member of a success since.
    */
   mayHaveFailed: boolean;
@@ -36,19 +36,19 @@ export interface GuestTimes {
 
 /** The guests of all members, by address. */
 export interface ClusterGuests {
-  /** The members that have not answered. */
+  /** The members that have not responded. */
   readonly unresponsive: readonly UnresponsiveNode[];
   readonly guests: ReadonlyMap<string, Readonly<GuestTimes>>;
 }
 
-/** The ages in an answer count from some moment between these two times. */
+/** The ages in a response count from some moment between these two times. */
 interface Interval {
   readonly askedAt: number;
   readonly answeredAt: number;
 }
 
 /**
- * Asks all members when they last served and refused each address. The members are compared address by address: a guest
+ * Queries all members for when they last served and refused each address. The members are compared address by address: a guest
  * that one node refuses may be served by the next, and the node that refuses it may never have served it.
  */
 export async function queryGuests(members: Members, clock: Clock): Promise<ClusterGuests> {
@@ -71,7 +71,7 @@ export async function queryGuests(members: Members, clock: Clock): Promise<Clust
 /** Checks one page of a member, and merges it into `guests`. */
 function takePage(text: string, guests: Map<string, GuestTimes>, interval: Interval): PageResult {
   const page = readGuestPage(text);
-  // Release 0.4.0 answers with an empty page of requests: see `fieldsForOlderReleases` in peer-query.ts.
+  // Release 0.4.0 responds with an empty page of requests: see `fieldsForOlderReleases` in peer-query.ts.
   if (page === null) return readRequestPage(text) ? RELEASE_TOO_OLD : MALFORMED_ANSWER;
   if (guests.size >= MAX_GUESTS) return ANSWER_TOO_LONG;
   for (const guest of page.guests) merge(guests, guest, interval);
@@ -80,7 +80,7 @@ function takePage(text: string, guests: Map<string, GuestTimes>, interval: Inter
 
 /**
  * Merges one member's row into all that is known of the guest. If the order of two events on different members is
- * uncertain, the guest counts as served after its refusal: it may go on to the next node within a millisecond.
+ * uncertain, the guest is treated as served after its refusal: it may go on to the next node within a millisecond.
  */
 function merge(
   guests: Map<string, GuestTimes>,

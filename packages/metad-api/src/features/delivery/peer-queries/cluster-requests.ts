@@ -26,7 +26,7 @@ export interface SeenRequest {
   readonly time: number;
   /** The true time may be earlier by this much, which is how long the peer query took. */
   readonly uncertaintyMs: number;
-  /** When the node's answer to the peer query arrived. */
+  /** When the node's response to the peer query arrived. */
   readonly queriedAt: number;
   readonly count: number;
   /** The number of open long polls and streams. */
@@ -37,9 +37,9 @@ export interface SeenRequest {
   readonly since: number;
   /** This and the next two fields are null if the node runs release 0.4.0. */
   readonly tokenAndProxy: TokenAndProxy | null;
-  /** The answer was the same from this version up to `sentVersion`. */
+  /** The response was the same from this version up to `sentVersion`. */
   readonly sameSince: number | null;
-  /** The first version of each of the last few different answers before that, oldest first. */
+  /** The first version of each of the last few different responses before that, oldest first. */
   readonly earlierVersions: readonly number[] | null;
   /**
    * The versions that the guest says it has applied, or has failed to. Null if it has said nothing, and from a node of
@@ -62,7 +62,7 @@ export interface SeenClient {
 /** What one member has said about its request log as a whole. Times are measured like `SeenRequest.time`. */
 export interface QueriedNode {
   readonly id: number;
-  /** Why the member has not answered; null if it has. */
+  /** Why the member has not responded; null if it has. */
   failureReason: string | null;
   /**
    * Since when an unresponsive member has had no link with this node. Null if it has a link, or if the time is not
@@ -98,7 +98,7 @@ const NEVER_TRACKED: Untracked = { after: 0, version: Number.MAX_SAFE_INTEGER };
 
 /**
  * Collects requests from the logs of all members by peer queries, for one request of an operator. A member that fails
- * to answer is not asked again. Afterwards, `nodes` tells which requests may be missing.
+ * to respond is not queried again. Afterwards, `nodes` tells which requests may be missing.
  */
 export class ClusterRequests {
   readonly nodes: readonly QueriedNode[];
@@ -122,7 +122,7 @@ export class ClusterRequests {
     const seen = new Map<string, SeenClient>();
     const [count, size] = [Math.ceil(clients.length / MAX_CLIENTS_PER_QUERY), MAX_CLIENTS_PER_QUERY];
     // The first machines share a query with the last clients, and further queries have the rest. So all clients are
-    // asked for first. If a machine loses an address meanwhile, its reads are still found, under the machine.
+    // queried first. If a machine loses an address meanwhile, its reads are still found, under the machine.
     const firstMachinePage = Math.max(0, count - 1);
     for (
       let page = 0;
@@ -139,7 +139,7 @@ export class ClusterRequests {
 
   /**
    * Returns the requests of all addresses without a host, a mapping or rules. Each member lists its own addresses:
-   * asking for them by name would tell a learner what other nodes have seen.
+   * querying them by name would tell a learner what other nodes have seen.
    */
   ofUnregistered(): Promise<Map<string, SeenClient>> {
     return this.#askAll({ kind: 'unregistered', from: 0 }, new Map());
@@ -153,7 +153,7 @@ export class ClusterRequests {
     return this.#askAll({ kind: 'latest', ...options }, new Map());
   }
 
-  /** The members that have not answered, as the manage API lists them. */
+  /** The members that have not responded, as the manage API lists them. */
   unresponsiveNodes(): UnresponsiveNode[] {
     return this.nodes.flatMap(({ id, failureReason, awaySince }) => {
       const away = awaySince === null ? {} : { awaySince: new Date(awaySince).toISOString() };
@@ -257,7 +257,7 @@ function addPage(
   }
 }
 
-/** Without `first`, as from a node of release 0.5.0, failures count as having begun with the last claim. */
+/** Without `first`, as from a node of release 0.5.0, failures are treated as having begun with the last claim. */
 function claimsOf(
   claims: WireClaims,
   first: readonly number[] | undefined,

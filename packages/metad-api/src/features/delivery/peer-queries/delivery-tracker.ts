@@ -35,11 +35,11 @@ interface DeliveryParts extends DeliveryOptions {
 }
 
 /**
- * The delivery feature of one node: it tracks which guests have asked for what, and what they were sent. It owns the
+ * The delivery feature of one node: it tracks which guests have requested what, and what they were sent. It owns the
  * node's `RequestLog` and the `Recorder` that writes it.
  *
  * Each node knows only the requests that it has served. So a question about the whole cluster becomes a *peer query* to
- * every member. This class answers the peer queries of all members, and starts those of this node: `ClusterRequests`
+ * every member. This class handles the peer queries of all members, and starts those of this node: `ClusterRequests`
  * for the requests themselves, and `queryGuests` for who is served and refused.
  */
 export class DeliveryTracker {
@@ -86,7 +86,7 @@ export class DeliveryTracker {
     this.#members = members;
   }
 
-  /** Answers a peer query. The answer to a malformed query, or to one of an unknown kind, is empty. */
+  /** Handles a peer query. The response to a malformed query, or to one of an unknown kind, is empty. */
   async answer(text: string): Promise<string> {
     const query = readQuery(text);
     if (query === null) return '';
@@ -110,7 +110,7 @@ export class DeliveryTracker {
     return new ClusterRequests(this.#cluster());
   }
 
-  /** Asks all members when they last served and refused each address. */
+  /** Queries all members for when they last served and refused each address. */
   queryGuests(): Promise<ClusterGuests> {
     return queryGuests(this.#cluster(), this.#clock);
   }

@@ -7,7 +7,7 @@ import type { RequestLog } from '../request-log/request-log.ts';
 import { parseWithSchema } from './parse-json.ts';
 import { COUNT, NAME } from './peer-query.ts';
 
-// The answer to another member's query of the kind `guests`: when this node last served and refused each registered
+// The response to another member's query of the kind `guests`: when this node last served and refused each registered
 // address, which is one with a host, a mapping or rules. A guest of a range is listed only while it fails to apply.
 
 /**
@@ -33,13 +33,13 @@ const GUEST = z.tuple([
   NAME, // client
   COUNT.nullable(), // ms since it was served
   z.tuple([z.enum(REFUSAL_CAUSES).exclude(['noBootFiles']), COUNT]).nullable(), // a refusal since then, and its age in ms
-  z.literal(true).optional(), // the guest says that it has failed to apply the answer for some path
+  z.literal(true).optional(), // the guest says that it has failed to apply the response for some path
 ]);
 
-/** A guest that has asked for boot files that it lacks. */
+/** A guest that has requested boot files that it does not have. */
 const BOOT = z.tuple([
   COUNT, // the index of its row
-  COUNT.nullable(), // the age of its `emptyBoot` in ms; null if that lack is the real cause of the row's refusal
+  COUNT.nullable(), // the age of its `emptyBoot` in ms; null if the missing files are the real cause of the row's refusal
 ]);
 
 const ANSWER = z.object({
@@ -83,7 +83,7 @@ interface RowStatus extends GuestStatus {
   readonly gatewayRefusedAt?: number;
 }
 
-/** The rows of one answer. */
+/** The rows of one response. */
 class Page {
   readonly #guests: WirePage['guests'] = [];
   readonly #boots: z.output<typeof BOOT>[] = [];
@@ -138,7 +138,7 @@ export function* listGuests(from: number, log: RequestLog, statuses: GuestStatus
         now,
       );
     } else if (record?.category.type === 'range' && record.hasFailed) {
-      // The guests of a range come and go, so one that has stopped asking is left out.
+      // The guests of a range come and go, so one that has stopped sending requests is left out.
       const isAsking = !record.isSilentSince(now - RECENT_MS);
       if (isAsking) page.add(client, { servedAt: now, refusal: null, emptyBoot: null, hasFailed: true }, now);
     }
@@ -146,7 +146,7 @@ export function* listGuests(from: number, log: RequestLog, statuses: GuestStatus
   }
   for (const { client, serial, until, servedAt, refusal } of statuses.unregistered()) {
     const [cursor, now] = [UNREGISTERED_FROM + serial, log.now()];
-    // Such an address counts only while it is refused. It can't be served any more.
+    // Such an address is included only while it is refused. It can't be served any more.
     const isWanted = cursor >= from && until > now && (refusal?.lastingAt(now) ?? NEVER) !== NEVER;
     if (isWanted && page.isFull) return page.end(cursor);
     if (isWanted) page.add(client, { servedAt, refusal, emptyBoot: null, hasFailed: false }, now);

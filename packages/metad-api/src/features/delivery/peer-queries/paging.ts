@@ -5,25 +5,25 @@ import { type PeerQuery, writeQuery } from './peer-query.ts';
 /** The way to all members of the cluster, including this node. */
 export interface Members {
   readonly replica: Pick<Replica, 'status' | 'survey'>;
-  /** Answers a query that this node puts to itself. */
+  /** Handles a query that this node sends to itself. */
   readonly answer: (query: string) => Promise<string>;
 }
 
-/** Why a member has not given a complete answer. */
+/** Why a member has not given a complete response. */
 export interface QueryFailure {
-  /** Completes the sentence "the node has not answered: …". */
+  /** Completes the sentence "the node did not respond: …". */
   readonly reason: string;
   /** The member has had no link with this node for at least so long, if that is known. */
   readonly awayMs?: number;
 }
 
-export const MALFORMED_ANSWER: QueryFailure = { reason: 'its answer is malformed' };
-export const ANSWER_TOO_LONG: QueryFailure = { reason: 'its answer is too long' };
+export const MALFORMED_ANSWER: QueryFailure = { reason: 'its response is malformed' };
+export const ANSWER_TOO_LONG: QueryFailure = { reason: 'its response is too long' };
 
 /** The cursor of the next page, which is null after the last one; or the reason to give up on the member. */
 export type PageResult = { readonly next: number | null } | QueryFailure;
 
-/** What `queryPages` asks, and what becomes of the pages. */
+/** What `queryPages` requests, and what becomes of the pages. */
 export interface PagedQuery {
   /**
    * An invited learner (a read replica that joined by an invitation) is not trusted, and may send pages without end.
@@ -49,7 +49,7 @@ export function memberIds({ replica }: Members): number[] {
   return [...new Set([id, ...members])].sort((a, b) => a - b);
 }
 
-/** Asks one member for page after page. Returns null once its answer is complete, or else why it is not. */
+/** Queries one member for page after page. Returns null once its response is complete, or else why it is not. */
 export async function queryPages(
   members: Members,
   node: number,
@@ -75,5 +75,10 @@ async function queryMember(
   query: string,
 ): Promise<PeerQueryOutcome> {
   if (node === (replica.status().id ?? STANDALONE_ID)) return { type: 'answered', text: await answer(query) };
-  return (await replica.survey?.(node, query)) ?? { type: 'silent', reason: "it can't be asked" };
+  return (
+    (await replica.survey?.(node, query)) ?? {
+      type: 'silent',
+      reason: 'this node cannot query other members',
+    }
+  );
 }

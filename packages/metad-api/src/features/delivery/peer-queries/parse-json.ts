@@ -1,7 +1,7 @@
 import type { z } from 'zod';
 
 /**
- * Parses untrusted JSON, such as a peer query or its answer. Returns null if it is malformed or does not match the
+ * Parses untrusted JSON, such as a peer query or its response. Returns null if it is malformed or does not match the
  * schema.
  */
 export function parseWithSchema<T>(schema: z.ZodType<T>, text: string): T | null {

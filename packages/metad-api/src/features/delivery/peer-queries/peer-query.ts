@@ -1,9 +1,9 @@
 import { z } from 'zod';
 import { parseWithSchema } from './parse-json.ts';
 
-// A peer query asks another member of the cluster about its request log, which only that member has. This file has the
-// queries as they travel between nodes. Each is a JSON object with a `kind`. Its answer is one page, also JSON: see
-// request-page.ts and guest-page.ts. Answers give times as ages, so the clocks of the members need not agree.
+// A peer query reads the request log of another member of the cluster, which only that member has. This file has the
+// queries as they travel between nodes. Each is a JSON object with a `kind`. Its response is one page, also JSON: see
+// request-page.ts and guest-page.ts. Responses give times as ages, so the clocks of the members need not agree.
 
 /** The maximum number of clients in one query, and likewise of machines. */
 export const MAX_CLIENTS_PER_QUERY = 1000;
@@ -18,42 +18,42 @@ export const NAME = z.string().max(128);
 export const MACHINE = z.string().max(512);
 
 /**
- * `detailed` also asks for each request's proxy, whether it had a session token, and which versions its guest says it
+ * `detailed` adds each request's proxy, whether it had a session token, and which versions its guest says it
  * has applied. Release 0.4.0 can't read those fields, and omits the flag.
  */
 const REQUEST_QUERY = z.object({ detailed: z.boolean().optional() });
 
 const QUERY = z.discriminatedUnion('kind', [
-  /** Asks for the records of these clients, from the index `from` on. */
+  /** Requests the records of these clients, from the index `from` on. */
   REQUEST_QUERY.extend({
     kind: z.literal('clients'),
     clients: z.array(NAME).max(MAX_CLIENTS_PER_QUERY),
     from: COUNT,
     /**
-     * Also asks for the reads that these machines (see `machineOf`) made from addresses that they have since lost. They
+     * Also requests the reads that these machines (see `machineOf`) made from addresses that they have since lost. They
      * come after the clients, so that a record is not missed if its machine loses the address between two pages.
      */
     machines: z.array(MACHINE).max(MAX_CLIENTS_PER_QUERY).optional(),
   }),
-  /** Asks for the records of addresses without a host, a mapping or rules, from the serial number `from` on. */
+  /** Requests the records of addresses without a host, a mapping or rules, from the serial number `from` on. */
   REQUEST_QUERY.extend({ kind: z.literal('unregistered'), from: COUNT }),
   /**
-   * Asks for the newest requests. With `ofNobody`: only for the last request of each address that has no host, mapping,
+   * Selects the newest requests. With `ofNobody`: only the last request of each address that has no host, mapping,
    * rules or range, and of each guest of a range that was told to wait for its registration.
    */
   REQUEST_QUERY.extend({ kind: z.literal('latest'), limit: COUNT.max(MAX_LATEST), ofNobody: z.boolean() }),
-  /** Asks when the node last served and refused each registered address, from the cursor `guestsFrom` on. */
+  /** Queries when the node last served and refused each registered address, from the cursor `guestsFrom` on. */
   z.object({ kind: z.literal('guests'), guestsFrom: COUNT }),
-  /** Asks when each gateway was last heard, and since when it has had these NICs: see gateways/gateway-queries.ts. */
+  /** Queries when each gateway was last seen, and since when it has had these NICs: see gateways/gateway-queries.ts. */
   z.object({ kind: z.literal('gateways'), nics: z.array(NAME).max(MAX_CONTESTED_NICS), from: COUNT }),
-  /** Asks for the text of a gateway's report, from the character `from` on. */
+  /** Requests the text of a gateway's report, from the character `from` on. */
   z.object({ kind: z.literal('gatewayReport'), name: NAME, digest: NAME, from: COUNT }),
 ]);
 export type PeerQuery = z.output<typeof QUERY>;
 
 export type GatewayQuery = Extract<PeerQuery, { kind: 'gateways' | 'gatewayReport' }>;
 
-/** The queries that are answered with requests from the log. */
+/** The queries that return requests from the log. */
 export type RequestQuery = Exclude<PeerQuery, { kind: 'guests' } | GatewayQuery>;
 
 /** Compiled, because a rollout sends each member the names of all hosts. */
@@ -75,8 +75,8 @@ export function readQuery(text: string): PeerQuery | null {
  *
  * - 0.5.0 recognises a guest query by its `guestsFrom`, but only if the whole text has at most 100 characters. That must
  *   hold for the largest cursor too, so there is little space for more fields.
- * - 0.4.0 has no guest query. It would not answer an unknown `type`, and would look like a node that is down. So the guest
- *   query is also a valid query about no clients. The answer to that tells `queryGuests` that the node is too old.
+ * - 0.4.0 has no guest query. It would not respond to an unknown `type`, and would look like a node that is down. So the guest
+ *   query is also a valid query about no clients. The response to that tells `queryGuests` that the node is too old.
  */
 function fieldsForOlderReleases({ kind }: PeerQuery): object {
   return kind === 'guests' ? { type: 'clients', clients: [], from: 0 } : { type: kind };

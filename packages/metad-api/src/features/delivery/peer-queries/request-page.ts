@@ -19,23 +19,23 @@ import type { RequestLog } from '../request-log/request-log.ts';
 import { parseWithSchema } from './parse-json.ts';
 import { COUNT, MACHINE, MAX_LATEST, NAME, type RequestQuery } from './peer-query.ts';
 
-// Each node logs only the requests that it has served, so it asks the other members for theirs: a *peer query*. This
-// file has the format of the answer, one page of records from the request log, and the code that writes and checks it.
+// Each node logs only the requests that it has served, so it queries the other members for theirs: a *peer query*. This
+// file has the format of the response, one page of records from the request log, and the code that writes and checks it.
 // A *record* has the latest request of one address for each path. The query's `kind` selects the records:
-// - `clients`: those of the addresses that the query names.
+// - `clients`: those of the addresses that the query specifies.
 // - `unregistered`: those of all addresses without a host, a mapping or rules. A range may serve such an address.
 // - `latest`: the newest requests of all addresses. With `ofNobody`, only of those that `awaitsRegistration` selects.
 //
-// A request has several versions. For example, a guest reads `/self` at the versions 10, 20 and 25, and the answer
+// A request has several versions. For example, a guest reads `/self` at the versions 10, 20 and 25, and the response
 // changes only at version 15. At version 30 it gets a 401, which shows no data. Then the page has:
 //
 //     version           30     the version of the node at the last response, whatever its status
 //     sent version      25     the guest has been sent every change at this path up to here
-//     same since        20     the guest has had its present answer since this version
-//     earlier versions  [10]   the "same since" of each of the last few answers before that
+//     same since        20     the guest has had its present response since this version
+//     earlier versions  [10]   the "same since" of each of the last few responses before that
 //
-// A guest can also *claim* that it has applied the answer of some version, or has failed to. The claims have a second
-// set of the last three numbers, for the answers that were applied instead of sent.
+// A guest can also *claim* that it has applied the response of some version, or has failed to. The claims have a second
+// set of the last three numbers, for the responses that were applied instead of sent.
 
 /**
  * A page ends before the record that would exceed this size. A single record always fits. The size is half of what a
@@ -49,12 +49,12 @@ const VERSIONS = z.array(COUNT).max(MAX_EARLIER_VERSIONS);
 
 /** The `Claims` of an entry, as they are sent. */
 const CLAIMS = z.tuple([
-  COUNT, // the version that the latest claim names
+  COUNT, // the version that the latest claim specifies
   z.enum(CLAIM_STEPS).nullable(), // the step that failed; null if the latest claim says "applied"
   COUNT, // the age of the latest claim in ms
   COUNT, // the newest version that the guest has applied; 0 for none
-  COUNT, // the applied answer has been the same since this version
-  VERSIONS, // the first versions of the answers that were applied before
+  COUNT, // the applied response has been the same since this version
+  VERSIONS, // the first versions of the responses that were applied before
 ]);
 export type WireClaims = z.output<typeof CLAIMS>;
 
@@ -100,7 +100,7 @@ const RECORD = z.object({
   since: COUNT.optional(),
   requests: z.array(REQUEST).max(REQUEST_LIMITS.maxPaths),
   /**
-   * Set if the node has dropped reads of this address, which asked for too many paths. Has the version and the age of
+   * Set if the node has dropped reads of this address, which requested too many paths. Has the version and the age of
    * the newest dropped read. `isOnlyBoot`: all of them were for the paths of cloud-init's data sources.
    */
   forgotten: z.object({ version: COUNT, ageMs: COUNT, isOnlyBoot: z.boolean() }).optional(),
@@ -131,7 +131,7 @@ export type WireRecord = z.output<typeof RECORD>;
 
 /** One page. It may come from an invited learner, which is not trusted, so every page is checked. */
 const ANSWER = z.object({
-  /** The version of the answering node's state. */
+  /** The version of the responding node's state. */
   version: COUNT,
   /** The last event by which the log has lost requests of any address: see `Loss`. */
   loss: z.object({ cause: z.enum(['restart', 'removal', 'limit']), version: COUNT, ageMs: COUNT }).nullable(),
@@ -147,7 +147,7 @@ const ANSWER = z.object({
   untracked: z.object({ after: COUNT, version: COUNT }).nullable().optional(),
   /** Absent from release 0.6.0, which gives all requests of a NIC the place of its last one. */
   exactPlaces: z.literal(true).optional(),
-  /** The cursor to pass as `from` in the next query; null if the answer is complete. */
+  /** The cursor to pass as `from` in the next query; null if the response is complete. */
   next: COUNT.nullable(),
   records: z.array(RECORD),
 });
@@ -161,7 +161,7 @@ export function readRequestPage(text: string): RequestPage | null {
   return parseWithSchema(COMPILED_ANSWER, text);
 }
 
-/** Returns the text of the page that answers a query. `version` is that of this node's state. */
+/** Returns the text of the page that responds to a query. `version` is that of this node's state. */
 export function* writeRequestPage(query: RequestQuery, log: RequestLog, version: number): Steps<string> {
   const page = new Page(log, query.detailed === true);
   const next = yield* fill(page, query, log);
@@ -181,7 +181,7 @@ export function* writeRequestPage(query: RequestQuery, log: RequestLog, version:
 const RECORD_COST = 4;
 
 /**
- * Adds the records that a query asks for. Returns the cursor of the next page, or null if all have fitted. For
+ * Adds the records that a query requests. Returns the cursor of the next page, or null if all have fitted. For
  * `clients`, the cursor is an index into the query's clients, followed by its machines. For `unregistered`, it is the
  * serial number of a record.
  */
@@ -253,7 +253,7 @@ function* fillLatest(
   return at < 0 ? null : at;
 }
 
-/** The records of one answer, as JSON. */
+/** The records of one response, as JSON. */
 class Page {
   readonly texts: string[] = [];
   readonly #log: RequestLog;
@@ -312,7 +312,7 @@ class Page {
 
 /**
  * Converts an entry for sending. The entry does not yet have the progress of its open long polls and streams, so this
- * function adds it. An open request that has missed no change (`isCurrent`) counts as sent up to the node's version.
+ * function adds it. An open request that has missed no change (`isCurrent`) is treated as sent up to the node's version.
  * For example, a long poll has been waiting since version 20, and the node is at version 30: its sent version is 30.
  */
 function requestOf(
@@ -329,7 +329,7 @@ function requestOf(
   for (const one of open) {
     const upToDateAt = Math.max(one.sentVersion, one.isCurrent ? settledVersion : 0);
     if (upToDateAt <= sent) continue;
-    // The answer is the one that the entry already has only if the request has gone on from exactly the sent version.
+    // The response is the one that the entry already has only if the request has gone on from exactly the sent version.
     const isOtherAnswer = sent === 0 || one.sentVersion !== sent;
     if (isOtherAnswer && sent > 0) earlier = [...earlier, sameSince].slice(-MAX_EARLIER_VERSIONS);
     if (isOtherAnswer) sameSince = one.sentVersion || upToDateAt;

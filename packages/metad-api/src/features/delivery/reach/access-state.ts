@@ -20,7 +20,7 @@ import { Admission } from '../scan/admission.ts';
 import type { Scan } from '../scan/scans.ts';
 
 /**
- * The grant (mapping and rules) that applies to a client. If the client gets it from a range, `range` names that range.
+ * The grant (mapping and rules) that applies to a client. If the client gets it from a range, `range` specifies that range.
  * `profiles` are those of its host.
  */
 export interface GrantSource extends Pick<HostRecord, 'profiles'> {
@@ -185,7 +185,7 @@ export class AccessState {
     const registry = this.#view.registry();
     const found = findRange(
       {
-        // `findRange` uses the names only to skip prefix lengths that have no range. The stored names lack the ranges
+        // `findRange` uses the names only to skip prefix lengths that have no range. The stored names do not include the ranges
         // that the preview adds. If there are such ranges, return a name for every query, so that it skips nothing.
         names: (kind, page) => (this.#hasNewRanges ? [''] : registry.names(kind, page)),
         row: (_, name) => {

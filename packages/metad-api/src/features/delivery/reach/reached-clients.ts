@@ -163,7 +163,7 @@ export class ReachedClients {
     const name = networkNameOf(guest.client);
     const [old, next] = [before.admission.network(name), after.admission.network(name)];
     if (old.maxLag !== next.maxLag) return true;
-    // A NIC asks only through a gateway, so proxies and Neutron don't matter for it.
+    // A NIC sends requests only through a gateway, so proxies and Neutron don't matter for it.
     const isNic = isMacClient(guest.client);
     if (!isNic && old.proxies.toSorted().join() !== next.proxies.toSorted().join()) return true;
     // Only hosts have an instance id, and only they can report.

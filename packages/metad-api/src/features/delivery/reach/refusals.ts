@@ -16,7 +16,7 @@ import type { AccessState, BeforeAndAfter, GrantSource } from './access-state.ts
 // recorded request. The reasons name no host and no path, so that guests can be counted by reason.
 
 /**
- * Whether the write may refuse some request of this client. If not, no member needs to be asked for the client's
+ * Whether the write may refuse some request of this client. If not, no member needs to be queried for the client's
  * requests.
  */
 export function mayRefuseClient(states: BeforeAndAfter, client: string): boolean {
@@ -39,14 +39,14 @@ export function mayRefuseRange(states: BeforeAndAfter, range: string): boolean {
 }
 
 /**
- * Whether the write may refuse a guest because of how it asks. That is so if the write requires a session token,
+ * Whether the write may refuse a guest because of how it sends requests. That is so if the write requires a session token,
  * removes a proxy of the guest's network, or changes whether or how Neutron's proxy finds the host.
  */
 export function mayRefuseByTokenOrProxy({ before, after }: BeforeAndAfter, guest: Guest): boolean {
   const { client, host } = guest;
   const mode = after.admission.modeOf({ client, host: after.hostOf(client) });
   if (mode === 'required' && before.admission.modeOf(guest) !== mode) return true;
-  // A NIC asks only through a gateway.
+  // A NIC sends requests only through a gateway.
   if (isMacClient(client)) return false;
   const name = networkNameOf(client);
   const [old, next] = [before.admission.network(name), after.admission.network(name)];
@@ -81,20 +81,20 @@ export function findNewRefusal({ before, after }: BeforeAndAfter, request: SeenR
       ? resolveNeutronInstance({ before, after }, guest)
       : { client, host: after.hostOf(client) };
   if (typeof next === 'string') return next;
-  // A guest that makes claims is an agent, which also watches a missing path. So its 404 counts as served.
+  // A guest that makes claims is an agent, which also watches a missing path. So its 404 is treated as served.
   const isServed =
     isRead(request) &&
     (status !== 404 || claims !== null) &&
     explainHiddenPath(before, guest, request) === null;
-  // A guest that gets 404 today loses nothing if a mapping key or a rule goes away, so a hidden path counts only for a
-  // guest that is served. A refusal because of its token, its proxy or its host always counts.
+  // A guest that gets 404 today loses nothing if a mapping key or a rule goes away, so a hidden path matters only for a
+  // guest that is served. A refusal because of its token, its proxy or its host always matters.
   const refusal = findRefusal(after, next, request);
   if (refusal !== null || !isServed) return refusal;
   const fallsBackToRange =
     before.grantSourceOf(client)?.range === undefined &&
     after.grantSourceOf(next.client)?.range !== undefined;
   return claims !== null && fallsBackToRange
-    ? 'only a range would serve it, and the agent of a former host does not follow a range'
+    ? "only an address range would serve the guest, and an agent that has lost its host does not apply a range's data"
     : explainHiddenPath(after, next, request);
 }
 
@@ -139,18 +139,18 @@ function explainHiddenPath(
   const denial = findDenial(entitlement, path, claims !== null);
   if (denial === null || denial === 'seed') return null;
   if (denial === 'boot') return 'the host has no boot files';
-  // The root and the groups of mapping keys below `/self` are answered even if they are empty.
+  // The root and the groups of mapping keys below `/self` are served even if they are empty.
   const isAlwaysAnswered =
     path === ROOT || (isAtOrBelow(path, SELF) && findMapped(mapping, belowSelf(path)).type === 'group');
   if ((isAlwaysAnswered || claims !== null) && denial !== 'path')
-    return mapping === null ? 'no rule allows the path' : 'the rules allow nothing of the mapping';
+    return mapping === null ? 'no rule allows the path' : 'the rules hide every target of the mapping';
   if (isAlwaysAnswered) return null;
   if (sourcesOf(entitlement, path).length === 0) return 'the mapping has no such key';
   return entitlement.hasRules ? 'no rule allows the path' : 'no target of the mapping contains the path';
 }
 
 /**
- * Neutron's proxy names an instance, not an address. Returns the guest that the same instance id leads to after the
+ * Neutron's proxy specifies an instance, not an address. Returns the guest that the same instance id leads to after the
  * write, or the reason why it leads to none.
  */
 function resolveNeutronInstance({ before, after }: BeforeAndAfter, guest: Guest): Guest | string {

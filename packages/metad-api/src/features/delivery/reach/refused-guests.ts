@@ -9,21 +9,21 @@ import type { ReachedClients } from './reached-clients.ts';
 import { findNewRefusal, mayRefuseByTokenOrProxy, mayRefuseClient, mayRefuseRange } from './refusals.ts';
 
 /**
- * Only requests from this many last hours count. A node keeps the requests of an address in a range no longer than
+ * Only requests from the last so many hours are considered. A node keeps the requests of an address in a range no longer than
  * that.
  */
 const RECENT_HOURS = 24;
 const MAX_REASONS = 5;
 
 /**
- * Counts the guests that asked any member in the last `RECENT_HOURS`, and that a previewed write would refuse. A host
- * counts as one guest, whatever its addresses, and so does each address without a host.
+ * Counts the guests that sent a request to any member in the last `RECENT_HOURS`, and that a previewed write would refuse.
+ * A host counts as one guest, whatever its addresses, and so does each address without a host.
  */
 export class RefusedGuests {
   readonly #scan: Scan;
   readonly #states: BeforeAndAfter;
   readonly #clusterRequests: ClusterRequests;
-  /** Requests before this time, in ms since 1970, don't count. */
+  /** Requests before this time, in ms since 1970, are ignored. */
   readonly #cutoffTime = Date.now() - RECENT_HOURS * 3_600_000;
   readonly #guests = new Set<string>();
   /** The number of refused guests by reason. Each guest counts for only one reason. */
@@ -46,7 +46,7 @@ export class RefusedGuests {
     return this.#gaps.size === 0;
   }
 
-  /** Finds the refused guests among the clients that the write reaches. Asks no member if the write can refuse nobody. */
+  /** Finds the refused guests among the clients that the write reaches. Queries no member if the write can refuse nobody. */
   *find(reached: ReachedClients): Work<void> {
     const clients = yield* this.#clientsAtRisk(reached);
     for (let at = 0; at < clients.length; at += MAX_CLIENTS_PER_QUERY) {
@@ -129,16 +129,17 @@ export class RefusedGuests {
       if (request.tokenAndProxy === null && mayRefuseByTokenOrProxy(this.#states, { client, host }))
         this.#gaps.add(`node ${request.node} runs a release that does not record tokens and proxies`);
     }
-    // A node keeps only a few paths for each client. Dropped boot paths are no gap: every boot asks for more than that.
+    // A node keeps only a few paths for each client. Dropped boot paths are not a gap: every boot requests more than that.
     const lost = known.forgotten.find(({ time, isOnlyBoot }) => time >= this.#cutoffTime && !isOnlyBoot);
-    if (lost !== undefined) this.#gaps.add(`a guest has asked for more paths than node ${lost.node} keeps`);
+    if (lost !== undefined)
+      this.#gaps.add(`a guest has requested more paths than the request log of node ${lost.node} keeps`);
   }
 
   /**
-   * Returns the latest request for each path, if it was admitted. Older ones don't count: a guest that has begun to
+   * Returns the latest request for each path, if it was admitted. Older ones are ignored: a guest that has begun to
    * send session tokens may still have requests without a token in the logs of other nodes. Nor do the requests of an
    * earlier owner of the address, from before the version `boundAt`. `open` is the number of long polls and streams that
-   * are still open for the path; such a request always counts.
+   * are still open for the path; such a request is always included.
    */
   #latestAdmitted({ requests }: SeenClient, boundAt: number): SeenRequest[] {
     const isRecent = ({ open, time }: SeenRequest) => open > 0 || time >= this.#cutoffTime;
@@ -163,27 +164,30 @@ export class RefusedGuests {
     this.#reasons.set(reason, group);
   }
 
-  /** Notes each member whose log may lack recent requests. */
+  /** Notes each member whose log may be missing recent requests. */
   #noteLosses(ranges: ReadonlySet<string>): void {
     for (const { id, failureReason, loss } of this.#clusterRequests.nodes) {
-      if (failureReason !== null) this.#gaps.add(`node ${id} has not answered`);
+      if (failureReason !== null) this.#gaps.add(`node ${id} did not respond`);
       else if (loss === null || loss.time < this.#cutoffTime) continue;
-      else if (loss.cause === 'removal') this.#gaps.add('a node was removed or demoted');
+      else if (loss.cause === 'removal')
+        this.#gaps.add('a node was removed or demoted, so its request log is missing');
       else
         this.#gaps.add(
-          `node ${id} ${loss.cause === 'restart' ? 'has restarted' : 'has no room for more addresses'}`,
+          loss.cause === 'restart'
+            ? `node ${id} has restarted and lost its request log`
+            : `the request log of node ${id} has reached its address limit`,
         );
     }
     for (const range of ranges) {
       const overflowedNode = this.#clusterRequests.findOverflow(range, this.#cutoffTime);
       if (overflowedNode !== undefined)
-        this.#gaps.add(`node ${overflowedNode.id} has no room for more addresses`);
+        this.#gaps.add(`the request log of node ${overflowedNode.id} has reached its address limit`);
     }
   }
 }
 
 function refused(count: number): string {
-  return `${numberText(count)} ${count === 1 ? 'guest' : 'guests'} that asked in the last ${RECENT_HOURS} hours would be refused`;
+  return `${numberText(count)} ${count === 1 ? 'guest' : 'guests'} seen in the last ${RECENT_HOURS} hours would be refused`;
 }
 
 /** `toLocaleString` would load the tables of ICU into the HTTP thread. */

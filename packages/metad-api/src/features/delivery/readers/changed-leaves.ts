@@ -4,7 +4,7 @@ import { QUERY_COST, type StepMeter, type Steps } from '../../../core/steps.ts';
 import type { Access } from '../../../core/view/access.ts';
 import type { DataSelection } from './candidates.ts';
 
-/** A version that changes more rows than this counts as a change of everything. */
+/** A version that changes more rows than this is treated as a change of everything. */
 export const MAX_CHANGED_NAMES = 200_000;
 
 /** The paths of the values that a write has set or removed. */

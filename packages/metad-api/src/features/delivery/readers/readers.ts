@@ -26,7 +26,7 @@ import { Candidates, overlaps, selectionAt } from './candidates.ts';
 /**
  * The kinds of readers, in the order in which they are listed.
  * - `address`: an address of a host.
- * - `unbound`: a host that lacks an address in one of its networks, and will be a reader when it gets one.
+ * - `unbound`: a host that does not have an address in one of its networks, and will be a reader when it gets one.
  * - `unnamed`: an address that has a mapping or rules, but no host.
  * - `range`: a range.
  */
@@ -45,13 +45,13 @@ interface ReaderPage {
 
 /**
  * A mapping key may merge several paths of the data, its *layers*, of which later ones win. A layer with more readable
- * leaves than this counts as shown, even if later layers shadow all the leaves that were read.
+ * leaves than this is treated as shown, even if later layers shadow all the leaves that were read.
  */
 const LAYER_LIMITS = { ...METADATA_LIMITS, maxLeaves: 1000 };
 /** A reader lists up to this many keys of its mapping. */
 const MAX_KEYS = 16;
 
-/** Returns a page of the readers of a path. Boot files count as values below `bootPathOf(owner)`. */
+/** Returns a page of the readers of a path. Boot files are treated as values below `bootPathOf(owner)`. */
 export function* findReaders(
   scan: Scan,
   {

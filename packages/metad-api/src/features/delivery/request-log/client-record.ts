@@ -6,7 +6,7 @@ import { isSourcePath } from '../../../core/view/cloud-init.ts';
 import { type GuestStatus, NEVER, type Refusal } from './refusal.ts';
 
 /**
- * The prefix of the record name for a request that names no client, such as a proxy's without `X-Forwarded-For`. The
+ * The prefix of the record name for a request that identifies no client, such as a proxy's without `X-Forwarded-For`. The
  * prefix keeps such requests from counting for a host that has the sender's address. It is also used for a VM that has
  * the MAC address of another VM's enrolled host.
  */
@@ -40,13 +40,13 @@ export interface TokenAndProxy {
 export const MAX_EARLIER_VERSIONS = 8;
 const NO_VERSIONS: readonly number[] = [];
 
-/** The versions at which the last few answers to one request were sent or applied. See the fields of `PathEntry`. */
+/** The versions at which the last few responses to one request were sent or applied. See the fields of `PathEntry`. */
 export type AnswerVersions = Readonly<Pick<PathEntry, 'sentVersion' | 'sameSince' | 'earlierVersions'>>;
 
 export const NO_ANSWERS: AnswerVersions = { sentVersion: 0, sameSince: 0, earlierVersions: NO_VERSIONS };
 
 /**
- * The versions of the answers that a guest says it has applied. Each such statement, or one of a failure, is a *claim*.
+ * The versions of the responses that a guest says it has applied. Each such statement, or one of a failure, is a *claim*.
  * `latest` is the last claim, and `time` is when it was made. The object is immutable, so copies of an entry can share
  * it.
  */
@@ -74,7 +74,7 @@ export class PathEntry implements TokenAndProxy {
   // memory.
   /**
    * Whether the next read may take the fast path, `repeat`, which reaches this entry through the `Bookmark` of a cached
-   * answer. True if the entry is in the log, and its last request was a GET that got 200 at once and had no claim. Any
+   * response. True if the entry is in the log, and its last request was a GET that got 200 at once and had no claim. Any
    * other code that changes or drops the entry must clear this flag.
    */
   mayRepeat = false;
@@ -85,19 +85,19 @@ export class PathEntry implements TokenAndProxy {
    * advance with a response that shows no data, such as a 401.
    */
   sentVersion = 0;
-  /** When the last request was answered, or an open one began. In milliseconds of the node's `Clock`. */
+  /** When the last request got its response, or an open one began. In milliseconds of the node's `Clock`. */
   time = 0;
   /** How often the client has made this request. */
   count = 0;
   hasToken = false;
   proxy: string | null = null;
-  /** Null for a client that is no NIC. The entries of a record share one object for each place. */
+  /** Null for a client that is not a NIC. The entries of a record share one object for each place. */
   readonly place: NicPlace | null;
-  /** The answer was the same from this version up to `sentVersion`. */
+  /** The response was the same from this version up to `sentVersion`. */
   sameSince = 0;
   /**
-   * The first version of each of the last few different answers before the present one, oldest first. A client that
-   * polls an unchanged answer adds nothing, so it pushes nothing out.
+   * The first version of each of the last few different responses before the present one, oldest first. A client that
+   * polls an unchanged response adds nothing, so it pushes nothing out.
    */
   earlierVersions = NO_VERSIONS;
   readonly method: string;
@@ -143,7 +143,7 @@ export class PathEntry implements TokenAndProxy {
   }
 
   /**
-   * Notes that the state at `version` was sent. The answer is unchanged since `sameSince`, which is null if that is not
+   * Notes that the state at `version` was sent. The response is unchanged since `sameSince`, which is null if that is not
    * known.
    */
   noteSent(version: number, sameSince: number | null): void {
@@ -165,7 +165,7 @@ export class PathEntry implements TokenAndProxy {
 export interface Forgotten {
   readonly version: number;
   readonly time: number;
-  /** Whether all lost reads were those of cloud-init's data sources, which ask for dozens of paths. */
+  /** Whether all lost reads were those of cloud-init's data sources, which request dozens of paths. */
   readonly isOnlyBoot: boolean;
 }
 
@@ -173,7 +173,7 @@ export interface Forgotten {
  * The quota against which a client's record counts.
  * - `registered`: the address has a host, a mapping or rules of its own.
  * - `range`: it has none of these, but a range contains it.
- * - `nobody`: no range contains it either, or the request names no client. This is an *unknown client*.
+ * - `nobody`: no range contains it either, or the request identifies no client. This is an *unknown client*.
  */
 export interface ClientCategory {
   readonly type: 'registered' | 'range' | 'nobody';
@@ -226,9 +226,9 @@ export class ClientRecord implements GuestStatus {
   /** When the client was last served, not counting the fast path and open requests. `lastServed` includes those. */
   servedAt = NEVER;
   refusal: Refusal | null = null;
-  /** Its requests for boot files that it lacks. They are apart from `refusal`, because served guests probe for them too. */
+  /** Its requests for boot files that it does not have. They are apart from `refusal`, because served guests probe for them too. */
   emptyBoot: Refusal | null = null;
-  /** As of its last request. Null for a client that is no NIC. */
+  /** As of its last request. Null for a client that is not a NIC. */
   place: NicPlace | null = null;
   /** The fingerprint of the key that the gateway used for that request. */
   gatewayKey: string | null = null;
@@ -293,7 +293,7 @@ export class ClientRecord implements GuestStatus {
     this.newest = oldest.next;
     this.size -= 1;
     if (superseded === undefined) this.forget(oldest);
-    // The bookmark of a cached answer may still refer to the entry.
+    // The bookmark of a cached response may still refer to the entry.
     this.endRepeat(oldest);
     oldest.next = null;
     return true;
@@ -355,7 +355,7 @@ export class ClientRecord implements GuestStatus {
   }
 
   /**
-   * Returns a copy with up to `maxPaths` reads of the address's present owner. In the copy, open requests count as
+   * Returns a copy with up to `maxPaths` reads of the address's present owner. In the copy, open requests are treated as
    * ended `now`. The reads of cloud-init's data sources are the first to be left out.
    */
   copyOfReads(maxPaths: number, now: number): ClientRecord {
@@ -378,7 +378,7 @@ export class ClientRecord implements GuestStatus {
 
   /**
    * Notes that `lost` is dropped: an older record of the same host, from another address that it once had. Its reads
-   * count as forgotten, except for the paths that this record or one of the `others` has too.
+   * are treated as forgotten, except for the paths that this record or one of the `others` has too.
    */
   inherit(lost: ClientRecord, others: readonly ClientRecord[]): void {
     const paths = new Set([this, ...others].flatMap((one) => one.entries().map(({ path }) => path)));

@@ -62,7 +62,7 @@ export function machinesBefore(
 
 /**
  * The reads that machines made from addresses that they have lost, by machine. For example, web-1 reads version 41 from
- * 10.0.0.5, and then moves to 10.0.0.6. It still has that answer, so a rollout of version 41 needs the read, although
+ * 10.0.0.5, and then moves to 10.0.0.6. It still has that response, so a rollout of version 41 needs the read, although
  * the log's record for 10.0.0.5 may soon belong to another host.
  */
 export class FormerRecords {

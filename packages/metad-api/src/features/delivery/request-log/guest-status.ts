@@ -16,12 +16,12 @@ import { type GuestStatus, NEVER, RECENT_MS, Refusal } from './refusal.ts';
 import type { RequestLog } from './request-log.ts';
 
 /**
- * An address that has lost its mapping and rules can count as a refused guest for this long. Then it is just an unknown
+ * An address that has lost its mapping and rules can be treated as a refused guest for this long. Then it is just an unknown
  * client.
  */
 const UNREGISTERED_MS = 3_600_000;
 const MAX_UNREGISTERED = 100_000;
-/** A guest that may no longer read one path does not count as refused if it has read another path within this time. */
+/** A guest that may no longer read one path is not treated as refused if it has read another path within this time. */
 const OTHER_PATH_MS = 60_000;
 
 /** Stands for the HTTP status of a long poll or a stream that has just opened. */
@@ -136,7 +136,7 @@ export class GuestStatusTracker {
     const { entry, status } = outcome;
     // Most reads end here. A 200 can stand for a refusal only if the client's rules allow nothing of its mapping.
     if (status === 200 && record.mappedRevision === record.revision) return 'served';
-    // A success may still show no data. The root and the branches of `/self` have an empty answer instead of a 404. And
+    // A success may still show no data. The root and the branches of `/self` have an empty response instead of a 404. And
     // with `envelope=true`, the body can say that the client has no access.
     const mayBeEmpty =
       status < STATUS_OF.badRequest &&
@@ -171,7 +171,7 @@ export class GuestStatusTracker {
     if (denial === null || (denial === 'seed' && !isMissing)) return 'served';
     if (denial === 'everything') return 'noAccess';
     if (denial === 'mapping') {
-      // A guest that reads other data may not need its mapping, so it is not refused. Boot files don't count as such
+      // A guest that reads other data may not need its mapping, so it is not refused. Boot files are not treated as such
       // data. A guest that reads with an envelope is refused in any case: see `findDenial`.
       const usesOtherData = this.#stillRead(record, entry, OTHER_PATH_MS).some(
         ({ path }) => !isSourcePath(path),

@@ -7,7 +7,8 @@ const SILENCE_MS = 30_000;
 
 /**
  * The keys of the gateways through which this node has had requests. Once a key is revoked or has expired, its gateway
- * can name no guest any more, but it goes on probing. While it does, the guests that last asked through it are refused.
+ * can serve no guest any more, but it goes on probing. While it does, the guests that last sent a request through it are
+ * refused.
  *
  * A key that is revoked after its replacement was installed sends no probes, so a rotation refuses nobody.
  */
@@ -39,7 +40,7 @@ export class KnownGateways {
 
   /**
    * Returns since when a guest has been refused with its gateway, or `NEVER`. The time does not advance, so a VM that has
-   * migrated counts as served once any node has served it.
+   * migrated is treated as served once any node has served it.
    */
   refusedAt(record: ClientRecord, now: number): number {
     const series = record.gatewayKey === null ? undefined : this.#refusals.get(record.gatewayKey);

@@ -18,7 +18,7 @@ export interface AssertedClient {
 /**
  * The proxies through which this node has served registered guests. If such a proxy is no longer accepted, its requests
  * have no identified client, but their headers still tell which guest is refused. The headers of any other sender don't
- * count, because anybody can forge them.
+ * qualify, because anybody can forge them.
  */
 export class KnownProxies {
   readonly #feed: Feed;
@@ -46,7 +46,7 @@ export class KnownProxies {
   }
 
   /**
-   * Returns the guest that a request names, if it came through a known proxy and was not accepted as that guest's.
+   * Returns the guest that a request specifies, if it came through a known proxy and was not accepted as that guest's.
    * Otherwise null.
    */
   findAssertedClient(request: Sender, { client, via }: Caller): AssertedClient | null {

@@ -7,7 +7,7 @@ export interface RequestLimits {
    * Maximum number of addresses in each category:
    * - `registered`: the address has a host, a mapping or rules of its own.
    * - `range`: it has none of these, but is served by a range (a prefix whose addresses share a mapping and rules).
-   * - `nobody`: an *unknown client*. It is neither registered nor in a range, or its request names no client.
+   * - `nobody`: an *unknown client*. It is neither registered nor in a range, or its request identifies no client.
    */
   readonly maxClients: Readonly<Record<ClientCategory['type'], number>>;
   /** The log keeps this many paths for each address in any case. */
@@ -85,7 +85,7 @@ function groupsOf(client: string, { type, group }: ClientCategory): string[] {
   if (type === 'registered') return [];
   const isUnknownIpv6 = type === 'nobody' && client.includes(':');
   if (!isUnknownIpv6) return [group];
-  // A request that names no client is logged as `UNIDENTIFIED` plus the sender's address.
+  // A request that identifies no client is logged as `UNIDENTIFIED` plus the sender's address.
   const subnet = subnetOf(addressOf(client.replace(UNIDENTIFIED, '')));
   return [group, `${subnet} ${group}`];
 }

@@ -14,8 +14,9 @@ import type { Denial } from './client-record.ts';
 // The reasons for error responses, which operators read in the request log and the access log. A guest that gets 404 is
 // not told the reason. No reason contains any part of a query string or a token.
 
-/** The reason for the 404 that ends an open request whose address has passed to another machine. */
-export const HANDOVER = 'the address or the name of the sender changed during the request';
+/** The reason for the 404 that terminates an open request whose address has passed to another machine. */
+export const HANDOVER =
+  "the client's address passed to another host, or its identity changed, while the request was open";
 
 /**
  * The reason for the 503 of `holdUnregistered`. The guest is told this one. Between nodes of all releases, this text is
@@ -28,7 +29,7 @@ const NO_BOOT_FILES = 'this host has no boot files';
 const RANGE_WITHOUT_BOOT = 'no host has this address, and a range serves no boot files';
 
 /**
- * The requests with which a boot begins. The other paths of EC2 are left out: cloud SDKs ask for them at any time, and
+ * The requests with which a boot begins. The other paths of EC2 are left out: cloud SDKs request them at any time, and
  * mostly get 404 from a host with boot files too.
  */
 const BOOT_FILE =
@@ -56,7 +57,7 @@ export function explainMissing(entitlement: Entitlement, path: string): string {
   return explainMissingBoot(entitlement, path) ?? explainMissingData(entitlement, path);
 }
 
-/** Returns the reason for a 404 to a known client, if that is its lack of boot files. Otherwise null. */
+/** Returns the reason for a 404 to a known client, if that is that it has no boot files. Otherwise null. */
 export function explainMissingBoot(entitlement: Entitlement, path: string): string | null {
   const denial = findDenial(entitlement, path);
   if (denial !== 'boot' && denial !== 'seed') return null;
@@ -86,7 +87,8 @@ function explainMissingData(entitlement: Entitlement, path: string): string {
       forbiddingRuleText ??
       (hasRules ? `no rule allows ${first}` : `no target of the mapping contains ${first}`)
     );
-  if (seed !== path) return `the seed in ${readableSources.join(', ')} has nothing for this path`;
+  if (seed !== path)
+    return `the cloud-init seed data in ${readableSources.join(', ')} has nothing for this path`;
   const allowsAll = readableSources.every((source) => access.allowsAllBelow(source) === true);
   const absence = `there is ${allowsAll ? 'nothing' : 'nothing that the rules allow'} at ${readableSources.join(', ')}`;
   const forbiddenSource = sources.find((source) => !readableSources.includes(source));
@@ -97,8 +99,8 @@ function explainMissingData(entitlement: Entitlement, path: string): string {
 
 /**
  * Returns what a client's entitlement keeps it from reading at a path. A client whose rules allow nothing of its
- * mapping can still read other paths. But with `envelope=true` (`hasEnvelope`), each answer has the field `access`.
- * That field says `forbidden` at every path, and the client then uses no answer.
+ * mapping can still read other paths. But with `envelope=true` (`hasEnvelope`), each response has the field `access`.
+ * That field says `forbidden` at every path, and the client then uses no response.
  */
 export function findDenial(entitlement: Entitlement, path: string, hasEnvelope = false): Denial {
   const { access } = entitlement;

@@ -39,7 +39,7 @@ export interface TrackedRequest extends ObservedRequest {
 
 /** One line of the access log. */
 export interface AccessEntry {
-  /** `ADDRESS` or `ADDRESS@NETWORK`. Null if the request names no client. */
+  /** `ADDRESS` or `ADDRESS@NETWORK`. Null if the request identifies no client. */
   readonly client: string | null;
   /** The other end of the connection. */
   readonly peer: string | null;
@@ -85,11 +85,11 @@ export class Recorder implements RequestRecorder {
   }
 
   /**
-   * Notes a response after it was sent. `isWithdrawn` means that the request lost its right to an answer while it was
+   * Notes a response after it was sent. `isWithdrawn` means that the request lost its access while it was
    * in progress, for example because its address got another owner. Such a response shows no data.
    *
-   * This is in the path of every read. A repeated read of a cached answer takes the fast path: the `Bookmark` of that
-   * answer leads straight to the log's entry, without a search of the log.
+   * This is in the path of every read. A repeated read of a cached response takes the fast path: the `Bookmark` of that
+   * response leads straight to the log's entry, without a search of the log.
    */
   noteAnswer(tracked: TrackedRequest, answer: Answer, isWithdrawn: boolean): void {
     const { bookmark, request } = tracked;
@@ -112,7 +112,7 @@ export class Recorder implements RequestRecorder {
     } else {
       const entry = this.#note(tracked, answer, isWithdrawn);
       bookmark.entry = entry;
-      // The fast path counts a read as served. That would be wrong for the empty answer to a client without access.
+      // The fast path counts a read as served. That would be wrong for the empty response to a client without access.
       if (entry !== null) entry.mayRepeat = entry.denial === null;
     }
   }
@@ -130,7 +130,7 @@ export class Recorder implements RequestRecorder {
     const record = isFault ? (this.#log.peek(name) ?? null) : this.#log.recordFor(name);
     const kind = tracked.entry === undefined ? 'read' : 'wait';
     const entry = kind === 'read' ? this.#enter(record, tracked, path) : this.release(tracked);
-    // A 404 that ends a request because its address has a new owner says nothing about the next request.
+    // A 404 that terminates a request because its address has a new owner says nothing about the next request.
     if (!isFault && !(isWithdrawn && status === STATUS_OF.notFound))
       this.#parts.statuses.note(tracked, { record, entry, status });
     const reason =
@@ -154,7 +154,7 @@ export class Recorder implements RequestRecorder {
 
   /**
    * Notes a request that could not be parsed, or that a gateway may not make. If it came from a proxy or a gateway, it
-   * names no client.
+   * identifies no client.
    */
   noteMalformed(request: MalformedRequest, requestId: string): void {
     const { peerAddress, network, gatewayKey, status } = request;
@@ -277,7 +277,7 @@ export class Recorder implements RequestRecorder {
     const { client } = caller;
     if (client === null) return 'X-Forwarded-For has no valid address';
     if (path === null || (request.method !== 'GET' && request.method !== 'HEAD'))
-      return 'there is no such service for this client';
+      return 'this method or path is not available to this client';
     if (record?.category.type === 'nobody') return explainUnknownClient(request, caller);
     const { feed, entitlements } = this.#parts;
     const changesKnownTo = feed.publishedVersion;
@@ -314,7 +314,7 @@ interface ErrorResponse {
 
 /**
  * Whether a request may take the fast path with this entry. Copies of a VM have the same NIC, so they share a cached
- * answer and its bookmark. The entry must therefore be that of the caller's place.
+ * response and its bookmark. The entry must therefore be that of the caller's place.
  */
 function mayRepeat(entry: PathEntry, { caller }: TrackedRequest): boolean {
   return entry.mayRepeat && (entry.place === null || (caller !== null && isSamePlace(entry.place, caller)));
@@ -334,7 +334,7 @@ function noteTokenAndProxy(entry: PathEntry, { request, caller }: TrackedRequest
   return isNewProxy;
 }
 
-/** Whether the client now has the state of its path at the version of the answer. A 404 shows a deletion. */
+/** Whether the client now has the state of its path at the version of the response. A 404 shows a deletion. */
 function showsState({ request }: TrackedRequest, { status, version }: Answer): boolean {
   if (request.method !== 'GET' || version === null) return false;
   // A 304 for `If-None-Match: *` says only that something exists, not that the client has it.

@@ -1,12 +1,12 @@
 import type { RefusalCause } from '../../../client/delivery-guests.ts';
 
-/** A guest counts as served or refused for this long after its last request. */
+/** A guest is treated as served or refused for this long after its last request. */
 export const RECENT_MS = 10 * 60_000;
-/** A refusal counts once the guest has had this long to get a session token, or to ask another node. */
+/** A refusal is reported once the guest has had this long to get a session token, or to try another node. */
 export const GRACE_MS = 5000;
 /**
  * An invalid token is routine, so a guest that does not keep sending it has this long to get a new one. It is also how
- * long an address counts as refused after it has lost its mapping and rules and has stopped asking.
+ * long an address is treated as refused after it has lost its mapping and rules and has stopped sending requests.
  */
 const LONG_GRACE_MS = 60_000;
 
@@ -33,7 +33,7 @@ export class Refusal {
   #last: number;
   /**
    * The times of two refusals that are at least `GRACE_MS` apart. Both advance as more refusals arrive. For a guest
-   * that keeps asking, `#last` is never `GRACE_MS` old, but `#earlier` is.
+   * that keeps sending requests, `#last` is never `GRACE_MS` old, but `#earlier` is.
    */
   #earlier = NEVER;
   #later: number;
@@ -51,11 +51,11 @@ export class Refusal {
 
   /**
    * Returns the time of the latest lasting refusal, or `NEVER`. A refusal is lasting once it is `GRACE_MS` old. The
-   * guest counts as refused unless some node has served it after that time.
+   * guest is treated as refused unless some node has served it after that time.
    * - An open request that gets no data is refused all the time.
-   * - `tokenInvalid` counts after two refusals that are `GRACE_MS` apart, or else after `LONG_GRACE_MS`.
+   * - `tokenInvalid` is lasting after two refusals that are `GRACE_MS` apart, or else after `LONG_GRACE_MS`.
    * - `unregistered` needs two such refusals, and ends soon after the last one: the machine may be shutting down.
-   * - For any other cause, one refusal counts until it is `RECENT_MS` old.
+   * - For any other cause, one refusal applies until it is `RECENT_MS` old.
    */
   lastingAt(now: number): number {
     if (this.open > 0) return now - this.#later >= GRACE_MS ? now - GRACE_MS : this.#earlier;

@@ -40,7 +40,7 @@ const REGISTERED: ClientCategory = { type: 'registered', group: '' };
  *   has such entries for each of its places (`NicPlace`).
  * - An address is *registered* if it has a host, a mapping or rules of its own. Otherwise it is in a range, or it is an
  *   unknown client. Each of these *categories* has its own `Quota`.
- * - An entry names no host. It belongs to the host that has the address, unless the host got the address at a later
+ * - An entry specifies no host. It belongs to the host that has the address, unless the host got the address at a later
  *   version than that of the entry.
  *
  * No client ever evicts another one. So whatever is missing is known to be missing, which lets a rollout say "unknown"
@@ -160,7 +160,7 @@ export class RequestLog {
   }
 
   /**
-   * Returns a shared copy of a text. Most hosts ask for the same paths and get the same reasons, so this saves memory.
+   * Returns a shared copy of a text. Most hosts request the same paths and get the same reasons, so this saves memory.
    */
   intern(text: string): string {
     const known = this.#texts.get(text);

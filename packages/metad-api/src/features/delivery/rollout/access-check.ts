@@ -81,7 +81,11 @@ export class AccessCheck {
     if (applied >= version) return { type: 'applied', read };
     if ('failed' in latest && latest.failed >= version) return { type: 'failed', read, step: latest.step };
     if (sameReads.every(({ sentVersion }) => sentVersion < version)) return { type: 'behind', read };
-    return { type: 'unapplied', read, reason: 'it has not said what became of its new access' };
+    return {
+      type: 'unapplied',
+      read,
+      reason: 'the guest has not reported a result since its access changed',
+    };
   }
 
   /** Returns why a read is locked out at a version, or null if it is not. */
@@ -93,7 +97,7 @@ export class AccessCheck {
     if (access === 'none') return 'it has neither a mapping nor rules';
     if (access !== 'forbidden') return null;
     const { mapping } = this.#entitlementAt(read, version);
-    return mapping === null ? 'it has no mapping' : 'its rules allow nothing of its mapping';
+    return mapping === null ? 'it has no mapping' : 'its rules hide every target of its mapping';
   }
 
   #accessAt(read: SeenRequest, version: number): GuestAccess {

@@ -10,7 +10,7 @@ import type { Past } from './past.ts';
 import { at, findEnd } from './timeline.ts';
 
 /**
- * What a version does to the admission of a guest. `stricter`: some way of asking (through a proxy, through OpenStack
+ * What a version does to the admission of a guest. `stricter`: some way of sending requests (through a proxy, through OpenStack
  * Neutron, or without a session token) is no longer served. `looser`: no way is lost, and a new one is served.
  */
 export type AdmissionEffect = 'stricter' | 'looser';
@@ -79,7 +79,7 @@ export class AdmissionCheck {
       // need for a token.
       const servesWithoutToken =
         !needsToken || (admission === this.#before && this.#past.timeline.isSettingsOnly);
-      // A NIC asks only through a gateway.
+      // A NIC sends requests only through a gateway.
       const relays = isMacClient(guest.client) ? [] : [...proxies, ...(neutron ? ['through Neutron'] : [])];
       return [...relays, ...(servesWithoutToken ? ['without a token'] : [])];
     });
@@ -89,8 +89,8 @@ export class AdmissionCheck {
 
   /**
    * Checks the recent reads of a machine (a host, or an address without one) on which the version has an effect. The
-   * machine is behind if the version refuses its way of asking, or if the version lets it in and it has not been served
-   * since.
+   * machine is behind if the version refuses its way of sending requests, or if the version lets it in and it has not been
+   * served since.
    */
   evaluate(machine: Machine, reads: readonly SeenRequest[]): DeliveryResult {
     const checked = new Set<string>();
@@ -108,7 +108,7 @@ export class AdmissionCheck {
 
   /**
    * Checks one read, by what the version does to its token and proxy:
-   * - Nothing: the read counts as `sent` if it was served at the version or later.
+   * - Nothing: the read is treated as `sent` if it was served at the version or later.
    * - It locks the read out, or it lets the read in and the guest has not been served since: the guest is `behind`. If
    *   a later version has reversed that effect, the guest is `superseded`.
    */
@@ -122,7 +122,11 @@ export class AdmissionCheck {
     if (tokenAndProxy === null) {
       if (got401 || resultIfAdmitted.type === 'sent')
         return got401 ? { type: 'behind', read } : resultIfAdmitted;
-      return { type: 'unknown', read, reason: `node ${node} does not tell how it asks; upgrade that node` };
+      return {
+        type: 'unknown',
+        read,
+        reason: `node ${node} does not record whether the guest uses a session token or a proxy; upgrade that node`,
+      };
     }
     const refuses = (admission: Admission): boolean => admission.refusal(guest, tokenAndProxy) !== null;
     const wasRefused = !timeline.isSettingsOnly && refuses(this.#before);

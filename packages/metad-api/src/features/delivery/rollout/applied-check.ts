@@ -71,7 +71,7 @@ export class AppliedCheck {
   /**
    * Checks the claims of the machine. A path that has claims is checked by its own claims alone: the guest may render
    * one template from each path, and one template may fail with a value that another has applied. For a path without
-   * claims, such as that of a boot script, the claims of all paths count.
+   * claims, such as that of a boot script, the claims of all paths are considered.
    */
   *evaluate(isActive: IsActive): Steps<AppliedResult> {
     const paths = new Set(
@@ -107,7 +107,7 @@ export class AppliedCheck {
   }
 
   /**
-   * Returns `failed` if the guest's last claim for this path reports a failure, and the answer that it failed to apply
+   * Returns `failed` if the guest's last claim for this path reports a failure, and the response that it failed to apply
    * has the version's changes. Otherwise null.
    */
   *#findFailure(path: string): Steps<AppliedResult | null> {
@@ -141,7 +141,7 @@ export class AppliedCheck {
       return {
         type: 'unknown',
         read: readAtOldNode,
-        reason: `node ${readAtOldNode.node} records no claims; upgrade that node`,
+        reason: `node ${readAtOldNode.node} does not record which versions guests have applied; upgrade that node`,
       };
     const newestClaimed = Math.max(...sameReads.map(lastClaimedVersion));
     // A superseded change is lost only once the guest has claimed the version or a later one. Until then, a guest that
@@ -152,8 +152,8 @@ export class AppliedCheck {
     if (delivery.type !== 'sent' && delivery.type !== 'none') return delivery;
     const reason =
       newestClaimed === 0
-        ? 'it has never said what it applies of this path'
-        : `its last claim is for version ${newestClaimed}`;
+        ? 'the guest has never reported an applied version for this path'
+        : `the guest last reported a result for version ${newestClaimed}`;
     return { type: 'unapplied', read, reason };
   }
 

@@ -6,7 +6,7 @@ import { BOOT_VIEWS } from '../../boot-files/boot-files.ts';
 import { isDocument } from './past.ts';
 
 /**
- * A request whose answers before and after a version are compared. The client had the entitlement (mapping, rules and boot
+ * A request whose responses before and after a version are compared. The client had the entitlement (mapping, rules and boot
  * files) `before`, and has the entitlement `after`. They are the same object if the entitlement has not changed.
  */
 export interface ComparedRequest {
@@ -17,7 +17,7 @@ export interface ComparedRequest {
 
 const FORM = { format: 'text', pretty: false } as const;
 
-/** Returns the cache keys of the answer under both entitlements. Equal keys mean equal answers for equal data. */
+/** Returns the cache keys of the response under both entitlements. Equal keys mean equal responses for equal data. */
 export function keysOf({ path, before, after }: ComparedRequest): string[] {
   return [before, after].map((entitlement) => answerKey(entitlement, { path, form: FORM }, BOOT_VIEWS));
 }
@@ -41,7 +41,7 @@ export function split(request: ComparedRequest): ComparedRequest[] {
   const [mappedBefore, mappedAfter] = [before, after].map(({ mapping }) =>
     isAtOrBelow(path, SELF) ? findMapped(mapping, belowSelf(path)) : null,
   );
-  // A group is a branch of the mapping, such as `a` for the keys `a/b` and `a/c`. It shows in the answer even if its
+  // A group is a branch of the mapping, such as `a` for the keys `a/b` and `a/c`. It shows in the response even if its
   // keys have no data, and no single key would reveal that. So a request is split only if the groups are unchanged.
   if (
     mappedBefore?.type !== 'group' ||

@@ -17,7 +17,7 @@ import type { VersionChange } from './version-change.ts';
 
 /** What the known reads of a machine prove. */
 export type DeliveryResult =
-  /** The answer to this read has changed, and the change was not sent. */
+  /** The response to this read has changed, and the change was not sent. */
   | { readonly type: 'behind'; readonly read: SeenRequest; readonly reason?: string }
   /** Like `behind`, and a later version has replaced the change. `findLater` finds that version, which is costly. */
   | { readonly type: 'superseded'; readonly read: SeenRequest; findLater(): Steps<number> }
@@ -28,9 +28,9 @@ export type DeliveryResult =
       readonly reason: string;
       findLater?(): Steps<number>;
     }
-  /** No active read lacks a change, and this read was sent one. */
+  /** No active read is missing a change, and this read was sent one. */
   | { readonly type: 'sent'; readonly read: SeenRequest }
-  /** No active read lacks a change, and no read was sent one. */
+  /** No active read is missing a change, and no read was sent one. */
   | { readonly type: 'none' };
 
 /** One response that a machine was sent for a read, with the version of the state that it showed. */
@@ -39,7 +39,7 @@ interface SentResponse extends PastRequest {
   readonly version: number;
 }
 
-/** A request of one address, with the transition across which its answer is compared. */
+/** A request of one address, with the transition across which its response is compared. */
 interface RequestCase {
   readonly client: string;
   readonly request: ComparedRequest;
@@ -69,12 +69,12 @@ const BOOT_PATHS = [
  * version whose rollout is checked. Each *read* of the machine is its latest request for one path at one node.
  *
  * For example, version 41 sets `/roles/web/release` to 2, and the machine's mapping shows that value in `/self`. The
- * machine read `/self` at version 40, so the answer to that read has one *difference*. Any response that shows the 2
+ * machine read `/self` at version 40, so the content of that read has one *difference*. Any response that shows the 2
  * proves delivery: for any path, to any address of the machine, from any node.
  * - A response for `/self` at version 41 or later settles it, if no later version has touched the value. This is the
- *   usual case, and no value is read. Only otherwise are the old and the new answer compared.
- * - A response for `/roles/web/release` at version 45 counts too, if the value was still 2.
- * - A response with a later value, such as 3, does not count. The machine is then superseded.
+ *   usual case, and no value is read. Only otherwise are the old and the new response compared.
+ * - A response for `/roles/web/release` at version 45 qualifies too, if the value was still 2.
+ * - A response with a later value, such as 3, does not qualify. The machine is then superseded.
  *
  * The version may also change an *entitlement*: the mapping, rules and boot files of an address.
  */
@@ -131,7 +131,7 @@ export class DeliveryCheck {
 
   /**
    * Proves `hasAllChanges` for most hosts at a fraction of its cost. It applies if there is only one case, the entitlement is
-   * unchanged, and no mapping key merges several paths (has *layers*). Then the differences in any answer are just the
+   * unchanged, and no mapping key merges several paths (has *layers*). Then the differences in any response are just the
    * changed leaves. False means only that this proof fails.
    */
   *#hasEveryLeaf([only, other]: readonly RequestCase[]): Steps<boolean> {
@@ -155,7 +155,7 @@ export class DeliveryCheck {
 
   /**
    * Whether the machine can see a change of the version. A value that its layers shadow does not count here: that
-   * concerns the machine only if it asks for the value's own path.
+   * concerns the machine only if it requests the value's own path.
    */
   *isConcerned(): Steps<boolean> {
     const cases = clientsOf(this.#machine).flatMap((client) => this.#casesOf(client, SELF));
@@ -169,7 +169,7 @@ export class DeliveryCheck {
     return false;
   }
 
-  /** Finds a difference in the answer for `path` that none of the responses shows. Returns null if all were sent. */
+  /** Finds a difference in the content at `path` that none of the responses shows. Returns null if all were sent. */
   *#findMiss(client: string, path: string, responses: readonly SentResponse[]): Steps<MissedChange | null> {
     if (this.#past.scan.meter.shouldYieldAfter(ENTITLEMENT_LOAD_COST)) yield;
     for (const wholeCase of this.#casesOf(client, path)) {
@@ -197,8 +197,8 @@ export class DeliveryCheck {
     const { client, request, transition } = part;
     const coveringResponses = responsesCovering(request, responses);
     const intactResponse = this.#findIntactResponse(part, coveringResponses);
-    // The version would end a long poll for this part. That counts as a change of the answer, except for a cloud-init
-    // document: its long poll ends with each change of the files from which it is made, even if its text stays.
+    // The version would end a long poll for this part. That is treated as a change of the response, except for a cloud-init
+    // document: its long poll ends with each change of the files from which it is generated, even if its text stays.
     const countsAsChanged = !isDocument(request.after, request.path) || this.#past.timeline.hasUnknownChanges;
     if (countsAsChanged) this.#proof ??= coveringResponses[0]?.read ?? null;
     if (countsAsChanged && intactResponse !== undefined) return null;
@@ -246,7 +246,7 @@ export class DeliveryCheck {
 
   /**
    * Decides what a missed change means for the machine:
-   * - `behind`: the present answer still has the change, so the machine can get it by asking again.
+   * - `behind`: the present response still has the change, so the machine can get it by repeating the request.
    * - `superseded`: a later version has replaced the change.
    * - `unknown`: the machine was sent a later version that can't be compared, or its node may have forgotten the
    *   response that had the change.
@@ -257,12 +257,16 @@ export class DeliveryCheck {
     const related = this.#reads.filter(({ path }) => overlaps(path, request.path));
     const unknown = (reason: string): DeliveryResult => ({ type: 'unknown', read, reason });
     if (related.some(({ sentVersion }) => sentVersion >= timeline.laterUnknownVersion))
-      return unknown(`the changes of the later version ${timeline.laterUnknownVersion} are not kept`);
+      return unknown(
+        `the history does not record what the later version ${timeline.laterUnknownVersion} changed`,
+      );
     if (
       difference?.type === 'unknown' &&
       this.#allResponses().some(({ path }) => isAtOrBelow(request.path, path))
     )
-      return unknown("it was sent a later version, which can't be compared with this one");
+      return unknown(
+        'the guest was sent a later version, and it is unknown whether that response included this change',
+      );
     if (difference?.type !== 'value') return { type: 'behind', read };
     // Later data or a later entitlement may have replaced the change. First vary only the data, and keep the request's
     // entitlement. That order matters for a host that was created after the version: it had no entitlement at the versions
@@ -282,7 +286,7 @@ export class DeliveryCheck {
       const findLater = () => findEnd(timeline.version, scan.version, showsAt);
       const incompleteRead = related.find((one) => mayHaveHad(one, timeline.version));
       if (incompleteRead === undefined) return { type: 'superseded', read, findLater };
-      const reason = `it was sent a later version, and node ${incompleteRead.node} has not kept the earlier ones`;
+      const reason = `the guest was sent a later version, and node ${incompleteRead.node} no longer records which earlier versions it sent`;
       return { type: 'unknown', read, reason, findLater };
     }
     return { type: 'behind', read };
@@ -300,8 +304,8 @@ export class DeliveryCheck {
       !entitlements.hasAddress(this.#machine, client, timeline.version - 1) &&
       entitlements.hasAddress(this.#machine, client, timeline.version);
     const before = this.#entitlementAt(client, moments.before);
-    // Before the version gave it this address, the machine may have asked from it as an unknown client, or as the guest
-    // of a range.
+    // Before the version gave it this address, the machine may have sent a request from it as an unknown client, or as the
+    // guest of a range.
     const entitlementsBefore = isNewAddress
       ? new Set([NO_ENTITLEMENT, entitlements.ofRange(client, moments.before), before])
       : [before];
@@ -343,7 +347,7 @@ export class DeliveryCheck {
     for (const read of this.#reads) {
       const { client, path, sentVersion, earlierVersions } = read;
       const sameSince = read.sameSince ?? Math.min(sentVersion, scan.version);
-      // The last answer was the same from `sameSince` to `sentVersion`, so it counts as sent at each version between.
+      // The last response was the same from `sameSince` to `sentVersion`, so it is treated as sent at each version between.
       // Take the two of those versions that are nearest to the checked version and to `last`.
       const ends = [timeline.version, last].map((end) => Math.max(sameSince, Math.min(sentVersion, end)));
       for (const version of new Set(ends.concat(earlierVersions ?? []))) {
@@ -358,8 +362,8 @@ export class DeliveryCheck {
   }
 
   /**
-   * Returns the responses that still count for a read. If a lagging node has answered the read with a state from before
-   * the version, the guest has gone back to that state. Then earlier responses to the same address don't count.
+   * Returns the responses that still apply for a read. If a lagging node has served the read with a state from before
+   * the version, the guest has gone back to that state. Then earlier responses to the same address are ignored.
    */
   #responsesThatCount(read: SeenRequest): readonly SentResponse[] {
     const { status, kind, open, sentVersion, time, uncertaintyMs, client } = read;
@@ -373,7 +377,7 @@ export class DeliveryCheck {
   }
 }
 
-/** Returns the responses that include the whole answer to a request, under the same entitlement. */
+/** Returns the responses that include all content that a request reads, under the same entitlement. */
 function responsesCovering(
   { path, after }: ComparedRequest,
   responses: readonly SentResponse[],
@@ -386,7 +390,7 @@ function responsesCovering(
 
 /**
  * Whether the node may have sent a response at this version or a little later, and no longer lists it. A node keeps the
- * versions of only the last few different answers, and one of release 0.4.0 keeps no earlier ones.
+ * versions of only the last few different responses, and one of release 0.4.0 keeps no earlier ones.
  */
 function mayHaveHad({ sentVersion, earlierVersions: kept }: SeenRequest, version: number): boolean {
   if (kept === null) return sentVersion > version;

@@ -8,7 +8,7 @@ import { KEPT_MS } from '../request-log/request-log.ts';
 import { isIdentifiedByHost, type Machine } from './machine.ts';
 import type { Past } from './past.ts';
 
-/** The reads of one machine on all nodes. `forgotten` notes where a node has dropped some, for lack of quota. */
+/** The reads of one machine on all nodes. `forgotten` notes where a node has dropped some, because its quota was full. */
 export interface MachineReads {
   readonly reads: readonly SeenRequest[];
   readonly forgotten: SeenClient['forgotten'];
@@ -21,9 +21,9 @@ const PAGE_VERSIONS = 64;
 /**
  * Finds the reads of a machine (a host, or an address without one) in the request logs of all members, and tells why
  * some may be missing. Such a *gap* has one of these causes:
- * - A member has not answered, or has had a *loss*: it has restarted, was removed, or had no quota for an address.
+ * - A member has not responded, or has had a *loss*: it has restarted, was removed, or had no quota for an address.
  * - The host may have had other addresses, and a node has not kept the reads from them (its *former records*).
- * - A node has dropped reads of the machine, which asked for too many paths, or has cut a path that was too long.
+ * - A node has dropped reads of the machine, which requested too many paths, or has cut a path that was too long.
  *
  * Most gaps don't matter for a guest that *waits with a claim*: it has an open request that has made a claim. Such a
  * guest is an agent, whose claims cover all files that it writes. It keeps a long poll open for each of its paths. So
@@ -45,7 +45,7 @@ export class Evidence {
     this.#activeSince = activeSince;
   }
 
-  /** Asks all members for the requests of these machines. Pass the result to `of`. */
+  /** Queries all members for the requests of these machines. Pass the result to `of`. */
   query(machines: readonly Machine[]): Promise<ReadonlyMap<string, SeenClient>> {
     const [clients, former]: [string[], string[]] = [[], []];
     for (const machine of machines) {
@@ -60,7 +60,7 @@ export class Evidence {
   }
 
   /**
-   * Picks the reads of one machine, without those of earlier owners of its addresses. In doubt a read counts, which can
+   * Picks the reads of one machine, without those of earlier owners of its addresses. In doubt a read is included, which can
    * only put the machine behind.
    */
   of(machine: Machine, seen: ReadonlyMap<string, SeenClient>): MachineReads {
@@ -81,8 +81,8 @@ export class Evidence {
 
   /**
    * Whether a request is a GET of the machine that got the address at the version `boundAt`, and not of an earlier
-   * owner. An open GET always counts. One that has ended never counts if a host has lost the address since. If it is
-   * from before `boundAt`, it counts only if the address had no host, mapping or rules then, or if its node has not
+   * owner. An open GET is always included. One that has ended is never included if a host has lost the address since. If it is
+   * from before `boundAt`, it is included only if the address had no host, mapping or rules then, or if its node has not
    * reached `boundAt` yet.
    */
   #isReadOfMachine(read: SeenRequest, boundAt: number): boolean {
@@ -100,21 +100,22 @@ export class Evidence {
       const gapOfNode = (yield* this.#findLossOf(machine)) ?? this.#findUntracked(machine);
       if (gapOfNode !== null) return gapOfNode;
     }
-    // A node may lack some of the paths for which a guest waits now. Only a claim for the version covers those.
+    // A node may be missing some of the paths for which a guest waits now. Only a claim for the version covers those.
     const { version } = this.#past.timeline;
     if (waiting.some(({ latest }) => 'applied' in latest && latest.applied >= version)) return null;
     const since = Math.max(this.#activeSince, ...waiting.map(({ time }) => time - PAUSE_MS));
     const lost = forgotten.find(
       ({ time, isOnlyBoot }) => time >= since && !(isOnlyBoot && this.#hasSameBoot(machine)),
     );
-    if (lost !== undefined) return `it has asked for more paths than node ${lost.node} keeps`;
+    if (lost !== undefined)
+      return `the guest has requested more paths than the request log of node ${lost.node} keeps`;
     return reads.some((read) => read.path.endsWith(CUT) && isActive(read))
-      ? 'it has asked for a path that is too long to keep'
+      ? 'the guest has requested a path that is too long for the request log'
       : null;
   }
 
   /**
-   * Returns the reason why some member's log may lack addresses of a range, or null. A log drops such an address after
+   * Returns the reason why some member's log may be missing addresses of a range, or null. A log drops such an address after
    * `KEPT_MS` anyway, so an older loss hides none.
    */
   findLossOfRanges(): string | null {
@@ -122,22 +123,22 @@ export class Evidence {
   }
 
   /**
-   * Returns the reason why some member's log may lack a response with the version, or null. If a later version has replaced
-   * the change, no new request makes up for such a loss, however long ago it was.
+   * Returns the reason why some member's log may be missing a response with the version, or null. If a later version has
+   * replaced the change, no new request makes up for such a loss, however long ago it was.
    */
   findLossSinceVersion(): string | null {
     const { version } = this.#past.timeline;
     return this.#findLossSince(version, 0, this.#timeOf(version));
   }
 
-  /** Returns the reason why some member's log may lack guests that take up to `ms` to ask again, or null. */
+  /** Returns the reason why some member's log may be missing guests that take up to `ms` to send another request, or null. */
   findLossWithin(ms: number): string | null {
     const time = Math.max(this.#activeSince, Date.now() - ms);
     return this.#findLossSince(0, time, time);
   }
 
   /**
-   * Returns the reason why some member's log may lack requests, whoever made them, or null. It ignores the losses from
+   * Returns the reason why some member's log may be missing requests, whoever made them, or null. It ignores the losses from
    * before the version `born` or before `time`, and the members that went away before `awayTime`.
    */
   #findLossSince(born: number, time = this.#activeSince, awayTime = this.#activeSince): string | null {
@@ -145,18 +146,18 @@ export class Evidence {
     const unresponsive = nodes.find(
       ({ failureReason, awaySince }) => failureReason !== null && (awaySince ?? Date.now()) >= awayTime,
     );
-    if (unresponsive !== undefined) return `node ${unresponsive.id} has not answered`;
+    if (unresponsive !== undefined) return `node ${unresponsive.id} did not respond`;
     for (const { id, loss } of nodes) {
       if (loss === null || loss.version < born || loss.time < time) continue;
-      if (loss.cause === 'removal') return 'a node was removed or demoted';
+      if (loss.cause === 'removal') return 'a node was removed or demoted, so its request log is missing';
       return loss.cause === 'restart'
-        ? `node ${id} has restarted`
-        : `node ${id} has no room for more addresses`;
+        ? `node ${id} has restarted and lost its request log`
+        : `the request log of node ${id} has reached its address limit`;
     }
     return null;
   }
 
-  /** Like `#findLossSince`, for the losses since this machine can have asked. */
+  /** Like `#findLossSince`, for the losses since this machine can have sent a request. */
   *#findLossOf({ host, clients }: Machine): Steps<string | null> {
     const anyLoss = this.#findLossSince(0);
     if (anyLoss === null || host === null) return anyLoss;
@@ -167,7 +168,7 @@ export class Evidence {
     if (lossSinceCreation === anyLoss) return anyLoss;
     this.#removedHostIds ??= yield* this.#readRemovedHostIds();
     // `born` is the version that created the host, or the undo that brought it back. In the second case the host may
-    // have asked before `born`.
+    // have sent a request before `born`.
     return this.#removedHostIds.has(host.id) ? anyLoss : lossSinceCreation;
   }
 
@@ -199,7 +200,7 @@ export class Evidence {
       ({ untracked }) => recordVersion > Math.max(host.born, untracked?.after ?? 0),
     );
     return node !== undefined && (this.#activeSince === 0 || this.#timeOf(recordVersion) >= this.#activeSince)
-      ? `node ${node.id} has not kept the requests from its earlier addresses`
+      ? `node ${node.id} has not kept the requests from this host's earlier addresses`
       : null;
   }
 
@@ -213,7 +214,7 @@ export class Evidence {
 
   /**
    * Whether the machine has boot files, and the version has not changed them. Then forgotten reads of cloud-init don't
-   * matter, because data never show in the documents that are made from boot files.
+   * matter, because data never show in the documents that are generated from boot files.
    */
   #hasSameBoot({ name }: Machine): boolean {
     const { scan, timeline, entitlements } = this.#past;

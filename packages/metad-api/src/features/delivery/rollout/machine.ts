@@ -14,7 +14,7 @@ export interface Machine {
  * machine's only while the host has the address. That is so for a host that was created through `/v1/hosts`.
  *
  * In the original Metad API, an address joins a host just by the mapping key `node`. Such a binding has
- * `bindsTokens: false`, and all requests from the address count, whichever host the key named at the time.
+ * `bindsTokens: false`, and all requests from the address are included, whichever host the key referred to at the time.
  */
 export function isIdentifiedByHost({ host, clients }: Machine, client: string): boolean {
   return host?.isRegistered === true && clients.get(client)?.bindsTokens !== false;

@@ -54,7 +54,7 @@ export class PastEntitlements {
   /** By address, the hosts with a changed record that have had both this address and profiles. */
   readonly #hostsWithProfiles = new Map<string, Set<string>>();
   readonly #cache = new BoundedCache<Entitlement>({ maxWeight: MAX_SHARED_CHARACTERS });
-  /** The id of the last entitlement made here. These ids are negative, so they differ from those of the scan's entitlements. */
+  /** The id of the last entitlement created here. These ids are negative, so they differ from those of the scan's entitlements. */
   #lastId = 0;
 
   private constructor(scan: Scan, timeline: Timeline) {

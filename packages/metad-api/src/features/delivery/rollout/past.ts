@@ -17,7 +17,7 @@ import { PastEntitlements } from './past-entitlements.ts';
 import { type Moment, Timeline } from './timeline.ts';
 
 /**
- * A request for `path`, to be answered with this entitlement (a client's mapping, rules and boot files) and with the data
+ * A request for `path`, to be served with this entitlement (a client's mapping, rules and boot files) and with the data
  * of this moment.
  */
 export interface PastRequest {
@@ -26,16 +26,16 @@ export interface PastRequest {
   readonly moment: Moment;
 }
 
-/** Larger answers are not compared. */
+/** Larger responses are not compared. */
 const COMPARED_LIMITS = { maxLeaves: 20_000, maxBytes: 16 * 1024 * 1024 };
 
-/** Whether the answer is one of cloud-init's documents. Unlike a tree of values, a document is compared as a whole. */
+/** Whether the response is one of cloud-init's documents. Unlike a tree of values, a document is compared as a whole. */
 export function isDocument(entitlement: Entitlement, path: string): boolean {
   return bootAt(entitlement, path) !== null || seedPath(entitlement, path) !== path;
 }
 
 /**
- * Answers requests as the metadata port would have just before a version, or at any moment since. A rollout uses it to
+ * Evaluates requests as the metadata port would have just before a version, or at any moment since. A rollout uses it to
  * rebuild the responses that guests were sent, because the request log keeps only their versions.
  */
 export class Past {
@@ -43,7 +43,7 @@ export class Past {
   readonly timeline: Timeline;
   readonly data: PastData;
   readonly entitlements: PastEntitlements;
-  /** Counts the answers that were too large to compare, to give each a unique text. */
+  /** Counts the responses that were too large to compare, to give each a unique text. */
   #unreadable = 0;
 
   private constructor(parts: Pick<Past, 'scan' | 'timeline' | 'data' | 'entitlements'>) {
@@ -59,7 +59,7 @@ export class Past {
     return new Past({ scan, timeline, data, entitlements: yield* PastEntitlements.read(scan, timeline) });
   }
 
-  /** Reads the answer to a request. Returns null if it is too large to compare. Not for boot files: see `readAsText`. */
+  /** Reads the response to a request. Returns null if it is too large to compare. Not for boot files: see `readAsText`. */
   *read({ path, entitlement, moment }: PastRequest): Steps<ReadResult | null> {
     const reader = new LeafReader(this.data.pagesAt(moment), COMPARED_LIMITS);
     const found = yield* readMetadata(reader, entitlement, path, BOOT_VIEWS);
@@ -67,7 +67,7 @@ export class Past {
     return reader.isOverLimit ? null : found;
   }
 
-  /** Reads any answer as a text that is equal for equal answers. Returns null for a 404. */
+  /** Reads any response as a text that is equal for equal responses. Returns null for a 404. */
   *readAsText(request: PastRequest): Steps<string | null> {
     const boot = bootAt(request.entitlement, request.path);
     if (boot === null) return this.#textOf(yield* this.read(request), JSON.stringify);
@@ -77,7 +77,7 @@ export class Past {
   }
 
   /**
-   * Returns the value that the answer to a request has at `path`: null for none, and undefined if the answer does not
+   * Returns the value that the response to a request has at `path`: null for none, and undefined if the response does not
    * cover `path`.
    */
   *valueIn(request: PastRequest, path: string): Steps<string | null | undefined> {
@@ -92,7 +92,7 @@ export class Past {
   }
 
   /**
-   * Whether the answer shows this leaf of the data, or its absence, under any name: its own path, or a key of the
+   * Whether the response shows this leaf of the data, or its absence, under any name: its own path, or a key of the
    * mapping. A key may merge several paths of the data (its *layers*). Then a later layer can shadow the leaf.
    */
   *showsLeaf({ path, entitlement, moment }: PastRequest, leaf: string): Steps<boolean> {
@@ -116,7 +116,7 @@ export class Past {
 
   /** Returns the value of a leaf, `textOfTree` of a branch, or null for a 404. */
   #textOf(found: ReadResult | null, textOfTree: (tree: ReadResult) => string | null): string | null {
-    // An answer that is too large gets a text that equals no other.
+    // A response that is too large gets a text that equals no other.
     if (found === null) return `${UNKNOWN_VALUE} ${++this.#unreadable}`;
     return found.type === 'missing' ? null : found.type === 'leaf' ? found.value : textOfTree(found);
   }

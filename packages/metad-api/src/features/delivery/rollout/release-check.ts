@@ -11,9 +11,9 @@ import type { AppliedResult } from './applied-check.ts';
 import type { Past } from './past.ts';
 import { at, findEnd } from './timeline.ts';
 
-/** An agent asks again within this time after a long poll, even if its service manager restarts it. */
+/** An agent sends another request within this time after a long poll, even if its service manager restarts it. */
 const RETURN_MS = 10_000;
-/** The same for an agent that is applying an answer. By default, its check may take a minute. */
+/** The same for an agent that is applying a response. By default, its check may take a minute. */
 const BUSY_MS = 90_000;
 /** The same after a node has gone down or has restarted. An agent leaves a hung node within 28 s. */
 export const FAIL_OVER_MS = 30_000;
@@ -76,7 +76,11 @@ export function checkRelease(
   if (read === undefined) {
     const recent = followed.find((one) => !isBack(one.client) && mayAskAgain(one, reads));
     if (recent === undefined) return { type: 'none' };
-    return { type: 'unknown', read: recent, reason: 'its guest has just asked, and may still be running' };
+    return {
+      type: 'unknown',
+      read: recent,
+      reason: 'its guest sent a request recently, and may still be running',
+    };
   }
   if (isBack(read.client)) {
     const isLockedOutAt = (one: number): boolean => lacksGrant(past, read.client, one);

@@ -27,12 +27,12 @@ import type { VersionChange } from './version-change.ts';
 //     host    the request logs of all members say    state
 //     web-1   it read the value at version 41        delivered
 //     web-2   it last read the value at version 40   behind
-//     web-3   it has never asked for the value       idle
+//     web-3   it has never requested the value       idle
 //
-// The logs are in memory. So after a node has restarted, web-3 is `unknown`: it may have asked that node.
+// The logs are in memory. So after a node has restarted, web-3 is `unknown`: it may have sent a request to that node.
 //
-// If version 42 writes 3 before web-2 asks again, web-2 can never get the 2. It is then *superseded*. That is reported
-// as `behind`, not as a state of its own, so that older API clients see an incomplete rollout too.
+// If version 42 writes 3 before web-2 sends another request, web-2 can never get the 2. It is then *superseded*. That is
+// reported as `behind`, not as a state of its own, so that older API clients see an incomplete rollout too.
 //
 // Only a response proves delivery, or a long poll that says which version its guest already has (`prev_version`). In
 // doubt a host is behind or unknown. Sent does not mean applied, though. So a guest can add a *claim* to its next
@@ -40,8 +40,8 @@ import type { VersionChange } from './version-change.ts';
 //
 // - A *machine* is a host, or an address without a host. Its *reads* are its entries in the request logs of all
 //   members. `Evidence` collects the reads, and knows when some may be missing.
-// - `Past` answers any request as it would have been answered just before the version, or at any time since.
-// - A `Transition` is the step that the version makes. It yields the *differences* between the old and the new answer
+// - `Past` evaluates any request as it would have been served just before the version, or at any time since.
+// - A `Transition` is the step that the version makes. It yields the *differences* between the old and the new response
 //   to a request.
 // - `DeliveryCheck` searches a machine's responses for each difference, and `AppliedCheck` searches its claims.
 // - `AdmissionCheck` handles versions that change which requests are admitted, such as by requiring a session token.
@@ -49,7 +49,7 @@ import type { VersionChange } from './version-change.ts';
 // - `checkRelease` does the same for versions that remove a host, or take its last address.
 //
 // A removed host is not listed, unless the version has removed it while its guest is running. Otherwise a rollout could
-// never finish where hosts come and go. `rollout.model.test.ts` simulates guests that keep all their answers, and
+// never finish where hosts come and go. `rollout.model.test.ts` simulates guests that keep all their responses, and
 // compares each result with what those guests really have.
 
 export interface RolloutOptions extends TallyOptions {
@@ -58,7 +58,7 @@ export interface RolloutOptions extends TallyOptions {
    * requests before this time, as by a restart, that makes no host unknown.
    */
   readonly activeSince: number;
-  /** Each running guest asks at least this often. So a range is unknown only for this long after a loss. Null: not known. */
+  /** Each running guest sends a request at least this often. So a range is unknown only for this long after a loss. Null: not known. */
   readonly pauseMs: number | null;
 }
 
@@ -106,12 +106,12 @@ export class Rollout {
     const subjects = [...found.values()];
     const evidence = new Evidence(past, this.#clusterRequests, this.#options.activeSince);
     const released = this.#options.byClaims ? yield* this.#classifyReleases(evidence) : null;
-    // Ask at least once, even without subjects, so that a node that does not answer is always named.
+    // Query at least once, even without subjects, so that a node that does not respond is always listed.
     let batch: Batch | null = yield* this.#ask(subjects.slice(0, MAX_CLIENTS_PER_QUERY), evidence);
     for (let at = MAX_CLIENTS_PER_QUERY; batch !== null; at += MAX_CLIENTS_PER_QUERY) {
       const { machines, answers } = batch;
       const seen = yield* awaited(answers);
-      // The members answer for the next batch while this one is classified.
+      // The members respond for the next batch while this one is classified.
       batch =
         at < subjects.length
           ? yield* this.#ask(subjects.slice(at, at + MAX_CLIENTS_PER_QUERY), evidence)
@@ -150,7 +150,7 @@ export class Rollout {
     return listed;
   }
 
-  /** Starts the peer queries for some subjects, without waiting for the answers. */
+  /** Starts the peer queries for some subjects, without waiting for the responses. */
   *#ask(subjects: readonly Subject[], evidence: Evidence): Steps<Batch> {
     const machines: Machine[] = [];
     for (const subject of subjects) {
@@ -158,7 +158,7 @@ export class Rollout {
       if (this.#scan.meter.shouldYieldAfter(2 * QUERY_COST)) yield;
     }
     const answers = evidence.query(machines);
-    // The scan may be abandoned before it waits for the answers. A rejection must not be unhandled then.
+    // The scan may be abandoned before it waits for the responses. A rejection must not be unhandled then.
     void Promise.allSettled([answers]);
     return { machines, answers };
   }
@@ -276,7 +276,7 @@ export class Rollout {
       if (isRegistered(view, client) || checked.has(client)) continue;
       const machine = { name: null, host: null, clients: new Map([[client, undefined]]) };
       const { present, before } = this.#change.moments;
-      // The address counts if it is in a range now, or was in one just before or just after the version.
+      // The address is included if it is in a range now, or was in one just before or just after the version.
       const range = [present, before, this.#change.asWritten.after]
         .map((moment) => entitlements.entitlementAt(machine, client, moment).range)
         .find((name) => name !== undefined);
@@ -289,7 +289,10 @@ export class Rollout {
     for (const range of ranges) {
       const overflowedNode = this.#clusterRequests.findOverflow(range, this.#options.activeSince);
       const gap =
-        loss ?? (overflowedNode ? `node ${overflowedNode.id} has no room for more of its addresses` : null);
+        loss ??
+        (overflowedNode
+          ? `the request log of node ${overflowedNode.id} has reached its address limit for this range`
+          : null);
       if (gap !== null)
         yield* this.#tally.add({ host: null, address: null, range }, 'unknown', { type: 'none' }, gap);
     }
@@ -305,7 +308,7 @@ export class Rollout {
    * - `none`: no request shows a change. The machine is `idle` if it could see one.
    *
    * If requests may be missing (a *gap*), these become `unknown`. A gap is usually harmless, though, if the machine has
-   * every change that it could ask for.
+   * every change that it could request.
    */
   *#classify(
     machine: Machine,

@@ -7,7 +7,7 @@ import type { ComparedRequest } from './compared-request.ts';
 import { isDocument, type Past, type PastRequest } from './past.ts';
 import type { Difference, Transition } from './transition.ts';
 
-/** The request whose answer has the difference. */
+/** The request whose response has the difference. */
 interface Origin {
   readonly request: ComparedRequest;
   readonly transition: Transition;
@@ -19,12 +19,12 @@ type ValueDifference = Extract<Difference, { type: 'value' }>;
 const USER_DATA = /\/user[-_]data$/;
 
 /**
- * Whether a response tells the client of one difference that a version has made to an answer. The response may be for
+ * Whether a response tells the client of one difference that a version has made to a path's content. The response may be for
  * another path, and of a later version. There are two kinds of values:
  * - A value that the version wrote must itself have been sent. If version 41 sets `/a` to 2 and version 42 sets it to
- *   3, a response with the 3 does not count.
+ *   3, a response with the 3 does not qualify.
  * - A value that the version only made visible may have changed since. If version 41 adds a mapping key that leads to
- *   `/a`, a response that shows this key counts, even if version 42 has changed `/a`.
+ *   `/a`, a response that shows this key qualifies, even if version 42 has changed `/a`.
  */
 export function* showsDifference(
   past: Past,
@@ -37,7 +37,7 @@ export function* showsDifference(
   const { request, transition } = origin;
   const { path, value, leaf } = difference;
   if (yield* showsByLeaf(past, response, difference, origin)) return true;
-  // A cloud-init document counts only by its own path, except for the user data, which have several paths.
+  // A cloud-init document qualifies only by its own path, except for the user data, which have several paths.
   if (isDocument(request.after, request.path) && path !== response.path) {
     const isSameUserData =
       [path, response.path].every((one) => USER_DATA.test(one)) &&

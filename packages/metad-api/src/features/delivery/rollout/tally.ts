@@ -18,7 +18,7 @@ type MachineName = Pick<RolloutHost, 'host' | 'address' | 'range'>;
 interface Failure {
   /** Why the machine has no access. Null if it has. */
   readonly lockout: string | null;
-  /** The step that the guest's claim names. */
+  /** The step that the guest's claim specifies. */
   readonly step?: ClaimStep;
   /** Set if the machine was failing before the version. */
   readonly failingSince?: number | null;
@@ -72,7 +72,7 @@ export class Tally {
   }
 
   /**
-   * Counts a failed machine. Such machines are listed first, so that a full list names them too. Among them, those that
+   * Counts a failed machine. Such machines are listed first, so that a full list includes them too. Among them, those that
    * this version has broken come before those that were already failing.
    */
   addFailed(who: MachineName, read: SeenRequest, { lockout, step, failingSince = null }: Failure): void {

@@ -19,7 +19,7 @@ const KINDS: readonly ChangeKind[] = [
 ];
 /** The number of rows in one read of the history. A boot file may be large. */
 const PAGE_ROWS = { file: 4, others: 256 };
-/** The maximum total length of the old values in a timeline. The version that exceeds it counts as not known. */
+/** The maximum total length of the old values in a timeline. The version that exceeds it is treated as not known. */
 const MAX_OLD_CHARACTERS = 64 * 1024 * 1024;
 
 /**
@@ -71,7 +71,7 @@ export class Timeline {
   readonly version: Version;
   /**
    * Whether the changes of the version are not known, because they were too many, or because the version is the restore
-   * of a backup. Then everything counts as changed.
+   * of a backup. Then everything is treated as changed.
    */
   hasUnknownChanges = false;
   /** The first later version whose changes are not known. Infinite if there is none. */

@@ -12,7 +12,7 @@ import { type ComparedRequest, keysOf, split } from './compared-request.ts';
 import { isDocument, type Past, type PastRequest } from './past.ts';
 import type { Moment } from './timeline.ts';
 
-/** A difference between the old and the new answer to a request. */
+/** A difference between the old and the new response to a request. */
 export type Difference =
   | {
       readonly type: 'value';
@@ -23,20 +23,20 @@ export type Difference =
       /** The path at which the value is or was in the data. Null if that is not certain. */
       readonly leaf: string | null;
     }
-  /** All values are the same, but the shape of the answer differs: an empty branch has come or gone. */
+  /** All values are the same, but the shape of the response differs: an empty branch has come or gone. */
   | { readonly type: 'frame'; readonly path: string }
-  /** The answers are too large to compare, or the old one is not known. */
+  /** The responses are too large to compare, or the old one is not known. */
   | { readonly type: 'unknown'; readonly path: string };
 
-/** Called for each difference. Returns true to end the search. */
+/** Called for each difference. Returns true to stop the search. */
 type Visit = (difference: Difference) => Steps<boolean>;
 
 const MAX_KNOWN_DIFFERENCES = 50_000;
 
 /**
  * What a version does to the data, as the step from one moment (a state of the past) to another. It tells how the step
- * changes the answer to a request. For example, a version sets `/roles/web/release` to 2, and a client's mapping shows
- * `/roles/web` as `/self/role`. The answer for `/self` then has one difference:
+ * changes the response to a request. For example, a version sets `/roles/web/release` to 2, and a client's mapping shows
+ * `/roles/web` as `/self/role`. The response for `/self` then has one difference:
  *
  *     { type: 'value', path: '/self/role/release', value: '2', leaf: '/roles/web/release' }
  *
@@ -100,8 +100,8 @@ export class Transition implements DataChanges {
   }
 
   /**
-   * Whether this step would end a long poll for the request. A long poll may end although its answer is unchanged, but
-   * a changed answer always ends it. So false proves that there is no difference.
+   * Whether this step would end a long poll for the request. A long poll may end although its response is unchanged, but
+   * a changed response always ends it. So false proves that there is no difference.
    */
   *wouldEndLongPoll({ path, before, after }: ComparedRequest): Steps<boolean> {
     const { timeline } = this.#past;
@@ -124,15 +124,15 @@ export class Transition implements DataChanges {
   }
 
   /**
-   * Visits the differences in one part from `partsOf`. Returns whether a visit has ended the search. If the client was
+   * Visits the differences in one part from `partsOf`. Returns whether a visit has stopped the search. If the client was
    * sent that whole part at the moment `sentAt`, the differences that no later version has touched may be left out.
    */
   *someDifference(part: ComparedRequest, sentAt: Moment | undefined, visit: Visit): Steps<boolean> {
     const { path, before, after } = part;
     const { data, timeline, scan } = this.#past;
     if (timeline.hasUnknownChanges) return yield* visit({ type: 'unknown', path });
-    // `target` is set if the entitlement is unchanged and the answer comes from one branch of the data or one mapping key.
-    // `secondLayer` is set if that key has layers. Without a target, or with layers, the old and the new answer are
+    // `target` is set if the entitlement is unchanged and the response comes from one branch of the data or one mapping key.
+    // `secondLayer` is set if that key has layers. Without a target, or with layers, the old and the new response are
     // read.
     const source = before === after ? onlySourceOf(after, path) : null;
     const [target, secondLayer] = before === after && path === ROOT ? [ROOT] : (source?.targets ?? []);
@@ -142,7 +142,7 @@ export class Transition implements DataChanges {
         for (const difference of yield* this.#compare(request)) if (yield* visit(difference)) return true;
       return false;
     }
-    // Without layers each changed leaf is a difference, so the size of the answer does not matter.
+    // Without layers each changed leaf is a difference, so the size of the response does not matter.
     for (const branch of after.access?.searchPaths(target) ?? []) {
       for (const leaf of (sentAt ? this.overwritten : this.leaves).within(branch)) {
         if (scan.meter.shouldYieldAfter(2 * QUERY_COST)) yield;
@@ -156,8 +156,8 @@ export class Transition implements DataChanges {
   }
 
   /**
-   * For a request whose answer merges layers, and was sent at `sentAt`: returns requests for those children that both
-   * this version and a later one have touched. Only these may have lacked the version's change in that response.
+   * For a request whose response merges layers, and was sent at `sentAt`: returns requests for those children that both
+   * this version and a later one have touched. Only these may have been missing the version's change in that response.
    * Returns null if the children can't be compared separately.
    */
   *#findChildrenChangedAgain(
@@ -188,7 +188,7 @@ export class Transition implements DataChanges {
   }
 
   /**
-   * Whether no later version has touched the data that this version has changed in the answer. It does not look at
+   * Whether no later version has touched the data that this version has changed in the response. It does not look at
    * entitlements.
    */
   isUntouchedSince({ path, after }: ComparedRequest): boolean {
@@ -206,7 +206,7 @@ export class Transition implements DataChanges {
     return new EntitlementComparison(this.#past.data.pagesAt(this.after), this, BOOT_VIEWS);
   }
 
-  /** Reads the old and the new answer, and returns their differences. Clients with equal answers share the result. */
+  /** Reads the old and the new response, and returns their differences. Clients with equal responses share the result. */
   *#compare(request: ComparedRequest): Steps<readonly Difference[]> {
     const key = keysOf(request).join() + request.path;
     const differences = this.#differenceCache.get(key) ?? (yield* this.#findDifferences(request));

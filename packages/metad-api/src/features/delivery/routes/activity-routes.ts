@@ -34,7 +34,7 @@ const COUNTS = createRoute({
   path: '/v1/fleet',
   operationId: 'countFleet',
   tags: ['hosts'],
-  summary: 'Count the hosts and ranges, in all and by network',
+  summary: 'Count the hosts and ranges, in total and by network',
   ...needs(['read', 'rules']),
   request: { query: queryOf(z.object(READ_QUERY)) },
   responses: {
@@ -61,11 +61,14 @@ const COUNTS = createRoute({
 const HOST_ACTIVITY = z.object({
   id: z.string(),
   name: z.string(),
-  asked: z.iso.datetime().nullable().describe('Its last request that a node remembers'),
-  status: z.int().nullable().describe('Of that request'),
-  waiting: z.boolean().describe('Whether it has an open long poll or stream'),
-  reported: z.iso.datetime().nullable().describe('When its guest reported its boot'),
-  mayReport: z.boolean().describe('Whether one of its networks allows reports'),
+  asked: z.iso
+    .datetime()
+    .nullable()
+    .describe("The time of the host's last request in any node's request log"),
+  status: z.int().nullable().describe('The HTTP status of the last request'),
+  waiting: z.boolean().describe('Whether the host has an open long poll or stream'),
+  reported: z.iso.datetime().nullable().describe('When the guest reported its boot'),
+  mayReport: z.boolean().describe("Whether one of the host's networks allows boot reports"),
 } satisfies ShapeOf<HostActivity>);
 const IDS = z
   .string()
@@ -75,7 +78,8 @@ const ACTIVITY = createRoute({
   ...COUNTS,
   path: '/v1/activity',
   operationId: 'getActivity',
-  summary: 'Tell when some hosts last asked any node, and whether they have reported',
+  summary:
+    'Show when the given hosts last sent a request to any node, and whether they have reported their boot',
   request: { query: queryOf(z.object({ ids: IDS, ...READ_QUERY })) },
   responses: {
     200: response(
@@ -84,7 +88,9 @@ const ACTIVITY = createRoute({
         z
           .object({
             hosts: z.array(HOST_ACTIVITY),
-            complete: z.boolean().describe('False: a member is silent, or has lost requests'),
+            complete: z
+              .boolean()
+              .describe('False if a cluster member did not respond, or has lost part of its request log'),
             silent: UNRESPONSIVE_NODES,
           } satisfies ShapeOf<FleetActivity>)
           .meta({ id: 'FleetActivity' }),
@@ -94,7 +100,7 @@ const ACTIVITY = createRoute({
 });
 
 /**
- * Adds `/v1/fleet`, which counts hosts and ranges, and `/v1/activity`, which tells when some hosts last asked any
+ * Adds `/v1/fleet`, which counts hosts and ranges, and `/v1/activity`, which tells when some hosts last contacted any
  * member.
  */
 export function activityRoutes(app: PortApp, parts: DeliveryParts): void {

@@ -20,9 +20,9 @@ export const UNRESPONSIVE_NODES = z
       awaySince: z.iso.datetime().optional(),
     } satisfies ShapeOf<UnresponsiveNode>),
   )
-  .describe('The members that have not answered');
+  .describe('The cluster members that did not respond to the query');
 
-/** A guest's statement that it has applied the answer of a version, or has failed to at some step. */
+/** A guest's statement that it has applied the response of a version, or has failed to at some step. */
 export const CLAIM = z.union([
   z.object({ applied: z.int() }),
   z.object({ failed: z.int(), step: z.enum(CLAIM_STEPS) }),
@@ -35,9 +35,9 @@ export const CAUSES = z
       NetworkGuests['causes'][number]
     >),
   )
-  .describe('The commonest first');
+  .describe('The causes of refusals, most common first');
 
-/** A document, and the version of the state from which it was made. */
+/** A document, and the version of the state from which it was built. */
 export interface VersionedBody {
   readonly body: object;
   readonly version: Version;

@@ -29,11 +29,15 @@ const GUESTS = z
         served: z.int().describe('Served guests: hosts, and addresses without a host'),
         refused: z.int().describe('Refused guests'),
         causes: CAUSES,
-        lockedOut: z.boolean().describe('Whether so many are refused that `metadctl check health` warns'),
-        failed: z.int().describe('Guests, in any state, that say that they could not apply a change'),
-        steps: z.array(STEP_COUNT).describe('The failed guests, the commonest step first'),
-        hosts: TALLY.describe('The guests that are hosts'),
-        addressesWithoutHost: TALLY.describe('The other guests. A silent one counts only if it has failed'),
+        lockedOut: z
+          .boolean()
+          .describe('Whether so many guests are refused that `metadctl check health` shows a warning'),
+        failed: z.int().describe('Guests, in any state, that report that they could not apply a change'),
+        steps: z.array(STEP_COUNT).describe('The number of guests that failed at each step, highest first'),
+        hosts: TALLY.describe('The counts of guests that are registered as hosts'),
+        addressesWithoutHost: TALLY.describe(
+          'The counts of guests without a host. A guest without recent requests is included only if it has reported a failure',
+        ),
       } satisfies ShapeOf<Required<NetworkGuests>>),
     ),
     truncated: z.boolean().describe('Whether there are more than 1000 networks'),

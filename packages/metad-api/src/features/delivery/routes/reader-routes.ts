@@ -31,15 +31,23 @@ const QUERY = z.object({
 const READER = z
   .object({
     host: z.string().nullable(),
-    address: z.string().nullable().describe('Null for a range, and for the next address of a host'),
+    address: z
+      .string()
+      .nullable()
+      .describe('Null for a range, and for a host that will be a reader once it gets an address'),
     range: z.string().nullable(),
     value: z
       .string()
       .nullable()
-      .describe('The path of one value that it sees. Null if it sees only boot files'),
-    keys: z.array(z.string()).describe('Up to 16 keys of its mapping that show such values below /self'),
-    rule: z.string().nullable().describe('The path of the rule that allows `value`. Null if it has no rules'),
-    bootFiles: z.array(z.string()).describe('Its boot files at or below the path'),
+      .describe('The path of one value that the reader can see. Null if the reader sees only boot files'),
+    keys: z
+      .array(z.string())
+      .describe("Up to 16 keys of the reader's mapping through which the requested data appears below /self"),
+    rule: z
+      .string()
+      .nullable()
+      .describe('The path of the rule that allows `value`. Null if the reader has no rules'),
+    bootFiles: z.array(z.string()).describe("The reader's boot files at or below the path"),
   } satisfies ShapeOf<Reader>)
   .meta({ id: 'Reader' });
 const READER_PAGE = z
@@ -62,7 +70,7 @@ export function readerRoutes(app: PortApp, parts: DeliveryParts): void {
       request: { query: queryOf(QUERY) },
       responses: {
         200: response(
-          'A page: the addresses of hosts, then hosts that lack an address, then other addresses, then ranges',
+          'A page of readers: first the addresses of hosts, then hosts that are missing an address, then other addresses, then ranges',
           documentContent(READER_PAGE),
         ),
       },

@@ -37,7 +37,7 @@ const QUERY = z.object({
     .string()
     .max(253, 'expected the name of a host')
     .optional()
-    .describe('Only the addresses of this host'),
+    .describe('Lists only the requests from the addresses of this host'),
   address: z
     .string()
     .refine(
@@ -46,7 +46,7 @@ const QUERY = z.object({
     )
     .optional(),
   unknown: SWITCH.describe(
-    'The last request of each address that has no host, mapping, rules or range, or that waits for its registration',
+    'Lists only the last request of each address that has no host, mapping, rules or range, or that waits for its registration',
   ),
   limit: LIMIT.optional(),
   ...READ_QUERY,
@@ -55,28 +55,35 @@ type Query = z.output<typeof QUERY>;
 
 const REQUEST = z
   .object({
-    time: z.iso.datetime().describe('Of the last response, or of the start of an open request'),
+    time: z.iso.datetime().describe('The time of the last response, or of the start of an open request'),
     node: z.int(),
     address: z.string(),
     identified: z
       .boolean()
-      .describe('False: the request names no client, and `address` is that of its proxy'),
-    host: z.string().nullable().describe('The host that has the address, if it had it then'),
+      .describe('False if the request did not identify a client. `address` is then the address of the proxy'),
+    host: z
+      .string()
+      .nullable()
+      .describe('The host that has the address, if it already had the address at the time of the request'),
     gateway: z.string().optional().describe('For a MAC address: the gateway through which this request came'),
-    vm: z.string().optional().describe("The hypervisor's name for the VM. Any text"),
+    vm: z.string().optional().describe("The hypervisor's name for the VM. May contain arbitrary text"),
     uuid: z.string().optional().describe('The UUID of the VM'),
     method: z.string(),
-    path: z.string().describe('Any text that the guest chose, without the query'),
+    path: z
+      .string()
+      .describe('The requested path, without the query string. May contain arbitrary text from the guest'),
     kind: z.enum(REQUEST_KINDS),
     status: z.int().nullable().describe('Null before the first response'),
     version: z.int(),
     waiting: z.boolean(),
     count: z.int(),
-    reason: z.string().nullable().describe('Why it was refused'),
+    reason: z.string().nullable().describe('Why the request was refused'),
     notEnrolled: NOT_ENROLLED.optional().describe(
-      'The reason as a code with facts, if a VM was not enrolled',
+      'If the VM was not enrolled: the reason, as a code with details',
     ),
-    claim: CLAIM.optional().describe('The last one that the guest has made for this path'),
+    claim: CLAIM.optional().describe(
+      "The guest's latest report that it has applied a version of this path, or has failed to",
+    ),
   } satisfies ShapeOf<GuestRequest>)
   .meta({ id: 'GuestRequest' });
 
@@ -110,7 +117,7 @@ export function requestRoute(app: PortApp, parts: DeliveryParts): void {
     summary: 'List the latest request of each address for each path, on all nodes',
     ...needs(['read', 'rules']),
     request: { query: queryOf(QUERY) },
-    responses: { 200: response('The newest first', documentContent(REQUESTS)) },
+    responses: { 200: response('The requests, newest first', documentContent(REQUESTS)) },
   });
   addRoute(app, route, async (c) => {
     const { http, search } = c.var;
@@ -155,7 +162,7 @@ function* listRequests(
   const requests: GuestRequest[] = [];
   for (const request of yield* sorted(all, newestFirst)) {
     if (meter.shouldYieldAfter(LOOKUP_COST)) yield;
-    // `ofNobody` asks for addresses without a host, a mapping, rules or a range. A member that lags may list an address
+    // `ofNobody` requests addresses without a host, a mapping, rules or a range. A member that lags may list an address
     // that has got one of these since.
     if (ofNobody && feed.read((view) => hasOwner(view, request))) continue;
     if (requests.length === limit) return { requests, hasMore: true };
@@ -164,12 +171,12 @@ function* listRequests(
   return { requests, hasMore: false };
 }
 
-/** Returns the clients to look up in the request logs, or null if the query names neither a host nor an address. */
+/** Returns the clients to look up in the request logs, or null if the query specifies neither a host nor an address. */
 function clientsOf(view: StateView, { host, address, unknown }: Query): Checked<readonly string[] | null> {
   if ([host, address, unknown === 'true' ? unknown : undefined].filter((one) => one !== undefined).length > 1)
     return refuse(badRequest('pass only one of host, address and unknown'));
   const client = address === undefined ? null : clientInAnySpelling(address);
-  // Requests that name no client are logged under the sender's address, with the prefix `UNIDENTIFIED`.
+  // Requests that identify no client are logged under the sender's address, with the prefix `UNIDENTIFIED`.
   if (client !== null) return ok([client, UNIDENTIFIED + client]);
   if (host === undefined) return ok(null);
   const addresses = view.registry().host(host)?.addresses;
@@ -178,12 +185,12 @@ function clientsOf(view: StateView, { host, address, unknown }: Query): Checked<
     : refuse({ reason: 'notFound', message: `there is no host ${JSON.stringify(host)}` });
 }
 
-/** Requests of the same millisecond get a fixed order, which does not depend on which member has answered first. */
+/** Requests of the same millisecond get a fixed order, which does not depend on which member has responded first. */
 function newestFirst(a: SeenRequest, b: SeenRequest): number {
   return b.time - a.time || a.node - b.node || Number(a.client > b.client) - Number(a.client < b.client);
 }
 
-/** A range does not count for a guest that was told to wait for its registration, nor does the host of another VM. */
+/** A range does not apply to a guest that was told to wait for its registration, nor does the host of another VM. */
 function hasOwner(view: StateView, { client, reason, place }: SeenRequest): boolean {
   if (client.startsWith(UNIDENTIFIED)) {
     const holder = place && readHolder(view, client.slice(UNIDENTIFIED.length));

@@ -53,17 +53,17 @@ const QUERY = z.object({
       'The states whose hosts are listed. Default: behind,unknown; with `applied` also failed,delivered',
     ),
   applied: SWITCH.describe(
-    'The hosts must say that they have applied the version. Release 0.4.0 ignores this, and its answer lacks `counts.applied`',
+    'Requires the hosts to report that they have applied the version. Release 0.4.0 ignores this, and its response does not have `counts.applied`',
   ),
   active: wholeNumber({ min: 1, max: MAX_ACTIVE_SECONDS }, `expected 1 to ${MAX_ACTIVE_SECONDS} seconds`)
     .optional()
     .describe(
-      'Only open requests and those of this many last seconds count. So an earlier restart, or a member that has been away for longer, leaves nothing unknown',
+      'Considers only requests that are open, or at most this many seconds old. A node that restarted or became unreachable before that period then makes no host `unknown`',
     ),
   pause: wholeNumber({ min: 1, max: MAX_ACTIVE_SECONDS }, `expected 1 to ${MAX_ACTIVE_SECONDS} seconds`)
     .optional()
     .describe(
-      'Each running guest asks at least once in this many seconds. So a range is unknown only for this long after a restart, or after a member has gone away. Release 0.5.0 ignores this',
+      'The longest interval between two requests of a running guest, in seconds. After a node restarts or becomes unreachable, an address range is `unknown` only for this long. Release 0.5.0 ignores this',
     ),
   limit: LIMIT.optional(),
   ...READ_QUERY,
@@ -76,16 +76,31 @@ const HOST = z
     address: z
       .string()
       .nullable()
-      .describe('Null for a whole range, and for a host that has none and has not asked'),
+      .describe('Null for a whole range, and for a host that has no address and has sent no request'),
     range: z.string().nullable(),
-    node: z.int().nullable().describe('This and the next four describe the request that decides'),
+    node: z
+      .int()
+      .nullable()
+      .describe(
+        'The node that served the request that determines `state`. `path`, `version`, `time` and `waiting` describe the same request',
+      ),
     path: z.string().nullable(),
-    version: z.int().nullable().describe('The last one that was sent for this path'),
+    version: z.int().nullable().describe('The last version that was sent for this path'),
     time: z.iso.datetime().nullable(),
     waiting: z.boolean(),
-    reason: z.string().nullable().describe('Why it is unknown, or why its last request was refused'),
-    supersededBy: z.int().nullable().describe('The later version that has replaced a change that it lacks'),
-    claim: CLAIM.nullable().optional().describe('Only with `applied`: the last one for this path'),
+    reason: z
+      .string()
+      .nullable()
+      .describe("Why the state is `unknown`, or why the host's last request was refused"),
+    supersededBy: z
+      .int()
+      .nullable()
+      .describe('The later version that replaced the change before this host received it'),
+    claim: CLAIM.nullable()
+      .optional()
+      .describe(
+        "Only with `applied`: the guest's latest report of an applied or failed version for this path",
+      ),
     failingSince: z
       .int()
       .nullable()
@@ -102,19 +117,25 @@ const ROLLOUT = z
     version: z.int(),
     complete: z
       .boolean()
-      .describe('Whether no host is behind or unknown; with `applied`, nor failed or only delivered'),
-    exact: z.boolean().describe('False: the changes of the version, or of a later one, are not known'),
-    unkept: z.int().nullable().describe('That version'),
+      .describe(
+        'True if no host is `behind` or `unknown`. With `applied`, no host may be `failed` or `delivered` either',
+      ),
+    exact: z
+      .boolean()
+      .describe('False if the history does not record what this version, or a later version, changed'),
+    unkept: z.int().nullable().describe('If `exact` is false: the version whose changes are not recorded'),
     supersededBy: z
       .int()
       .nullable()
-      .describe("A later version that has replaced a change before a host got it. Then waiting can't help"),
+      .describe(
+        'A later version that has replaced a change before a host received it. The rollout can then never complete',
+      ),
     counts: z.object({
       delivered: z.int(),
       behind: z.int(),
       idle: z.int(),
       unknown: z.int(),
-      applied: z.int().optional().describe('This and the next one only with `applied`'),
+      applied: z.int().optional().describe('This count and `failed` are present only with applied=true'),
       failed: z.int().optional(),
     } satisfies ShapeOf<RolloutResponse['counts']>),
     failingBefore: z
@@ -135,7 +156,7 @@ export function rolloutRoute(app: PortApp, parts: DeliveryParts): void {
     operationId: 'getRollout',
     tags: ['clients'],
     summary:
-      'Sort the hosts that a version concerns by whether they were sent its changes, or have applied them',
+      'Group the hosts that a version affects by whether they were sent its changes, or have applied them',
     ...needs(['read', 'rules']),
     request: { params: z.object({ version: VERSION }), query: queryOf(QUERY) },
     responses: { 200: response('The hosts in each state', documentContent(ROLLOUT)) },

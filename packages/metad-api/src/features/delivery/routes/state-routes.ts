@@ -46,13 +46,15 @@ import { addressesIn } from '../states/host-scan.ts';
 import { MAX_TENANTS } from '../states/state-counts.ts';
 import { CAUSES, respondWith, UNRESPONSIVE_NODES } from './delivery-answer.ts';
 
-const QUERIED_AT = z.iso.datetime().describe('When the members were asked');
+const QUERIED_AT = z.iso.datetime().describe('When the cluster members were queried');
 const COUNTS = z.object({
   hosts: z.int(),
   served: z.int(),
   refused: z.int(),
   silent: z.int(),
-  failed: z.int().describe('Those, in any state, that say that they could not apply a change'),
+  failed: z
+    .int()
+    .describe('The number of guests, in any state, that report that they could not apply a change'),
   causes: CAUSES,
 } satisfies ShapeOf<StateCounts>);
 
@@ -68,7 +70,7 @@ const STATES = createRoute({
   request: { query: queryOf(z.object(READ_QUERY)) },
   responses: {
     200: response(
-      'The counts, as of `surveyed`',
+      'The counts, as of the time in `surveyed`',
       documentContent(
         z
           .object({
@@ -82,8 +84,8 @@ const STATES = createRoute({
                   FleetStates['withoutHost'][number]
                 >),
               )
-              .describe('The refused addresses without a host, the most first'),
-            tenants: z.array(z.string()).describe(`Up to ${MAX_TENANTS}`),
+              .describe('The number of refused addresses without a host in each network, highest first'),
+            tenants: z.array(z.string()).describe(`The names of up to ${MAX_TENANTS} tenants`),
             truncated: z.boolean().describe(`Whether there are more than ${MAX_NETWORKS} networks`),
             surveyed: QUERIED_AT,
             silent: UNRESPONSIVE_NODES,
@@ -96,8 +98,8 @@ const STATES = createRoute({
 
 const HOST_STATUS = z.object({
   state: z.enum(HOST_STATES),
-  cause: z.enum(REFUSAL_CAUSES).nullable().describe('Why it is refused'),
-  asked: z.iso.datetime().nullable().describe('When it was last served or refused'),
+  cause: z.enum(REFUSAL_CAUSES).nullable().describe('Why the guest is refused'),
+  asked: z.iso.datetime().nullable().describe('When the guest was last served or refused'),
   failure: z
     .object({ version: z.int(), step: z.enum(CLAIM_STEPS), path: z.string() } satisfies ShapeOf<
       NonNullable<HostStanding['failure']>
@@ -107,15 +109,17 @@ const HOST_STATUS = z.object({
 
 const HOST_VM = z.object({
   gateway: z.string(),
-  name: z.string().describe("The hypervisor's name for it. Any text"),
+  name: z.string().describe("The hypervisor's name for the VM. May contain arbitrary text"),
   uuid: z.string().nullable(),
-  product: z.string().nullable().describe('The SMBIOS product. Any text'),
+  product: z.string().nullable().describe('The SMBIOS product name. May contain arbitrary text'),
   drive: z
     .enum(DRIVE_STATES)
     .optional()
-    .describe("Whether its cloud-init drive has metad's snippet. Absent without a drive"),
-  reboot: z.enum(REBOOT_STATES).describe('Whether a cloud-init guest can reboot without the cluster'),
-  cause: z.string().nullable().describe('Why it is at risk, or unknown'),
+    .describe("Whether the VM's cloud-init drive has metad's snippet. Absent without a drive"),
+  reboot: z
+    .enum(REBOOT_STATES)
+    .describe('Whether a cloud-init guest can safely reboot while the cluster is unreachable'),
+  cause: z.string().nullable().describe('Why `reboot` is `at-risk` or `unknown`'),
   remedy: z.string().nullable(),
 } satisfies ShapeOf<HostVm>);
 
@@ -136,9 +140,9 @@ const HOST_LIST = createRoute({
   request: {
     query: queryOf(
       z.object({
-        name: TEXT.optional().describe('The whole name of one host'),
+        name: TEXT.optional().describe('The exact name of one host'),
         search: TEXT.optional().describe(
-          'Any part of the name, of an address or of the instance id, in any case',
+          'A case-insensitive substring of the name, of an address or of the instance id',
         ),
         network: z.string().regex(NETWORK_NAME, EXPECTED_NETWORK).optional(),
         tenant: TEXT.optional(),
@@ -147,7 +151,7 @@ const HOST_LIST = createRoute({
         reboot: oneOf(REBOOT_STATES),
         sort: oneOf(HOST_LIST_SORTS),
         order: oneOf(['asc', 'desc']),
-        natural: SWITCH.describe('Compare the numbers in names by their value'),
+        natural: SWITCH.describe('Sorts numbers in names by value, so that web-2 comes before web-10'),
         limit: LIMIT.optional(),
         cursor: z
           .string()
@@ -168,15 +172,17 @@ const HOST_LIST = createRoute({
           .object({
             hosts: z.array(
               HOST.extend({
-                standing: HOST_STATUS.nullable().describe('Null until the first survey has ended'),
-                vm: HOST_VM.optional().describe('Its running VM, if a gateway reports one'),
+                standing: HOST_STATUS.nullable().describe(
+                  'The status of the guest. Null until the cluster members have been queried once',
+                ),
+                vm: HOST_VM.optional().describe("The host's running VM, if a gateway reports one"),
               } satisfies ShapeOf<AddedToHost>),
             ),
             cursor: z.string().nullable(),
             total: z
               .int()
               .optional()
-              .describe('The matching hosts of all pages; absent in the default order'),
+              .describe('The number of matching hosts on all pages. Absent with the default sort order'),
             surveyed: QUERIED_AT.nullable(),
             silent: UNRESPONSIVE_NODES,
           } satisfies ShapeOf<PageOfAdded>)
@@ -228,7 +234,7 @@ export function stateRoutes(app: PortApp, parts: DeliveryParts): void {
   });
 }
 
-/** Builds a page of the host list. `states` is null while the members have not answered yet. */
+/** Builds a page of the host list. `states` is null while the members have not responded yet. */
 function* readHostListPage(
   view: StateView,
   query: HostListQuery,

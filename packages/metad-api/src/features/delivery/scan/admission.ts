@@ -40,7 +40,7 @@ export class Admission {
   }
 
   /**
-   * Returns the reason why a read with this token and proxy is refused, or null if it is admitted. Any token counts as
+   * Returns the reason why a read with this token and proxy is refused, or null if it is admitted. Any token is treated as
    * valid.
    */
   refusal(guest: Guest, { hasToken, proxy }: TokenAndProxy): string | null {

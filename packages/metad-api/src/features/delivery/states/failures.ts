@@ -13,7 +13,7 @@ const GUESTS_PER_QUERY = 250;
 const GUEST_COST = 8;
 
 /**
- * Asks all members for the claims of the guests with these addresses. Returns the failures that still count, each by the
+ * Queries all members for the claims of the guests with these addresses. Returns the failures that still apply, each by the
  * address that has claimed it. All addresses of a host are one guest: it may fail over IPv4 and recover over IPv6.
  */
 export async function queryFailures(

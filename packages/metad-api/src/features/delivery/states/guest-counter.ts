@@ -7,8 +7,8 @@ import { SharedResult } from './shared-result.ts';
 import { type Census, commonestFirst, countStates, Tally } from './state-counts.ts';
 
 /**
- * A network counts as locked out if at least `LOCKOUT_MIN_GUESTS` of its guests are refused, and these are either
- * `LOCKOUT_SHARE` of the guests that have asked, or `LOCKOUT_CERTAIN_GUESTS`.
+ * A network is treated as locked out if at least `LOCKOUT_MIN_GUESTS` of its guests are refused, and these are either
+ * `LOCKOUT_SHARE` of the guests that have sent a request, or `LOCKOUT_CERTAIN_GUESTS`.
  */
 const LOCKOUT_MIN_GUESTS = 3;
 const LOCKOUT_SHARE = 0.1;
@@ -20,8 +20,8 @@ const NETWORK_COST = 4;
 const NO_GUESTS = new Tally();
 
 /**
- * Counts the guests by state. It asks all members for their guests (`GuestStates`), counts these (`Census`), and turns
- * the count into an answer of the API (`FleetStates` or `GuestCounts`). Concurrent callers share the first two steps.
+ * Counts the guests by state. It queries all members for their guests (`GuestStates`), counts these (`Census`), and turns
+ * the count into a response of the API (`FleetStates` or `GuestCounts`). Concurrent callers share the first two steps.
  */
 export class GuestCounter {
   readonly states: SharedResult<GuestStates>;
@@ -36,13 +36,13 @@ export class GuestCounter {
     );
   }
 
-  /** The answer of `/v1/states`. The console polls it, so it may be some seconds old. */
+  /** The response of `/v1/states`. The console polls it, so it may be some seconds old. */
   async countHosts(): Promise<FleetStates> {
     return stepwise(reportHosts(await this.#census.any()));
   }
 
   /**
-   * The answer of `/v1/guests`, and the source of the metrics. It is counted anew, so that `metadctl check health`
+   * The response of `/v1/guests`, and the source of the metrics. It is counted again, so that `metadctl check health`
    * shows the end of a lock-out at once.
    */
   async countGuests(): Promise<GuestCounts> {
@@ -69,7 +69,7 @@ function* reportHosts(census: Census): Steps<FleetStates> {
     ),
     tenants: [...census.tenants].sort(compareUtf8),
     truncated: census.truncated,
-    // Public names: `surveyed` is when the members were asked, and `silent` lists the members that did not answer.
+    // Public specifies: `surveyed` is when the members were queried, and `silent` lists the members that did not respond.
     surveyed: census.queriedAt,
     silent: census.unresponsive,
   };
@@ -77,7 +77,7 @@ function* reportHosts(census: Census): Steps<FleetStates> {
 
 function describeHosts({ counts, causes }: Tally): StateCounts {
   return {
-    // Here `silent` counts hosts, not members: those that have not asked lately.
+    // Here `silent` counts hosts, not members: those that have not sent a request lately.
     hosts: counts.served + counts.refused + counts.silent,
     ...counts,
     causes: commonestFirst(causes).map(([cause, count]) => ({ cause, count })),

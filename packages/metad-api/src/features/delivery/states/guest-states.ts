@@ -22,18 +22,18 @@ export interface HostStatus extends Omit<HostStanding, 'asked'> {
 
 /**
  * What all members knew of the guests at one moment. `statusOf` is the only function that gives a guest its *state*. The
- * host list asks it, and so do the counts behind `/v1/states`, `/v1/guests`, the metrics and `metadctl check health`.
+ * host list uses it, and so do the counts behind `/v1/states`, `/v1/guests`, the metrics and `metadctl check health`.
  * - `refused`: one of its addresses was refused after it was last served, or its boot got nothing.
- * - `served`: otherwise, if it has asked within `RECENT_MS`.
- * - `silent`: it has not asked within `RECENT_MS`.
+ * - `served`: otherwise, if it has sent a request within `RECENT_MS`.
+ * - `silent`: it has not sent a request within `RECENT_MS`.
  *
  * In any state, a host can also have a *failure*: its guest claims that it could not apply a version. No index has the
  * states, because each request would pay for keeping it.
  */
 export class GuestStates {
-  /** ISO 8601: when the members were asked. */
+  /** ISO 8601: when the members were queried. */
   readonly queriedAt = new Date().toISOString();
-  /** The members that have not answered. */
+  /** The members that have not responded. */
   unresponsive: readonly UnresponsiveNode[] = [];
   #guests: ClusterGuests['guests'] = new Map();
   readonly #refused: string[] = [];
@@ -47,7 +47,7 @@ export class GuestStates {
     this.#offset = Date.now() - this.#now;
   }
 
-  /** Asks all members for their guests, and then for the requests of the guests that may have failed. */
+  /** Queries all members for their guests, and then for the requests of the guests that may have failed. */
   static async query({ feed, deliveryTracker, clock }: StateParts): Promise<GuestStates> {
     const states = new GuestStates(clock);
     const { guests, unresponsive } = await deliveryTracker.queryGuests();
@@ -101,7 +101,7 @@ export class GuestStates {
       servedAt = Math.max(servedAt, guest.servedAt);
       emptyBootAt = Math.max(emptyBootAt, guest.emptyBootAt);
     }
-    // A request for missing boot files counts as a refusal, with two exceptions. A guest that was served at any address
+    // A request for missing boot files is treated as a refusal, with two exceptions. A guest that was served at any address
     // within `RECENT_MS` before it, or since, has only probed for them. And the cause `noAccess` stays, because boot
     // files would not give the guest access.
     if (emptyBootAt > Math.max(servedAt + RECENT_MS, refusedAt) && cause !== 'noAccess')

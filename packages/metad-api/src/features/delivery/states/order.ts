@@ -10,7 +10,7 @@ export type SortKey = readonly [key: string, name: string];
 
 type Sorted = Pick<RosterHost, 'name' | 'addresses' | 'tenant' | 'standing'>;
 
-/** For each order, a function that makes a text whose byte order is the wanted order. */
+/** For each order, a function that returns a text whose byte order is the wanted order. */
 const KEYS: Readonly<Record<RosterSort, (host: Sorted) => string>> = {
   name: () => '',
   state: ({ standing }) => String(urgencyOf(standing)),

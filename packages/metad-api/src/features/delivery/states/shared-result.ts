@@ -11,7 +11,7 @@ const MAX_AGE_MS = 60_000;
 /** A caller waits this long for a new result before it takes the last one. */
 const PATIENCE_MS = 50;
 
-/** A costly result that all callers share for a while. It is computed only when a caller asks for it. */
+/** A costly result that all callers share for a while. It is computed only when a caller requests it. */
 export class SharedResult<T> {
   readonly #make: () => Promise<T>;
   readonly #clock: Clock;

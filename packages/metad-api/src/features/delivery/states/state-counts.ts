@@ -33,7 +33,7 @@ export function commonestFirst<Name extends string>(...all: ReadonlyMap<Name, nu
   return [...sums].sort(([a, ofA], [b, ofB]) => ofB - ofA || compareUtf8(a, b));
 }
 
-/** One count of all guests. Every report of numbers is made from it. */
+/** One count of all guests. Every report of numbers is derived from it. */
 export interface Census extends Pick<GuestStates, 'queriedAt' | 'unresponsive'> {
   /** Each host counts once. */
   readonly total: Tally;
@@ -70,7 +70,7 @@ export function* countStates(feed: Pick<ChangeFeed, 'read'>, states: GuestStates
   return { total, hosts, withoutHost, tenants, truncated, queriedAt, unresponsive };
 }
 
-/** Counts the addresses that have no host. A silent one, or one of a range, counts only if it has failed. */
+/** Counts the addresses that have no host. A silent one, or one of a range, is included only if it has failed. */
 function* countWithoutHost(
   feed: Pick<ChangeFeed, 'read'>,
   states: GuestStates,

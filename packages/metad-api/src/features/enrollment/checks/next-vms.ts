@@ -177,7 +177,7 @@ function* checkHosts(
 ): Iterable<string> {
   const [hosts, limit] = [countEnrolled(view, name), enrollLimit ?? DEFAULT_ENROLL_LIMIT];
   if (enroll?.length && hosts + added >= limit)
-    yield `the network ${quote(name)} has its limit of ${limit} enrolled hosts, so its next VM is refused; run metadctl host prune, or raise the limit`;
+    yield `the network ${quote(name)} has reached its limit of ${limit} enrolled hosts, so its next VM is refused; run metadctl host prune, or raise the limit with metadctl network set ${name} --enroll-limit N`;
   if (hosts > 0 && tenant !== (readNetwork(view, name)?.tenant ?? ''))
     yield `the hosts that are already enrolled in ${quote(name)} keep their tenant; change it with metadctl host edit HOST... --tenant NAME`;
 }
@@ -196,7 +196,7 @@ function* checkProfiles(
     if (one.tenant !== '' && one.tenant !== tenant)
       yield `any new VM in the network ${quote(name)} can read the profile ${quote(one.name)} of the tenant ${quote(one.tenant)}`;
   if (enroll.length === MAX_HOST_PROFILES && profiles.length > enroll.length)
-    yield `${vmWith()} is refused if a tag chooses a profile, because a host can have only ${MAX_HOST_PROFILES}`;
+    yield `${vmWith()} is refused if its tags select an additional profile, because a host can have only ${MAX_HOST_PROFILES} profiles`;
   const having = (file: string) => profiles.filter(({ files }) => files.has(file));
   const lastFixed = (some: readonly Profile[]) => some.findLast((one) => enroll.includes(one.name));
   for (const file of BOOT_FILES)
@@ -208,12 +208,12 @@ function* checkProfiles(
           .slice(loser ? earlier.indexOf(loser) : 0)
           .find(({ joinable }) => !joinable.has(file));
         if (odd)
-          yield `${vmWith(odd, winner)} loses the ${file} of the profile ${quote(odd.name)}, which can't be joined; see docs/operations/profiles.md#files-that-add-up`;
+          yield `${vmWith(odd, winner)} loses the ${file} of the profile ${quote(odd.name)}, which can't be joined with the file of a later profile; see docs/operations/profiles.md#files-that-add-up`;
         const reordering = loser && [loser, winner].find(({ withOwnRules }) => withOwnRules.has(file));
         if (reordering)
           yield `${vmWith(loser, winner)} may apply its profiles in reverse order, because the ${file} of ${quote(reordering.name)} has merge_how or merge_type; remove that key`;
       } else if (loser)
-        yield `${vmWith(loser, winner)} loses the ${file} of the profile ${quote(loser.name)}, because that of ${quote(winner.name)} replaces it; ${winner.joinable.has(file) && loser.joinable.has(file) ? `to join them, run metadctl profile set ${winner.name} --merge; ` : ''}see docs/operations/enrollment.md#warnings`;
+        yield `${vmWith(loser, winner)} loses the ${file} of the profile ${quote(loser.name)}, because the ${file} of ${quote(winner.name)} replaces it; ${winner.joinable.has(file) && loser.joinable.has(file) ? `to join them, run metadctl profile set ${winner.name} --merge; ` : ''}see docs/operations/enrollment.md#warnings`;
     }
   const winners = (file: string) =>
     having(file).filter((_, at, all) =>

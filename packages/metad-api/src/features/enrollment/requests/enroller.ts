@@ -45,16 +45,16 @@ interface EnrollerParts {
 }
 
 /**
- * Gives a VM a host before its first request for boot files is answered, if its network has `enroll`.
+ * Gives a VM a host before its first request for boot files is served, if its network has `enroll`.
  *
  * In such a network, every request of a NIC without a host first passes a read barrier. So a node that lags never denies a
- * host that another node has just made. A node that can't pass it, or can't write, answers 503, and the gateway asks the
+ * host that another node has just created. A node that can't pass it, or can't write, returns 503, and the gateway tries the
  * next one.
  */
 export class Enroller {
   readonly #parts: EnrollerParts;
   readonly #rate: RateLimiter;
-  /** The writes in progress, by UUID. cloud-init asks at two addresses at once. */
+  /** The writes in progress, by UUID. cloud-init sends requests to two addresses at once. */
   readonly #writes = new Map<string, ReturnType<Replica['propose']>>();
 
   constructor(parts: EnrollerParts) {

@@ -27,7 +27,7 @@ const ROUTE = createRoute({
 
 const conflict = (message: string) => refuse({ reason: 'conflict', message });
 
-/** `/v1/enrollments`: for a VM that has lost its host, as in a restore. It has booted, so it asks for no boot files. */
+/** `/v1/enrollments`: for a VM that has lost its host, as in a restore. It has booted, so it requests no boot files. */
 export function enrollmentRoute(app: PortApp, parts: GatewayParts): void {
   const { feed, freshness, gatewayWatch, gatewayContacts } = parts;
   addRoute(app, ROUTE, async (c) => {
@@ -52,18 +52,24 @@ function planEnrollment(view: StateView, nic: string, vms: VmLookup): Checked<En
   if (vm === undefined) return conflict(`no gateway reports a running VM with the NIC ${nic}`);
   const { name, uuid, nics, tags, proof, source } = vm;
   if (source.isUntrusted)
-    return conflict(`only an invited learner reports this VM; let the gateway ${source.name} reach a voter`);
-  if (others.some((one) => one.uuid !== uuid)) return conflict(`several VMs have the NIC ${nic}`);
+    return conflict(
+      `only an invited learner reports this VM, and such a node is not trusted for enrollment; make sure that the gateway ${source.name} can reach a voter`,
+    );
+  if (others.some((one) => one.uuid !== uuid))
+    return conflict(`several VMs have the NIC ${nic}; give each VM its own MAC address, and try again`);
   const refusal = refusalOf(view, nic, vm, vms);
   if (refusal !== null) return conflict(`${refusal.problem}; ${refusal.remedy}`);
   if (tags === undefined)
     return conflict(
-      "its gateway does not report the VM's tags; run curl http://169.254.169.254/nocloud/meta-data in the VM, which enrolls it",
+      "the gateway does not report the VM's tags; run curl http://169.254.169.254/nocloud/meta-data in the VM, which enrolls it",
     );
   const command = enrollCommand(view, nic, { vm: name, uuid, nics, tags, proof });
   const obstacle = findEnrollmentObstacle(view.registry(), command);
-  if (obstacle?.cause === 'off') return conflict(`the network ${command.network} enrolls no VMs`);
+  if (obstacle?.cause === 'off')
+    return conflict(
+      `the network ${command.network} enrolls no VMs; enable enrollment with metadctl network set ${command.network} --enroll PROFILE`,
+    );
   return obstacle === null || view.registry().binding(nic)
     ? ok(command)
-    : conflict(`${nic} has a mapping or rules`);
+    : conflict(`${nic} has a mapping or rules, so its VM cannot be enrolled; remove them first`);
 }

@@ -19,7 +19,7 @@ import type { VmLookup } from '../../gateways/status/vm-index.ts';
 import { CONDITION, ENROLLED } from '../../hosts/routes/host-documents.ts';
 
 /**
- * Gateways make their lists at different moments, so a VM that moves can be missing from all of them. It would have to
+ * Gateways create their lists at different moments, so a VM that moves can be missing from all of them. It would have to
  * move again to be missing from the next round too.
  */
 const ROUNDS = 2;
@@ -32,9 +32,9 @@ const ROUTE = createRoute({
   path: '/v1/orphans',
   operationId: 'listOrphans',
   tags: ['hosts'],
-  summary: 'List the enrolled hosts whose VM no hypervisor has any more',
+  summary: 'List the enrolled hosts whose VM no longer exists on any hypervisor',
   description:
-    'Asks each gateway for its VMs, which can take 30 seconds. Answers 409 unless all gateways of their networks send a complete list.',
+    "Queries each gateway for its VMs, which can take 30 seconds. Returns 409 unless all gateways of the hosts' networks send a complete list.",
   ...needs(['rules']),
   request: {
     query: queryOf(
@@ -55,7 +55,9 @@ const ROUTE = createRoute({
           uuidsOnly: z
             .array(z.string())
             .optional()
-            .describe('Gateways that list only UUIDs, and so cannot raise every doubt'),
+            .describe(
+              'Gateways that list only the UUIDs of their VMs. A stopped VM there whose UUID has changed is considered gone',
+            ),
         } satisfies ShapeOf<OrphanList>),
       ),
     ),
@@ -67,7 +69,7 @@ export function orphanRoute(app: PortApp, parts: GatewayParts): void {
   addRoute(app, ROUTE, async (c) => respondWith(c, await findOrphans(c.req.valid('query').network, parts)));
 }
 
-/** The version of the answer is from before the first question. A removal must be conditional on it. */
+/** The version of the response is from before the first query. A removal must be conditional on it. */
 async function findOrphans(
   network: string | undefined,
   parts: GatewayParts,
@@ -77,18 +79,19 @@ async function findOrphans(
   if (problem !== null) return refuse(problem);
   if (feed.read((view) => view.featureLevel()) < ENROLLMENT_LEVEL)
     return refuse(levelTooLow({ feature: 'enrollment', level: ENROLLMENT_LEVEL }));
-  // Only the hosts that exist now count. The VM of a later one may be newer than the lists.
+  // Only the hosts that exist now are checked. The VM of a later one may be newer than the lists.
   const { version } = feed;
   const hosts = await readEnrolled(network, parts);
   const required = feed.read((view) => gatewaysOf(parts.gateways.keys(view), hosts, network));
   if (required.type === 'problem') return required;
-  // A VM may have moved to any hypervisor. Those of other networks don't block the answer, but their silence is a doubt.
+  // A VM may have moved to any hypervisor. Those of other networks don't block the response, but their silence leaves hosts
+  // in doubt.
   const installed = feed
     .read((view) => gatewayWatch.list(view))
     .gateways.filter(({ state, removed }) => state !== 'new' && !removed);
   const asked = new Set([...required.value, ...installed.map(({ name }) => name)]);
   const [listed, failed] = [new ListedVms(), new Set<string>()];
-  // The report of stopped VMs is a little old, so it counts only in place of an inventory.
+  // The report of stopped VMs is a little old, so it is used only in place of an inventory.
   const vms: VmLookup = {
     find: (marks) => [
       ...gatewayContacts.vms
@@ -107,7 +110,7 @@ async function findOrphans(
   let found: Found = { hosts: [], doubtful: [] };
   for (let round = 0; round < ROUNDS && (round === 0 ? hosts : found.hosts).length > 0; round++) {
     if (inventories.openRounds >= MAX_OPEN_ROUNDS)
-      return refuse(tooManyRequests('this node is already asking the gateways for their VMs; try again'));
+      return refuse(tooManyRequests('this node is already querying the gateways for their VMs; try again'));
     const failures = await inventories.collect(asked, listed);
     if (!feed.isLive) return refuse(unavailable('this node is stopping'));
     const blocking = failures.filter(({ name }) => required.value.has(name));
@@ -159,7 +162,7 @@ async function readEnrolled(network: string | undefined, { feed }: GatewayParts)
   return hosts;
 }
 
-/** A gateway counts even if its key has expired, or if it is marked as off: its hypervisor may still have VMs. */
+/** A gateway is required even if its key has expired, or if it is marked as off: its hypervisor may still have VMs. */
 function gatewaysOf(
   all: readonly GatewayAccess[],
   hosts: readonly EnrolledHost[],
@@ -188,7 +191,7 @@ function describeFailures(failures: readonly ListFailure[]): string {
         : `${name} can't list all VMs: ${JSON.stringify(problem)}`,
     );
   const advice = failures.some(({ problem }) => problem === null)
-    ? '. Each must run, have release 0.7.0, and use this node. Remove one that is gone for good with metadctl gateway remove'
+    ? '. Each gateway must be running release 0.7.0 or later, and must be connected to this node. Remove a retired gateway with metadctl gateway remove'
     : '';
   return `not all gateways have listed their VMs: ${named.join('; ')}${more}${advice}`;
 }

@@ -84,11 +84,11 @@ export class AssignmentDraft {
       const alias = explainAlias(segment, wanted);
       const start = `${segmentName(wanted)} is not free for ${wanted.network}:`;
       if (segment.holders && !force)
-        return `${this.#list(`${start} ${old} is assigned to`, segment.holders)}; ${alias ?? 'withdraw that first, or use force'}`;
+        return `${this.#list(`${start} ${old} is assigned to`, segment.holders)}; ${alias ?? 'withdraw that assignment first, or use force'}`;
       const advice =
         segment.withdrawn === this.revision
-          ? 'withdraw it in a request of its own and wait, or use force'
-          : 'wait for that, or use force if a gateway is down, is not installed, or waits after a restore';
+          ? 'withdraw the old network in a separate request and wait for the confirmation, or use force'
+          : 'wait for the confirmation, or use force if a gateway is down, is not installed, or still has its assignment from before a restore';
       if (segment.leavers && isHandover && !force)
         return `${this.#list(`${start} the withdrawal of ${old} is not confirmed by`, segment.leavers)}; ${alias ?? advice}`;
       const handover = isHandover ? this.revision : segment.handover;
@@ -109,7 +109,7 @@ export class AssignmentDraft {
     if (excess <= 0) return null;
     const unused = [...this.segments].filter(([, { holders, leavers }]) => !holders && (force || !leavers));
     if (unused.length < excess)
-      return `a cluster assigns at most ${MAX_SEGMENTS} bridges and VLANs; withdraw some, and wait for the gateways`;
+      return `a cluster assigns at most ${MAX_SEGMENTS} bridges and VLANs; withdraw some, and wait for the gateways to confirm the withdrawal`;
     for (const [id] of unused.sort(([, a], [, b]) => a.withdrawn - b.withdrawn).slice(0, excess))
       this.segments.delete(id);
     return null;

@@ -118,7 +118,10 @@ function chooseTargets(
     foreignByPatterns.set(patterns, foreign);
     if (foreign) skipped.push({ name, reason: explainUnmanaged(foreign, manages) });
     else if (accept && watch.confirmationOf(name) === null)
-      skipped.push({ name, reason: 'it has reported no assignment to this cluster' });
+      skipped.push({
+        name,
+        reason: 'the gateway has reported no assignment to this cluster, so there is nothing to accept yet',
+      });
     else targets.push(name);
   }
   return { targets, skipped };
@@ -158,8 +161,11 @@ function warningsOf(
   const keepers = targets.filter((name) => ownOf(name).some((network) => removed.has(network)));
   const uncopied = ownOf(like).filter((network) => targets.some((name) => !keys.get(name)?.reads(network)));
   return [
-    formatList('no gateway was assigned', unknown),
-    formatList('these gateways still read a withdrawn network, because their own file has it:', keepers),
-    formatList(`the networks in the file of ${like} are not copied:`, uncopied),
+    formatList('these networks cannot be withdrawn, because no gateway was assigned them:', unknown),
+    formatList(
+      'these gateways still serve a withdrawn network, because their configuration file lists it:',
+      keepers,
+    ),
+    formatList(`the networks in the configuration file of ${like} are not copied:`, uncopied),
   ].filter(Boolean);
 }

@@ -38,7 +38,7 @@ export const MANAGED_BRIDGES = upTo(
   textLike(BRIDGE_PATTERN, `${EXPECTED_BRIDGE}, or "*" for any text`),
 )
   .optional()
-  .describe('Patterns of the bridges on which it may be assigned networks');
+  .describe('Patterns of the bridges on which the gateway may be assigned networks');
 
 export const ASSIGNED_NETWORK = z.strictObject({
   network: textLike(NETWORK_NAME, EXPECTED_NETWORK),
@@ -48,7 +48,7 @@ export const ASSIGNED_NETWORK = z.strictObject({
 
 const WITHDRAWN = ASSIGNED_NETWORK.partial({ bridge: true }).refine(
   ({ bridge, vlan }) => bridge || !vlan,
-  'a vlan needs its bridge',
+  '"vlan" requires "bridge"',
 );
 
 export const ASSIGNMENT_CHANGE = z.strictObject({
@@ -57,28 +57,36 @@ export const ASSIGNMENT_CHANGE = z.strictObject({
     'expected "all", or a list of gateways',
   ),
   add: upTo(MAX_SEGMENTS, ASSIGNED_NETWORK).optional(),
-  like: GATEWAY.optional().describe('Adds all networks that are assigned to this gateway'),
+  like: GATEWAY.optional().describe('The name of a gateway whose assigned networks are copied to `gateways`'),
   remove: upTo(MAX_SEGMENTS, WITHDRAWN)
     .optional()
-    .describe('Comes before add. Without a bridge: on all bridges'),
+    .describe(
+      'The networks to withdraw, before `add` is applied. A network without `bridge` is withdrawn from all bridges',
+    ),
   prefer: upTo(MAX_PREFERRED, NODE_URL)
     .overwrite((urls) => [...new Set(urls)])
     .optional()
-    .describe('Replaces the manage ports that they use first'),
-  force: FLAG.describe('Takes the added bridges and VLANs from their old networks, on all gateways'),
-  accept: FLAG.describe('After a restore: they replace their assignments with those of this cluster'),
+    .describe('The manage port URLs of the nodes that the gateways try first. Replaces the previous list'),
+  force: FLAG.describe(
+    'Assigns the added bridges and VLANs even if other networks use them, and withdraws those assignments from all gateways',
+  ),
+  accept: FLAG.describe(
+    'After a restore: the gateways replace their stored assignments with those of the restored cluster',
+  ),
   dryRun: FLAG.describe('Returns the result with its warnings, and changes nothing'),
 } satisfies ShapeOf<AssignmentChange>);
 
 export const ASSIGNMENT_RESULT = z.object({
-  gateways: z.array(z.string()).describe('Those that have the change, or had it already'),
+  gateways: z
+    .array(z.string())
+    .describe('The gateways whose assignment now includes the change, or included it already'),
   skipped: z
     .array(z.object({ name: z.string(), reason: z.string() }))
-    .describe('Those that got no part of it'),
+    .describe('The gateways to which no part of the change was applied'),
   revision: z.int(),
   cluster: z.string().optional().describe('The id of the cluster. A restore changes it'),
   warnings: z.array(z.string()).optional(),
   disruptive: FLAG.describe(
-    'It moves a bridge or VLAN to another tenant, or leaves running VMs without metadata',
+    'Whether the change moves a bridge or VLAN to another tenant, or leaves running VMs without metadata',
   ),
 } satisfies ShapeOf<AssignmentResult>);

@@ -12,7 +12,7 @@ import { planAssignment } from './assignment-plan.ts';
 /** No attempt begins later, so that a request is not applied long after its client has given up. */
 const PATIENCE_MS = 10_000;
 const CHANGED_SINCE =
-  'this request was applied before, and is not applied again; the gateways have changed since, so check them';
+  'this request was applied before, and is not applied again; the gateways have changed since, so check them with metadctl gateway show';
 
 /** Changes assignments by compare-and-set. The writes of one node take turns, so only those of other nodes cause retries. */
 export class AssignmentWriter {
@@ -60,7 +60,9 @@ export class AssignmentWriter {
       if (failure === 'keyReused') return (await freshness.passBarrier()) ?? this.#answerRetry(c, change);
       if (failure !== 'preconditionFailed') return answer;
     }
-    return unavailable('other changes of gateways have kept this one waiting; try again');
+    return unavailable(
+      'this change timed out while waiting for other changes of gateway assignments, and was not applied; try again',
+    );
   }
 
   /** The first response is not stored, so this one describes the present state. */

@@ -113,7 +113,7 @@ export function disruptionsOfKey(
       ...describeMoves(view, previous?.segments ?? [], served),
     ]),
     loss &&
-      `${loss}, which the previous key has; to keep serving those VMs, add the gateway again with each --network`,
+      `${loss}, which the previous key has; to keep serving those VMs, run metadctl gateway add again with one --network for each network`,
   ].filter(Boolean);
 }
 

@@ -19,7 +19,7 @@ export function findTakenByFile(
       if (wanted === undefined || wanted.network === own.network) continue;
       return notFree(
         wanted,
-        `the file of ${name} has ${own.network} there; ${explainAlias(own, wanted) ?? 'give it a new file without that, or use force'}`,
+        `the configuration file of ${name} has ${own.network} there; ${explainAlias(own, wanted) ?? 'give that gateway a new file without that network, or use force'}`,
       );
     }
   return null;
@@ -37,7 +37,7 @@ export function findTakenByAssignment(
     if (assigned !== null && assigned.network !== own.network && !kept.has(own.network))
       return notFree(
         own,
-        `${assigned.network} is assigned there; ${explainAlias(own, assigned) ?? 'withdraw that first'}`,
+        `${assigned.network} is assigned there; ${explainAlias(own, assigned) ?? 'withdraw that assignment first'}`,
       );
   }
   return null;

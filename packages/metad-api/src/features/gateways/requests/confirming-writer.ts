@@ -7,7 +7,7 @@ import { type Holder, isOtherVm } from '../../enrollment/enrollment.ts';
 import { HOST_HEADER, NIC_HEADER, SEGMENT_HEADER, SINCE_HEADER } from '../gateway-protocol.ts';
 import type { Gateways } from '../gateways.ts';
 
-/** Returns the header fields that tell a gateway for which NIC and host an answer is. */
+/** Returns the header fields that tell a gateway which NIC and host a response is for. */
 export function confirmationOf(request: Sender, holder: Holder | null): string[] {
   const nic = request.header(NIC_HEADER) ?? '';
   if (holder === null) return [NIC_HEADER, nic];

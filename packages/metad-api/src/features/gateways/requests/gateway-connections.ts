@@ -17,11 +17,11 @@ interface ConnectionParts {
 }
 
 /**
- * The open connections of gateways. It closes those of a key that is revoked or has expired, which ends their long
+ * The open connections of gateways. It closes those of a key that is revoked or has expired, which terminates their long
  * polls and streams. These get no error response, because the guest has not lost its access, and its gateway may have a
  * new key in a moment.
  *
- * Safety does not depend on this class: `GatewayRequests` checks the key before each answer and event.
+ * Safety does not depend on this class: `GatewayRequests` checks the key before each response and event.
  */
 export class GatewayConnections {
   readonly #parts: ConnectionParts;

@@ -106,7 +106,7 @@ export class GatewayHeartbeats {
     if (this.#listeners.size > 0) this.#announce({});
   }
 
-  /** Ends all streams. Their gateways then probe this node, and so learn why. */
+  /** Closes all streams. Their gateways then probe this node, and so learn why. */
   stop(): void {
     this.#stopTimer?.();
     this.#stopTimer = null;
@@ -158,7 +158,7 @@ export class GatewayHeartbeats {
     else if (urgent) send(urgent);
   }
 
-  /** Ends the stream if its key is no longer valid. */
+  /** Closes the stream if its key is no longer valid. */
   #keyOf({ fingerprint, sink }: Listener): GatewayAccess | null {
     const key = this.#parts.gateways.check(fingerprint);
     if (key.type === 'ok') return key.value;

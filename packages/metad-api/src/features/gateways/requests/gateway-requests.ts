@@ -44,9 +44,9 @@ interface RequestParts {
 }
 
 /**
- * Stands between the connections of gateways and the metadata API. It answers a gateway's probes, takes its reports of
- * VMs, and refuses what its key does not allow. All other requests go to the metadata API. Their answers confirm the
- * guest's NIC: they repeat `NIC_HEADER`, without which the gateway relays no answer.
+ * Stands between the connections of gateways and the metadata API. It responds to a gateway's probes, takes its reports of
+ * VMs, and refuses what its key does not allow. All other requests go to the metadata API. Their responses confirm the
+ * guest's NIC: they repeat `NIC_HEADER`, without which the gateway relays no response.
  */
 export class GatewayRequests {
   readonly #parts: RequestParts;
@@ -61,7 +61,7 @@ export class GatewayRequests {
     });
   }
 
-  /** Answers one request of a connection that has proved the key `fingerprint`. Never throws. */
+  /** Handles one request of a connection that has proved the key `fingerprint`. Never throws. */
   handle(request: ApiRequest, writer: ResponseWriter, fingerprint: string): void {
     const { metadata, callers, gatewayContacts } = this.#parts;
     try {
@@ -98,7 +98,7 @@ export class GatewayRequests {
     writer.answer(CONNECTION_RESET, exchange.requestId);
   }
 
-  /** Answers a request that is for no guest: a probe, a report, one for heartbeats, or one that is refused. */
+  /** Handles a request that is for no guest: a probe, a report, one for heartbeats, or one that is refused. */
   async #answerGateway(request: ApiRequest, writer: ResponseWriter, fingerprint: string): Promise<void> {
     const { observer, freshness, recorder, gateways, heartbeats } = this.#parts;
     const exchange = observer.begin('metadata', request.method);
@@ -157,13 +157,15 @@ export class GatewayRequests {
     return ok(caller === null ? answer : withFields(answer, confirmationOf(request, holder)));
   }
 
-  /** The answer includes bridges that the key does not allow, so that it is the same for all keys of a gateway. */
+  /** The response includes bridges that the key does not allow, so that it is the same for all keys of a gateway. */
   #assignment(gateway: string): Checked<Answer> {
     const { replica, feed, gateways, heartbeats } = this.#parts;
     const status = replica.status();
     if (status.trusted === undefined || isInvited(status) || !heartbeats.condition.current)
       return refuse(
-        unavailable('only a current node that is trusted like a voter tells assignments: ask another one'),
+        unavailable(
+          'this node cannot provide gateway assignments, because it is not up to date or is not a fully trusted member; try another node',
+        ),
       );
     const assignments = feed.read((view) => gateways.assignments(view));
     const { revision, prefer, replaces } = assignments.assignees.get(gateway) ?? UNASSIGNED;
@@ -189,7 +191,7 @@ export class GatewayRequests {
   }
 }
 
-/** All nodes must name an address alike, whether they listen on IPv4 or on IPv6. */
+/** All nodes must write an address in the same form, whether they listen on IPv4 or on IPv6. */
 function addressOf({ peerAddress = '' }: Pick<ApiRequest, 'peerAddress'>): string {
   return canonicalAddress(peerAddress) ?? peerAddress;
 }

@@ -27,7 +27,7 @@ export interface GatewayStream {
 
 /**
  * Like `NodeExchange`, for an HTTP/2 stream. Where that class closes the connection, this one resets only its stream.
- * It has no time-out for a guest that does not read, because the gateway ends such a request.
+ * It has no time-out for a guest that does not read, because the gateway cancels such a request.
  */
 export class StreamExchange implements ApiRequest, ResponseWriter {
   readonly method: string;

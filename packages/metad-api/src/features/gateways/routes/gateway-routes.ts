@@ -62,12 +62,14 @@ const BODY = z.strictObject({
   networks: z
     .array(z.string(EXPECTED_NETWORK).regex(NETWORK_NAME, EXPECTED_NETWORK), EXPECTED_NETWORKS)
     .max(MAX_NETWORKS, EXPECTED_NETWORKS)
-    .describe('The networks whose NICs it may name. May be empty with managedBridges'),
+    .describe('The networks whose VMs the gateway may serve. May be empty if managedBridges is set'),
   segments: z
     .array(ASSIGNED_NETWORK, 'expected a list')
     .max(MAX_NETWORKS, `expected at most ${MAX_NETWORKS} items`)
     .optional()
-    .describe('The bridges and VLANs of those networks. No other network is then assigned there'),
+    .describe(
+      'The bridges and VLANs of those networks. Assignments of other networks to these bridges and VLANs are then refused',
+    ),
   managedBridges: MANAGED_BRIDGES,
   publicKey: z.string(EXPECTED_KEY).max(1024, EXPECTED_KEY).describe('Ed25519, as PEM'),
   expires: z.string(EXPIRES).max(64, EXPIRES).nullable().default(null),
@@ -84,7 +86,9 @@ const GATEWAY = z
     warnings: z
       .array(z.string())
       .optional()
-      .describe('Only for a new key: the bridges and VLANs that it drops, or moves to another tenant'),
+      .describe(
+        'Only when a key is added: warnings about bridges and VLANs that the new key omits, or moves to another tenant',
+      ),
   } satisfies ShapeOf<ManagedGatewayKey>)
   .meta({ id: 'Gateway' });
 const LIST = z.object({ gateways: z.array(GATEWAY) } satisfies ShapeOf<GatewayListBody>);
@@ -96,7 +100,7 @@ export function levelTooLow(things: string, level: number): Problem {
   return { reason: 'conflict', message };
 }
 
-/** `/v1/gateways`: the keys with which hypervisors may ask for the NICs of some networks. */
+/** `/v1/gateways`: the keys with which hypervisors may request metadata for the NICs of some networks. */
 export function gatewayRoutes(app: PortApp, parts: GatewayParts): void {
   listRoute(app, parts);
   const writer = new AssignmentWriter(parts);
@@ -112,11 +116,11 @@ function listRoute(app: PortApp, { freshness, scheduler }: GatewayParts): void {
     operationId: 'listGateways',
     tags: ['gateways'],
     summary: 'List the keys of the gateways',
-    // The list has only public keys. It shows who may ask for the hosts of a network, as the network's settings do, so
-    // it needs the same scopes.
+    // The list has only public keys. It shows who may request metadata for the hosts of a network, as the network's
+    // settings do, so it needs the same scopes.
     ...needs(['read', 'rules']),
     request: { query: queryOf(z.object(READ_QUERY)) },
-    responses: { 200: response('All keys, by name and age', documentContent(LIST)) },
+    responses: { 200: response('All keys, sorted by gateway name and then by age', documentContent(LIST)) },
   });
   addRoute(app, route, async (c) => {
     const problem = await freshness.ensure(c.var.http, c.var.search, 'linearizable');
@@ -130,7 +134,7 @@ function addKeyRoute(app: PortApp, parts: GatewayParts, writer: AssignmentWriter
     path: GATEWAY_PATH,
     operationId: 'addGateway',
     tags: ['gateways'],
-    summary: 'Accept a key of a gateway. Earlier keys of the name stay valid',
+    summary: 'Register a public key for a gateway. Its earlier keys stay valid',
     ...needs(['admin']),
     request: {
       query: WRITE_QUERY,
@@ -191,7 +195,7 @@ function assignRoute(app: PortApp, parts: GatewayParts, writer: AssignmentWriter
     tags: ['gateways'],
     summary: 'Change the networks and the preferred nodes of gateways, in one write',
     description:
-      'Answers 409 if a bridge or VLAN has another network, or a gateway has not confirmed its withdrawal.',
+      'Returns 409 if a bridge or VLAN is assigned to another network, or if a gateway has not yet confirmed the withdrawal of that network.',
     ...needs(['admin']),
     request: {
       query: WRITE_QUERY,
@@ -200,7 +204,10 @@ function assignRoute(app: PortApp, parts: GatewayParts, writer: AssignmentWriter
     },
     'x-max-body-values': MAX_CHANGE_VALUES,
     responses: {
-      200: response('Stored. The gateways follow within seconds', documentContent(ASSIGNMENT_RESULT)),
+      200: response(
+        'The change is stored. The gateways apply it within seconds',
+        documentContent(ASSIGNMENT_RESULT),
+      ),
     },
   });
   addRoute(app, route, async (c) => {
@@ -267,7 +274,7 @@ function* warningsOfRevocation(
   ])) {
     const isLost = gone.some((key) => key.reads(name)) && !kept.some((key) => key.reads(name));
     if (isLost && readNetwork(view, name)?.enroll?.length)
-      yield `the network ${name} has no gateway now, so its next VM is not enrolled; add one with metadctl gateway add`;
+      yield `the network ${name} has no gateway now, so new VMs in it cannot be enrolled; add a gateway with metadctl gateway add`;
   }
 }
 
@@ -314,14 +321,16 @@ function keyToStore(wanted: GatewayKey, stored: readonly GatewayKey[]): Checked<
       same.name === wanted.name &&
       same.networks.join() === wanted.networks.join() &&
       same.managedBridges?.join() === wanted.managedBridges?.join() &&
-      // A request that is repeated across an upgrade names its segments only the second time.
+      // A request that is repeated across an upgrade specifies its segments only the second time.
       (!same.segments || !wanted.segments || textOf(same.segments) === textOf(wanted.segments)) &&
       !hasExpired(same, wanted.createdAt);
-    return isRepeated ? ok(same) : conflict(`the gateway ${same.name} has this key already; make a new key`);
+    return isRepeated
+      ? ok(same)
+      : conflict(`the gateway ${same.name} has this key already; generate a new key`);
   }
   if (stored.length >= MAX_GATEWAY_KEYS)
     return conflict(
-      `gateways have ${MAX_GATEWAY_KEYS} keys already; remove some with metadctl gateway remove`,
+      `the cluster has reached its limit of ${MAX_GATEWAY_KEYS} gateway keys; remove some with metadctl gateway remove`,
     );
   // If the cluster's time has gone back, `keep=newest` must still keep this key.
   const earlier = stored.filter(({ name }) => name === wanted.name).map(({ createdAt }) => createdAt + 1);

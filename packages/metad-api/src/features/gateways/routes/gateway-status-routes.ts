@@ -39,20 +39,30 @@ const STATUS = {
   name: z.string(),
   state: z.enum(GATEWAY_STATES),
   problems: z.array(PROBLEM),
-  removed: z.boolean().describe('Whether all its keys are revoked'),
+  removed: z.boolean().describe('Whether all keys of the gateway are revoked'),
   markedOff: z.iso.datetime().nullable(),
-  lastContactMs: z.int().nullable().describe('The time since any node last heard it'),
+  lastContactMs: z.int().nullable().describe('Milliseconds since the gateway last contacted any node'),
   addresses: z.array(z.string()),
-  key: z.string().nullable().describe('The fingerprint of the key that it last used'),
-  release: z.string().nullable().describe('Null, like the following fields, if it has sent no report'),
+  key: z.string().nullable().describe('The fingerprint of the key that the gateway last used'),
+  release: z
+    .string()
+    .nullable()
+    .describe(
+      "The gateway's release. Null if the gateway has sent no report, as are `guard`, `authorities` and `counts`",
+    ),
   guard: z.boolean().nullable(),
-  authorities: z.array(z.string()).nullable().describe("The SHA-256 of each trusted CA. Empty: the system's"),
+  authorities: z
+    .array(z.string())
+    .nullable()
+    .describe(
+      "The SHA-256 of each CA certificate that the gateway trusts. Empty if it uses the system's CAs",
+    ),
   counts: z.object({ served: z.int(), unserved: z.int(), ignored: z.int() }).nullable(),
   assignment: z
     .object({
       state: z.enum(ASSIGNMENT_STATES),
-      revision: z.int().describe('The last one that has changed its assignment'),
-      applied: z.int().describe('The revision that it has confirmed, or 0'),
+      revision: z.int().describe("The latest revision that changed the gateway's assignment"),
+      applied: z.int().describe('The revision that the gateway has confirmed as applied, or 0'),
       prefer: z.array(z.string()),
     } satisfies ShapeOf<AssignmentStatus>)
     .optional(),
@@ -65,17 +75,20 @@ const NIC = z.object({
   vm: z.string(),
   uuid: z.string(),
   tap: z.string(),
-  reason: z.string().describe('Why it is not served, or why its VM is not enrolled'),
+  reason: z.string().describe('Why the NIC is not served, or why its VM is not enrolled'),
   host: z.string().nullable(),
-  drive: z.enum(DRIVE_STATES).optional().describe('The cloud-init drive of its VM, if it has one'),
+  drive: z
+    .enum(DRIVE_STATES)
+    .optional()
+    .describe("The state of the VM's cloud-init drive, if it has a drive"),
 } satisfies ShapeOf<GatewayNic>);
 
 const ENROLLMENT = z.object({
   network: z.string(),
-  hosts: z.int().describe('The number of its enrolled hosts'),
+  hosts: z.int().describe('The number of enrolled hosts in the network'),
   limit: z.int(),
   nearLimit: z.boolean(),
-  refused: z.int().describe('The number of running VMs that cannot get a host'),
+  refused: z.int().describe('The number of running VMs that cannot be enrolled'),
   examples: z.array(z.object({ vm: z.string(), problem: z.string(), remedy: z.string() })),
 } satisfies ShapeOf<NetworkEnrollment>);
 
@@ -84,7 +97,7 @@ const LIST = z.object({
   unresponsive: UNRESPONSIVE_NODES,
   enrollment: z.array(ENROLLMENT).optional().describe('The networks that enroll VMs, if there are any'),
   revision: z.int().optional().describe('The newest revision of assignments that this node knows'),
-  cluster: z.string().optional().describe('The id of the cluster that counts the revision'),
+  cluster: z.string().optional().describe('The id of the cluster to which `revision` belongs'),
 } satisfies ShapeOf<GatewayStatusList>);
 
 const DETAILS = z.object({
@@ -119,7 +132,7 @@ export function gatewayStatusRoutes(app: PortApp, parts: GatewayParts): void {
     ...read,
     path: '/v1/gateway-status',
     operationId: 'listGatewayStatus',
-    summary: 'List the condition and the problems of each gateway',
+    summary: 'List the status and the problems of each gateway',
     responses: { 200: response('All gateways, by name', documentContent(LIST)) },
   });
   addRoute(app, list, (c) =>
@@ -135,7 +148,7 @@ export function gatewayStatusRoutes(app: PortApp, parts: GatewayParts): void {
     ...read,
     path: ONE_PATH,
     operationId: 'getGatewayStatus',
-    summary: 'Show the condition of a gateway, with its NICs',
+    summary: 'Show the status of a gateway, with its NICs',
     responses: { 200: response('The gateway', documentContent(DETAILS)) },
   });
   addRoute(app, show, (c) => answer(c, () => feed.read((view) => gatewayWatch.show(view, nameIn(c)))));
@@ -148,7 +161,7 @@ function markRoute(app: PortApp, parts: GatewayParts): void {
     path: ONE_PATH,
     operationId: 'markGateway',
     tags: ['gateways'],
-    summary: 'Mark a gateway as off on purpose, or remove the mark. It makes no version',
+    summary: 'Mark a gateway as intentionally shut down, or remove the mark. This creates no new version',
     ...needs(['admin']),
     request: {
       query: WRITE_QUERY,
@@ -163,7 +176,7 @@ function markRoute(app: PortApp, parts: GatewayParts): void {
     const problem = await parts.freshness.passBarrier();
     if (problem !== null) return respond(c, problem);
     if (parts.feed.read((view) => view.featureLevel()) < GATEWAY_FLAGS_LEVEL)
-      return respond(c, levelTooLow('marks of gateways', GATEWAY_FLAGS_LEVEL));
+      return respond(c, levelTooLow('requests to mark a gateway as off', GATEWAY_FLAGS_LEVEL));
     const name = nameIn(c);
     if (!parts.feed.read(gatewayKeysIn).some((key) => key.name === name)) return respond(c, noGateway(name));
     const flag = gatewayFlag(

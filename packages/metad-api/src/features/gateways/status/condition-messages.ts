@@ -23,7 +23,7 @@ export interface Diagnosis {
   readonly blocker?: string | undefined;
   /** Another running VM with the host's UUID, instance id or MAC address. */
   readonly rival?: SeenVm | undefined;
-  /** The VM with the host's proof, if the host serves another one. */
+  /** The VM with the host's fingerprint, if the host serves another one. */
   readonly original?: SeenVm | undefined;
   /** The host's UUID is only in a snapshot or a pending change of the VM. */
   readonly isInSnapshot?: boolean;
@@ -35,19 +35,20 @@ type Explanation = [message: string, remedy?: string, command?: string | null];
 
 const MAX_LISTED_GATEWAYS = 5;
 const OFFLINE =
-  'If the guest is offline, cloud-init has pinned its old MAC address: give the NIC that address back, or see docs/operations/enrollment.md#a-new-nic';
+  'If the guest is offline, cloud-init has pinned its old MAC address: restore that address on the NIC, or see docs/operations/enrollment.md#a-new-nic';
 const SNIPPET_REFUSED =
-  "A new MAC address causes a first boot, in which the drive's snippet is refused. Once the VM has its host, set the guest up again as in docs/operations/drives.md#a-new-mac-address-or-uuid";
+  "A new MAC address causes a first boot, in which the requests of the cloud-init drive's snippet are refused. Once the VM is attached to its host, set the guest up again as in docs/operations/drives.md#a-new-mac-address-or-uuid";
 const RESTORED =
-  "that UUID is the host's instance id, so give that VM a UUID and a MAC address of its own. Only if it is a restore that replaces the host's VM, name both in metadctl host reattach HOST UUID NIC";
+  "that UUID is the host's instance id, so give that VM a UUID and a MAC address of its own. Only if it is a restored backup that replaces the host's VM, run metadctl host reattach HOST UUID NIC";
 
 export function describeCondition(name: string, host: HostRecord, diagnosis: Diagnosis): HostCondition {
   const { code, vm, rival, original, isOwn: own = false } = diagnosis;
   const [message, remedy = null, command = null] = explain(hostArgument(name), host, diagnosis);
   const notes = [
-    rival && `${titleOf(rival)} is not served by it, and has ${uuidAndNicsOf(rival)}`,
+    rival && `${titleOf(rival)} is not served by this host, although it has ${uuidAndNicsOf(rival)}`,
     rival && hasFormerUuid(host, rival) && RESTORED,
-    original && `the served VM may be a copy, because another one has the host's proof: ${titleOf(original)}`,
+    original &&
+      `the served VM may be a copy, because another VM has the fingerprint that was stored at enrollment: ${titleOf(original)}`,
   ];
   return {
     code,
@@ -70,11 +71,12 @@ export function describeCondition(name: string, host: HostRecord, diagnosis: Dia
 
 function explain(name: string, host: HostRecord, diagnosis: Diagnosis): Explanation {
   const { code, vm, gatewaysWithoutList, tenants: [ofHost, ofVm] = ['', ''] } = diagnosis;
-  if (code === 'gone') return ['no hypervisor has its VM', 'run metadctl host prune', 'metadctl host prune'];
+  if (code === 'gone')
+    return ["no hypervisor has this host's VM", 'run metadctl host prune', 'metadctl host prune'];
   if (code === 'unknown' || vm === undefined)
     return gatewaysWithoutList
       ? [
-          `its VM may have moved to a gateway that has sent no list: ${gatewaysWithoutList.slice(0, MAX_LISTED_GATEWAYS).join(', ')}`,
+          `the host's VM was not found, but may have moved to a gateway that has not listed its VMs: ${gatewaysWithoutList.slice(0, MAX_LISTED_GATEWAYS).join(', ')}`,
           'start or upgrade that gateway, or remove it if it is retired',
         ]
       : ['no gateway reports its VM', 'metadctl host prune --dry-run tells whether the VM is gone'];
@@ -82,7 +84,7 @@ function explain(name: string, host: HostRecord, diagnosis: Diagnosis): Explanat
   if (diagnosis.isInSnapshot)
     return [
       `${title} has the host's UUID only in a snapshot or a pending change`,
-      'start the VM, and look again. If it has another host, this one stays until that snapshot is deleted',
+      'start the VM, and check the host again. If the VM now has another host, metadctl host prune keeps this host until that snapshot is deleted',
     ];
   const state = vm.nics.length > 0 ? 'runs' : 'is stopped, or has no served NIC';
   switch (code) {
@@ -93,24 +95,24 @@ function explain(name: string, host: HostRecord, diagnosis: Diagnosis): Explanat
       return [`${title} ${state}; it was enrolled as ${quote(host.enrolled?.vm ?? '')}`];
     case 'transient':
       return [
-        `${title} has run without a definition, so it may be stopped or deleted`,
+        `${title} has run as a transient libvirt domain, so it may be stopped or deleted`,
         'if it is deleted, use metadctl host remove HOST',
       ];
     case 'noUuid':
       return [
-        `${title} may be its VM, but has no UUID`,
+        `${title} may be this host's VM, but has no UUID`,
         `if it is, give it the UUID ${host.enrolled?.uuid} again`,
       ];
     case 'otherTenant':
       if (diagnosis.added)
         return [
-          `the host belongs to ${ownerOf(ofHost)}, but ${title} has the further NIC ${diagnosis.added} in a network of ${ownerOf(ofVm)}`,
-          "its other NICs are served. If this one needs metadata too, move it to a network with the host's tenant",
+          `the host belongs to ${ownerOf(ofHost)}, but ${title} has the additional NIC ${diagnosis.added} in a network of ${ownerOf(ofVm)}`,
+          "the VM's other NICs are served. If this NIC needs metadata too, move it to a network with the host's tenant",
         ];
       return [
         `the host belongs to the tenant ${quote(ofHost)}, but ${title} is in a network of ${quote(ofVm)}, with ${uuidAndNicsOf(vm)}`,
         diagnosis.isOwn
-          ? 'move the VM back, or hand it over without its data with metadctl host remove HOST'
+          ? "move the VM back to its tenant's network. To hand it over to the new tenant instead, delete the host and its data with metadctl host remove HOST"
           : 'move the VM back, or give it a UUID and a MAC address of its own',
       ];
     case 'otherNic':
@@ -125,12 +127,12 @@ function explain(name: string, host: HostRecord, diagnosis: Diagnosis): Explanat
 function explainChange(name: string, host: HostRecord, vm: SeenVm, diagnosis: Diagnosis): Explanation {
   const { isOwn, isSafe, added, blocker, nics = [] } = diagnosis;
   const title = titleOf(vm);
-  const change = added ? `${title} has the further NIC ${added}` : `${title} has ${uuidAndNicsOf(vm)}`;
+  const change = added ? `${title} has the additional NIC ${added}` : `${title} has ${uuidAndNicsOf(vm)}`;
   const message = isOwn ? change : `${change}; nothing proves that it is the same VM`;
-  if (vm.nics.length === 0) return [message, 'start the VM, and look again'];
+  if (vm.nics.length === 0) return [message, 'start the VM, and check the host again'];
   if (blocker !== undefined)
     return [
-      `${message}; the host ${quote(blocker)} has one of these`,
+      `${message}; the host ${quote(blocker)} already has that UUID or NIC`,
       'give the VM a UUID and MAC addresses that no other host has',
     ];
   const command = added
@@ -146,8 +148,8 @@ function explainChange(name: string, host: HostRecord, vm: SeenVm, diagnosis: Di
 
 function adviceIfSameVm({ enrolled, tenant }: HostRecord, { added }: Diagnosis): string {
   const command = enrolled && !added ? 'metadctl host reattach HOST UUID NIC' : 'metadctl host bind HOST NIC';
-  if (tenant === '') return `if it is the same VM, name both in ${command}`;
-  return `if it is the same VM of the tenant ${quote(tenant)}, name both in ${command}`;
+  if (tenant === '') return `if it is the same VM, fill in and run ${command}`;
+  return `if it is the same VM of the tenant ${quote(tenant)}, fill in and run ${command}`;
 }
 
 function adviceIfOtherVm(host: HostRecord, vm: SeenVm, { code }: Diagnosis): string {

@@ -15,7 +15,7 @@ import type { SeenVm, VmLookup } from './vm-index.ts';
 // Compares a host with the VMs that the hypervisors report. All tools show this result, and none reasons on its own.
 //
 // A VM's owner can copy a MAC address or a UUID, so neither alone shows whose VM it is. A VM is the host's own if the host
-// would serve it, or if it has the proof that was stored at the enrollment.
+// would serve it, or if it has the fingerprint that was stored at the enrollment.
 
 interface Match {
   readonly vm: SeenVm;
@@ -29,8 +29,9 @@ interface Match {
 const isRunning = (vm: SeenVm): boolean => vm.nics.length > 0;
 
 /**
- * Returns null for a host that is not enrolled, unless a VM matches it. `gatewaysWithoutList` names the gateways whose VMs are missing
- * from `vms`. Only a caller that has asked all gateways can pass it, and only with an empty list is a VM `gone`.
+ * Returns null for a host that is not enrolled, unless a VM matches it. `gatewaysWithoutList` lists the gateways whose VMs
+ * are missing from `vms`. Only a caller that has queried all gateways can pass it, and only with an empty list is a VM
+ * `gone`.
  */
 export function conditionOf(
   view: StateView,
@@ -53,13 +54,13 @@ export function conditionOf(
   const diagnosis = best.fits
     ? diagnoseServed(view, host, best.vm)
     : diagnoseUnserved(view, name, host, best);
-  // Two running VMs with one proof prove nothing, and an invited learner can make up a VM.
+  // Two running VMs with one fingerprint prove nothing, and an invited learner can make up a VM.
   const hasTwin = others.some(({ vm, hasFingerprint }) => hasFingerprint && isRunning(vm));
   const isSafe = diagnosis.isSafe && !hasTwin && !best.vm.source.isUntrusted;
   return describeCondition(name, host, { ...found, ...diagnosis, isSafe });
 }
 
-/** A copy with both the UUID and the MAC address is served, so only the proof gives it away. */
+/** A copy with both the UUID and the MAC address is served, so only the fingerprint gives it away. */
 function findOriginal({ enrolled }: HostRecord, { vm, fits, hasFingerprint }: Match, vms: VmLookup) {
   if (!enrolled?.proof || !fits || hasFingerprint || !isRunning(vm)) return undefined;
   return vms

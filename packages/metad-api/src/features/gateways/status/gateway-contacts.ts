@@ -11,13 +11,13 @@ import { VmIndex } from './vm-index.ts';
 
 /** A gateway probes each node that it uses, or acknowledges its heartbeats, at least this often. */
 export const PROBE_INTERVAL_MS = 5000;
-/** A gateway that no node has heard for this long is silent. */
+/** A gateway that has contacted no node for this long is silent. */
 export const SILENCE_MS = 4 * PROBE_INTERVAL_MS;
-/** The maximum number of addresses from which one gateway is heard. */
+/** The maximum number of addresses from which one gateway is tracked. */
 const MAX_ENDPOINTS = 4;
 /** The text of all reports together: about 250,000 served NICs. Invited learners can fill only half of it. */
 const MAX_TOTAL_SIZE = 64 * 1024 * 1024;
-/** A VM may ask before its gateway has reported it. This many such NICs are remembered for one endpoint. */
+/** A VM may send a request before its gateway has reported it. This many such NICs are remembered for one endpoint. */
 const MAX_UNREPORTED_NICS = 100;
 
 /** In a `Vm`, `nic` is the name of a client. */
@@ -36,7 +36,7 @@ export class GatewayEndpoint {
   acceptedAt = -Infinity;
   /** When it last came with a key that is revoked or has expired. */
   refusedAt = -Infinity;
-  /** Whether only an invited learner, which is trusted less than other nodes, says that it has heard this endpoint. */
+  /** Whether only an invited learner, which is trusted less than other nodes, reports contact with this endpoint. */
   isUntrusted = false;
   report: GatewayReport | null = null;
   /** When it last said that `report` is still current. */
@@ -124,7 +124,7 @@ export class GatewayContacts {
     return false;
   }
 
-  /** Judges the NICs of a report again, if the gateway's assignment has changed since. */
+  /** Checks the NICs of a report again, if the gateway's assignment has changed since. */
   review(endpoint: GatewayEndpoint, key: GatewayAccess): void {
     const { report } = endpoint;
     if (report === null || report.revision === key.revision) return;
@@ -196,7 +196,7 @@ export class GatewayContacts {
 
   /**
    * Returns the running VMs with these NICs, once for each NIC. During a migration, a NIC has two. For an enrolled host,
-   * only the VM with its UUID counts.
+   * only the VM with its UUID is returned.
    */
   find(clients: readonly string[], enrolled?: HostRecord['enrolled']): Vm[] {
     return clients.flatMap((nic) =>
@@ -219,7 +219,7 @@ export class GatewayContacts {
   }
 }
 
-/** Senders of one name count as one gateway, because a hypervisor may use several source addresses. */
+/** Endpoints with the same name are considered one gateway, because a hypervisor may use several source addresses. */
 function areSeveralGateways(endpoints: readonly GatewayEndpoint[]): boolean {
   return endpoints.some(({ name }) => name !== endpoints[0]?.name);
 }

@@ -12,7 +12,7 @@ import type { GatewayReport } from './gateway-report.ts';
 
 /** After a migrated VM has begun to run, its old hypervisor removes the tap within this time. */
 const HAND_OVER_MS = 30_000;
-/** A NIC that is on two hypervisors for longer is a duplicate, even if it never asks. */
+/** A NIC that is on two hypervisors for longer is a duplicate, even if it never sends a request. */
 const MAX_MIGRATION_MS = 3_600_000;
 const MAX_LISTED_ITEMS = 5;
 
@@ -48,7 +48,7 @@ function isDuplicate(client: string, one: GatewayEndpoint, other: GatewayEndpoin
   return confirmedAt >= Math.min(bothRunSince + HAND_OVER_MS, latest + MAX_MIGRATION_MS);
 }
 
-/** Returns the problem of a gateway that no node hears any more. It names the VMs of its last report. */
+/** Returns the problem of a gateway that no longer contacts any node. The message lists the VMs of its last report. */
 export function silenceOf(last: GatewayEndpoint | undefined): GatewayProblem {
   const vms = last?.report?.body.vms.map(({ name, nic }) => name || nic) ?? [];
   return { kind: 'silent', message: formatList('is silent; its VMs were', vms) || 'is silent' };
@@ -65,7 +65,9 @@ export function problemsOf(
   );
   const refused = endpoints.filter(({ refusedAt }) => gateways.isRecent(refusedAt));
   const messages: Partial<Record<GatewayProblemKind, string>> = {
-    unguarded: bodies.some(({ guard }) => !guard) ? 'has no guard' : '',
+    unguarded: bodies.some(({ guard }) => !guard)
+      ? 'has no guard (the nftables rules that keep guests from posing as the metadata service)'
+      : '',
     key: formatList(
       'still uses a revoked or expired key, at',
       refused.map(({ address }) => address),
@@ -75,7 +77,7 @@ export function problemsOf(
       bodies.flatMap(({ unreachable }) => unreachable.map(({ url, reason }) => `${url} (${reason})`)),
     ),
     clusters: formatList(
-      'is also answered by another cluster, at',
+      'also gets responses from another cluster, at',
       bodies.flatMap(({ otherClusters }) => otherClusters),
     ),
     duplicate: formatList('has NICs that are active on two hypervisors:', duplicates),

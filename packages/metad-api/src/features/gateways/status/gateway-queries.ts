@@ -33,8 +33,8 @@ const MAX_INVITED_PAGES = 10;
 /** After this time, the remaining reports of a member wait for the next round, so that its contacts stay fresh. */
 const FETCH_TIME_MS = 2000;
 /**
- * After a trusted node has heard a gateway, hearsay about it is ignored for this long. The time ends one probe before
- * the gateway would count as silent, so a gateway that reaches only an invited learner stays up.
+ * After a trusted node has seen a gateway, untrusted reports about it are ignored for this long. The time ends one probe before
+ * the gateway would be treated as silent, so a gateway that reaches only an invited learner stays up.
  */
 const TRUSTED_CONTACT_MS = SILENCE_MS - PROBE_INTERVAL_MS;
 
@@ -66,7 +66,7 @@ export interface QueryParts {
   readonly clock: Clock;
 }
 
-/** A report that a member has, and this node may lack. */
+/** A report that a member has, and this node may not have. */
 interface RemoteReport {
   readonly key: GatewayAccess;
   readonly endpoint: GatewayEndpoint;
@@ -76,17 +76,17 @@ interface RemoteReport {
 }
 
 /**
- * Asks the other members of the cluster which gateways (the metadata proxies on hypervisors) they have heard, and
- * merges the answers into `GatewayContacts`. A gateway may use only some nodes. Members also pass on what they were told, so
+ * Queries the other members of the cluster for the gateways (the metadata proxies on hypervisors) that they have seen, and
+ * merges the responses into `GatewayContacts`. A gateway may use only some nodes. Members also pass on what they were told, so
  * one broken link hides nothing, and a restarted node gets the last report of a silent gateway back. A report is sent
- * only to a node that lacks it.
+ * only to a node that does not have it.
  *
- * An invited learner is a non-voting node that is trusted less than the others. Its information is *hearsay*, even
- * after a trusted member has passed it on. Hearsay counts only for a gateway that no trusted node hears.
+ * An invited learner is a non-voting node that is trusted less than the others. Its information is *untrusted*, even
+ * after a trusted member has passed it on. Such information is used only for a gateway that contacts no trusted node.
  */
 export class GatewayQueries {
   readonly #parts: QueryParts;
-  /** Each member is asked on its own, so that a slow one delays no other. */
+  /** Each member is queried on its own, so that a slow one delays no other. */
   readonly #running = new Map<number, Promise<void>>();
   readonly #failures = new Map<number, string>();
 
@@ -94,7 +94,7 @@ export class GatewayQueries {
     this.#parts = parts;
   }
 
-  /** The members that have not answered their last query. */
+  /** The members that have not responded to their last query. */
   get unresponsive(): UnresponsiveNode[] {
     return this.#others().flatMap((node) => {
       const reason = this.#failures.get(node);
@@ -114,7 +114,7 @@ export class GatewayQueries {
     await Promise.all(this.#running.values());
   }
 
-  /** Returns one page of this node's answer to another member's query. */
+  /** Returns one page of this node's response to another member's query. */
   answer(query: GatewayQuery): string {
     const { gatewayContacts, gateways, clock } = this.#parts;
     if (query.kind === 'gatewayReport') {

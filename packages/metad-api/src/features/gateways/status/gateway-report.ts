@@ -80,7 +80,7 @@ const REPORT = z
     unserved: listOf(UNSERVED_NIC, MAX_NICS_PER_REPORT),
     /** The VMs without a served NIC. Absent if the gateway can't list them. */
     stopped: listOf(LISTED_VM, MAX_NICS_PER_REPORT).optional(),
-    /** Whether `stopped` may lack some, as while a VM is being restored. */
+    /** Whether `stopped` may be incomplete, as while a VM is being restored. */
     stoppedPartial: z.boolean().optional(),
     release: TEXT,
     /** A random id of the gateway's process. */
@@ -119,13 +119,13 @@ export interface GatewayReport {
   readonly served: ReadonlyMap<string, ServedNic>;
   /** The length of its text, and that of `original`. */
   readonly size: number;
-  /** The revision of the gateway's assignment by which this node has judged the NICs. */
+  /** The revision of the gateway's assignment by which this node has checked the NICs. */
   readonly revision?: number | undefined;
   /** Its text. Kept if the key did not allow a NIC, because this node may have lagged. */
   readonly original?: string;
 }
 
-/** Parses a report. A NIC in a network that the key does not allow counts as unserved. */
+/** Parses a report. A NIC in a network that the key does not allow is treated as unserved. */
 export function readReport(text: string, digest: string, key: GatewayAccess): Checked<GatewayReport> {
   const body = DIGEST.test(digest) ? parseWithSchema(REPORT, text) : null;
   if (body === null)
@@ -157,7 +157,7 @@ export function readReport(text: string, digest: string, key: GatewayAccess): Ch
   return ok({ ...report, size: 2 * text.length, original: text });
 }
 
-/** Returns a text from which `readReport` can judge all NICs again. */
+/** Returns a text from which `readReport` can check all NICs again. */
 export function textOf({ original, body }: GatewayReport): string {
   return original ?? JSON.stringify(body);
 }
@@ -167,7 +167,9 @@ export function textOf({ original, body }: GatewayReport): string {
  * its digest: otherwise the gateway would send the report again.
  */
 export function shortened({ digest, body }: GatewayReport): GatewayReport {
-  const warnings = ['the reports of all gateways are too large, so a node has dropped the NICs of this one'];
+  const warnings = [
+    'the reports of all gateways are too large, so a node has dropped the NICs of this gateway from its status; the VMs are still served',
+  ];
   const [unreachable, otherClusters] = [body.unreachable.slice(0, 1), body.otherClusters.slice(0, 1)];
   const rest = { ...body, vms: [], unserved: [], stopped: undefined, warnings, unreachable, otherClusters };
   const assignment = body.assignment && {

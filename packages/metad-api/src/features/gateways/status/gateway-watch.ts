@@ -27,9 +27,9 @@ import type { GatewayQueries, QueryParts } from './gateway-queries.ts';
 import { describeMoves, lostInRestore } from './segment-moves.ts';
 import { UnservedHosts } from './unserved-hosts.ts';
 
-/** An admin has this long to shut a hypervisor down after marking it as off. A later contact ends the mark. */
+/** An admin has this long to shut a hypervisor down after marking it as off. A later contact clears the mark. */
 const SHUTDOWN_MS = 3_600_000;
-/** A request waits this long for the members. Then it uses their earlier answers. */
+/** A request waits this long for the members. Then it uses their earlier responses. */
 const PEER_TIMEOUT_MS = 500;
 /** For the metrics, the hosts of unserved NICs are looked up this often. */
 const UNSERVED_UPDATE_MS = 30_000;
@@ -44,7 +44,7 @@ interface WatchParts extends QueryParts {
 /** What the replicated state and the recent contacts say about one gateway. */
 interface KnownGateway {
   readonly name: string;
-  /** The endpoints that are heard, or else the last one of a gateway that should run. The one that was last heard comes first. */
+  /** The recently seen endpoints, or else the last one of a gateway that should run. The most recent comes first. */
   readonly endpoints: readonly GatewayEndpoint[];
   readonly removed: boolean;
   readonly wasSeen: boolean;
@@ -56,11 +56,11 @@ interface KnownGateway {
 /**
  * Decides whether each gateway, the metadata proxy on a hypervisor, is up, silent or off. It uses the probes that all
  * members have received. Two flags are replicated, because they must survive a restart of all nodes:
- * that a gateway was heard once, and that an admin has marked it as off. Writing them creates no new version.
+ * that a gateway has been seen at least once, and that an admin has marked it as off. Writing them creates no new version.
  */
 export class GatewayWatch {
   readonly #parts: WatchParts;
-  /** A node that does not serve takes no probes, so silence counts only from this time. */
+  /** A node that does not serve takes no probes, so silence is measured only from this time. */
   #servingSince: number | null;
   #isWriting = false;
   readonly #unserved: UnservedHosts;
@@ -80,7 +80,7 @@ export class GatewayWatch {
     this.#stopTimer?.();
   }
 
-  /** Asks the members, forgets the endpoints that no longer matter, and on a voter brings the flags up to date. */
+  /** Queries the members, forgets the endpoints that no longer matter, and on a voter brings the flags up to date. */
   async #poll(): Promise<void> {
     const { replica, feed, freshness, gatewayContacts, clock } = this.#parts;
     this.#servingSince = freshness.findProblem() === null ? (this.#servingSince ?? clock.now()) : null;
@@ -99,7 +99,7 @@ export class GatewayWatch {
     });
   }
 
-  /** Asks the members, if this node serves, and the cluster has ever had a gateway. */
+  /** Queries the members, if this node serves, and the cluster has ever had a gateway. */
   async refresh(): Promise<void> {
     const { feed, queries, freshness } = this.#parts;
     if (freshness.findProblem() !== null || !feed.read(hasHadGateways)) return;
@@ -114,7 +114,7 @@ export class GatewayWatch {
   }
 
   list(view: StateView): GatewayStatusList {
-    // Release 0.6.0 answers an unknown query like a node that does not serve.
+    // Release 0.6.0 responds to an unknown query like a node that does not serve.
     const otherCause = supportsFlags(view) ? '' : ', or its release is too old';
     const unresponsive = this.#parts.queries.unresponsive.map((one) => ({
       ...one,
@@ -147,7 +147,7 @@ export class GatewayWatch {
 
   /**
    * Returns the revision of this cluster that a gateway has applied, or the other cluster whose assignment it follows. Null if
-   * it has told no trusted node. If several hypervisors share its file, the slowest counts.
+   * it has told no trusted node. If several hypervisors share its file, the lowest revision is used.
    */
   confirmationOf(
     name: string,
@@ -182,7 +182,7 @@ export class GatewayWatch {
 
   /**
    * Returns the flag that marks a gateway as off. It lists the ids of the gateway's processes, so that a new process
-   * ends the mark even after all nodes have restarted.
+   * clears the mark even after all nodes have restarted.
    */
   async newMark(name: string): Promise<GatewayFlags['off']> {
     const { replica, gatewayContacts } = this.#parts;
@@ -218,7 +218,7 @@ export class GatewayWatch {
     });
   }
 
-  /** A removed gateway has a status only while it is heard. */
+  /** A removed gateway has a status only while it still contacts a node. */
   #statusesOf(view: StateView, gateways: readonly KnownGateway[]): GatewayStatus[] {
     const { gatewayContacts, clock } = this.#parts;
     const duplicates = findDuplicates(gatewayContacts);
@@ -273,9 +273,9 @@ export class GatewayWatch {
     if (endpoints.some((one) => gatewayContacts.isRecent(one.lastSeenAt)))
       return endpoints.some((one) => one.acceptedAt > one.refusedAt) ? 'up' : 'refused';
     if (markedOff !== null) return 'off';
-    // An invited learner can't ask the members.
+    // An invited learner can't query the members.
     if (isInvited(replica.status())) return 'unknown';
-    // The members that don't answer may hear it: this node is cut off, or they have release 0.6.0.
+    // The members that don't respond may be in contact with the gateway: this node is cut off, or they have release 0.6.0.
     if (queries.unresponsive.length > 0 && (freshness.isStale || !canStoreFlags)) return 'unknown';
     if (!wasSeen) return canStoreFlags ? 'new' : 'unknown';
     return gatewayContacts.isRecent(this.#servingSince) ? 'unknown' : 'silent';

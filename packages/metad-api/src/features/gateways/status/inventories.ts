@@ -16,7 +16,7 @@ const CHECK_MS = 50;
 
 /** integrations/gateway/relay/inventory.go writes it. */
 const INVENTORY = z.object({
-  /** The value of `wantsInventory` that it answers. */
+  /** The value of `wantsInventory` that the inventory responds to. */
   id: z.string(),
   /** As in the gateway's report. */
   run: z.string(),
@@ -54,15 +54,15 @@ export interface ListFailure {
 
 interface Round {
   readonly gateways: ReadonlySet<string>;
-  /** By gateway, then by its process: the problem of its answer. */
+  /** By gateway, then by its process: the problem of its response. */
   readonly answers: Map<string, Map<string, string>>;
   readonly vms: ListedVms;
 }
 
 /**
- * Asks gateways for their inventory: all VMs that their hypervisors have, running or stopped. A node can't
- * call a gateway, so it puts the id of a round into its answers to their probes. An inventory has that id, which proves
- * that it was made after the round began.
+ * Queries gateways for their inventory: all VMs that their hypervisors have, running or stopped. A node can't
+ * call a gateway, so it puts the id of a round into its responses to their probes. An inventory has that id, which proves
+ * that it was created after the round began.
  */
 export class Inventories {
   readonly #gatewayContacts: GatewayContacts;

@@ -5,7 +5,7 @@ import { fileReader } from '../../boot-files/boot-files.ts';
 import { isForOtherAgent } from '../../boot-files/user-data/other-agents.ts';
 import type { GatewayContacts, Vm } from './gateway-contacts.ts';
 
-// Finds the VMs that cloud-init would set up anew if they rebooted while metad is unreachable. At each boot, cloud-init
+// Finds the VMs that cloud-init would set up again if they rebooted while metad is unreachable. At each boot, cloud-init
 // checks whether it still runs on the same instance. Only its OpenStack source can do so without a request: it compares
 // the last instance id with the VM's UUID, ignoring case.
 
@@ -74,7 +74,8 @@ function assess(vm: Vm, offer: BootOffer, isShared: boolean): Verdict {
 }
 
 function assessWithoutDrive({ uuid, smbios }: Vm, offer: BootOffer, isShared: boolean): Verdict {
-  if (smbios === undefined) return unknown("the hypervisor's files don't tell the VM's SMBIOS data");
+  if (smbios === undefined)
+    return unknown("the VM's SMBIOS data cannot be determined from the hypervisor's files");
   const isOpenStack = OPENSTACK_NAMES.includes(smbios.product) || OPENSTACK_NAMES.includes(smbios.assetTag);
   // Such a VM boots from another source, as from an ISO, and at most reads data.
   if (!offer.hasFiles && !isOpenStack)
@@ -94,7 +95,7 @@ function assessWithoutDrive({ uuid, smbios }: Vm, offer: BootOffer, isShared: bo
         ? ['VMs with different UUIDs share this host', 'give each VM a host of its own']
         : [
             "the instance id is not the VM's UUID",
-            uuid ? `give the host the instance id ${uuid}` : 'make that the instance id',
+            uuid ? `give the host the instance id ${uuid}` : 'use that UUID as the instance id',
           ]),
   ];
   const found = faults.filter((fault) => fault !== false);

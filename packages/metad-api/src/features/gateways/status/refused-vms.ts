@@ -10,7 +10,8 @@ import { conditionOf } from './conditions.ts';
 import type { GatewayContacts } from './gateway-contacts.ts';
 import type { SeenVm, VmLookup } from './vm-index.ts';
 
-// Finds the running VMs that can't get a host. It uses the gateways' reports, because such a VM may be offline, and never ask.
+// Finds the running VMs that can't get a host. It uses the gateways' reports, because such a VM may be offline, and never
+// send a request.
 
 const MAX_EXAMPLES = 3;
 const NEAR_LIMIT = 0.9;
@@ -38,7 +39,7 @@ export function countEnrolled(view: StateView, network: string): number {
   return view.registry().span('enrolled', { prefix: `${network}/`, limit: Number.MAX_SAFE_INTEGER }).count;
 }
 
-/** For health and the metrics. A VM counts as refused only if none of its NICs has a host. */
+/** For health and the metrics. A VM is treated as refused only if none of its NICs has a host. */
 export function* readEnrollment({
   feed,
   networks,

@@ -49,7 +49,7 @@ export class UnservedHosts {
     }
   }
 
-  /** Names the hosts that the last update has found at these endpoints, unless some gateway serves them now. */
+  /** Lists the hosts that the last update has found at these endpoints, unless some gateway serves them now. */
   at(endpoints: readonly GatewayEndpoint[]): string[] {
     return endpoints
       .flatMap((one) => (this.#gateways.isRecent(one.confirmedAt) && this.#owners.get(one)) || [])

@@ -18,7 +18,7 @@ export interface SeenVm extends Readonly<ListedVm> {
   readonly drive?: DriveState | undefined;
 }
 
-/** Finds the VMs that have one of these UUIDs, MAC addresses or proofs. */
+/** Finds the VMs that have one of these UUIDs, MAC addresses or fingerprints. */
 export interface VmLookup {
   find(marks: readonly string[]): SeenVm[];
 }

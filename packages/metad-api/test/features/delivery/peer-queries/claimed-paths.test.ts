@@ -81,7 +81,10 @@ test('after a restart, a wait with a claim speaks for the host, and one without 
   expect(await hostOf(version)).toMatchObject({ state: 'idle' });
   await agent.stop();
   await node.hold('/self/node?wait=true&timeout=600', { client: A });
-  expect(await hostOf(version)).toMatchObject({ state: 'unknown', reason: 'node 2 has restarted' });
+  expect(await hostOf(version)).toMatchObject({
+    state: 'unknown',
+    reason: 'node 2 has restarted and lost its request log',
+  });
 });
 
 test('a replaced version counts as missed only if no node has restarted since', async () => {
@@ -95,7 +98,7 @@ test('a replaced version counts as missed only if no node has restarted since', 
   node.start(2);
   expect(await hostOf(version)).toMatchObject({
     state: 'unknown',
-    reason: 'node 2 has restarted',
+    reason: 'node 2 has restarted and lost its request log',
     supersededBy,
   });
 });

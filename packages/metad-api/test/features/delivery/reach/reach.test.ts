@@ -53,7 +53,7 @@ test('the settings of a network reach those in it for whom they matter', async (
   });
 });
 
-test('a preview warns of the guests that asked lately and would be refused, and says why', async () => {
+test('a preview warns of the guests seen lately and would be refused, and says why', async () => {
   const node = await shop();
   await readAs(node, '10.0.0.2@red');
   node.clock.advance(25 * 3_600_000);
@@ -63,7 +63,7 @@ test('a preview warns of the guests that asked lately and would be refused, and 
   expect(await preview(node, 'PUT /v1/networks-preview/red', STRICT)).toMatchObject({
     reach: { ...NOBODY, hosts: 2, ranges: 1, refused: 2 },
     warnings: [
-      '2 guests that asked in the last 24 hours would be refused: a session token is required, and the request has none (for example red-1, "GET /self")',
+      '2 guests seen in the last 24 hours would be refused: a session token is required, and the request has none (for example red-1, "GET /self")',
     ],
   });
   expect((await preview(node, 'DELETE /v1/networks-preview/red')).warnings).toEqual([
@@ -87,7 +87,7 @@ test.for([
   const version = await node.write('PATCH', '/v1/hosts/plain', allow('/roles', '/tenants'));
   await readAs(node, '10.0.0.1', path.replace('applied=1', `applied=${version}`));
   const warning =
-    /^1 guest .* would be refused: the rules allow nothing of the mapping \(for example plain, /;
+    /^1 guest .* would be refused: the rules hide every target of the mapping \(for example plain, /;
   expect(await batch(node, { patch: '/v1/hosts/plain', value: allow(rule) })).toMatchObject({
     reach: { hosts: 1, refused },
     warnings: refused === 0 ? [] : [expect.stringMatching(warning)],
@@ -103,7 +103,9 @@ test.for([
   await readAs(node, '10.0.0.1', claims ? `/self?applied=${version}` : '/self');
   expect(await batch(node, { delete: '/v1/hosts/plain' })).toMatchObject({
     reach: { refused },
-    warnings: claims ? [expect.stringContaining('would be refused: only a range would serve it')] : [],
+    warnings: claims
+      ? [expect.stringContaining('would be refused: only an address range would serve the guest')]
+      : [],
   });
 });
 
@@ -124,7 +126,11 @@ test('the number may be too low while a member is unresponsive or has restarted'
   node.unreachable.add(2);
   expect(await preview(node, 'PUT /v1/networks-preview/red', STRICT)).toMatchObject({
     reach: { refused: 0, refusedExact: false },
-    warnings: [expect.stringMatching(/may be too low: node 2 has not answered; node 3 has restarted$/)],
+    warnings: [
+      expect.stringMatching(
+        /may be too low: node 2 did not respond; node 3 has restarted and lost its request log$/,
+      ),
+    ],
   });
   const widened = { node: '/nodes/plain', role: '/roles/web', all: '/tenants' };
   expect(await batch(node, { patch: '/v1/hosts/plain', value: { mapping: widened } })).toMatchObject({

@@ -273,12 +273,12 @@ test('an answer that is malformed or endless counts as none', async () => {
   const { apps } = node.start(2);
   const endless = { version: 1, loss: null, overflows: [], next: 0, records: [] };
   for (const [text, reason] of [
-    ['{', 'its answer is malformed'],
+    ['{', 'its response is malformed'],
     [
       JSON.stringify({ ...endless, records: [{ client: WEB, requests: [['GET']] }] }),
-      'its answer is malformed',
+      'its response is malformed',
     ],
-    [JSON.stringify(endless), 'its answer is too long'],
+    [JSON.stringify(endless), 'its response is too long'],
   ]) {
     Object.assign(apps.observations, { answer: async () => text });
     expect((await node.requests(`address=${WEB}`)).silent).toEqual([{ node: 2, reason }]);

@@ -6,7 +6,7 @@ import { ObservedNode } from '../../../support/observed-nodes.ts';
 
 const A = '10.0.0.1';
 const APPLIED = 'applied=true';
-const FORBIDDEN = 'it is locked out: its rules allow nothing of its mapping';
+const FORBIDDEN = 'it is locked out: its rules hide every target of its mapping';
 
 async function shop(paths?: readonly string[]) {
   const node = new ObservedNode();

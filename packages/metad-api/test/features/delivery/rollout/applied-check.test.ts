@@ -45,7 +45,9 @@ test('a host passes when it says that it has applied the version, and not when i
   expect(await node.get(`/v1/rollout/${version}?${APPLIED}`)).toMatchObject({
     complete: false,
     counts: { applied: 1, failed: 0, delivered: 1, behind: 0, idle: 1, unknown: 0 },
-    hosts: [{ host: 'b', state: 'delivered', claim: null, reason: expect.stringContaining('never said') }],
+    hosts: [
+      { host: 'b', state: 'delivered', claim: null, reason: expect.stringContaining('never reported') },
+    ],
   });
   await node.hold(`/self?wait=true&prev_version=${version}&applied=${version}`, { client: B });
   expect(await node.rollout(version, APPLIED)).toMatchObject({ complete: true, counts: { applied: 2 } });
@@ -71,7 +73,7 @@ test.for([
   ['failed=9999999999999999&step=check', 'failed: "9999999999999999" is not a version'],
   ['failed=1', 'step: expected one of render, check, install, reload, not ""'],
   ['failed=1&step=Check', 'step: expected one of'],
-  ['applied=1&step=check', 'step: pass it only with failed'],
+  ['applied=1&step=check', 'step: this parameter is valid only together with "failed"'],
   ['applied=1&failed=1&step=check', 'not both'],
 ])('refuses %s', async ([query, message]) => {
   const { node } = await shop();
@@ -257,6 +259,12 @@ test('a host that asks a member of release 0.4.0 is unknown, even with a claim f
   await take(A, 'applied', { path: '/self/role' });
   expect(await node.get(`/v1/rollout/${version}?${APPLIED}`)).toMatchObject({
     complete: false,
-    hosts: [{ host: 'a', state: 'unknown', reason: 'node 2 records no claims; upgrade that node' }],
+    hosts: [
+      {
+        host: 'a',
+        state: 'unknown',
+        reason: 'node 2 does not record which versions guests have applied; upgrade that node',
+      },
+    ],
   });
 });

@@ -330,7 +330,7 @@ describe('a boot', () => {
     expect(await node.askAll(inRed, { path })).toEqual([404]);
     expect(await node.summary()).toBe(REFUSED);
     expect((await reasons(node, path))[0]).toBe(
-      'this host has no boot files, and the seed in /seed has nothing for this path',
+      'this host has no boot files, and the cloud-init seed data in /seed has nothing for this path',
     );
     await node.write('PUT', '/v1/data/seed/meta-data', { 'instance-id': 'i' });
     expect(await node.askAll(inRed, { path })).toEqual([200]);
@@ -414,8 +414,8 @@ test('members that are down, old or dishonest are named, and the others count', 
     truncated: false,
     silent: [
       { node: 3, reason: 'it is down' },
-      { node: 4, reason: 'its release does not count guests' },
-      { node: 5, reason: 'its answer is too long' },
+      { node: 4, reason: 'its release is too old to count guests' },
+      { node: 5, reason: 'its response is too long' },
     ],
   });
 });

@@ -41,7 +41,7 @@ test('a bad request says what is wrong, and like a repeated one it makes no vers
     [{ add: [{ ...RED, vlan: 4095 }] }, 400, 'VLAN tag'],
     [{ add: [{ ...RED, bridge: 'br*' }] }, 400, 'name of a bridge'],
     [{ add: [RED, BLUE], force: true }, 400, 'same bridge and VLAN'],
-    [{ remove: [{ network: 'red', vlan: 20 }] }, 400, 'needs its bridge'],
+    [{ remove: [{ network: 'red', vlan: 20 }] }, 400, '"vlan" requires "bridge"'],
     [{ prefer: ['http://a:1'] }, 400, 'https://HOST:PORT'],
     [{ prefer: ['https://a:99999'] }, 400, 'https://HOST:PORT'],
     [{ add: [{ network: 'blue', bridge: 'brv20' }] }, 409, 'red=br:20 is assigned to hv'],
@@ -55,7 +55,9 @@ test('a bad request says what is wrong, and like a repeated one it makes no vers
     revision: 1,
     cluster: 'c',
   });
-  expect((await cluster.assign({ remove: [BLUE] })).warnings).toEqual(['no gateway was assigned blue=br:20']);
+  expect((await cluster.assign({ remove: [BLUE] })).warnings).toEqual([
+    'these networks cannot be withdrawn, because no gateway was assigned them: blue=br:20',
+  ]);
   expect(await (await cluster.manage('POST', '/v1/undo', { version })).text()).toMatch(
     /gateways.*can't be undone/,
   );
@@ -73,7 +75,7 @@ test("only * is special in a pattern, prefer needs none, and a file's own networ
   expect(await cluster.reads(odd, 'red', 'a.b%2B%3A20')).toBe(true);
   expect(await cluster.reads(odd, 'red', '%')).toBe(false);
   const { warnings } = await cluster.assign({ prefer: ['https://[::1]:1'], remove: [{ network: 'red' }] });
-  expect(warnings).toEqual([expect.stringContaining('own file has it: plain')]);
+  expect(warnings).toEqual([expect.stringContaining('configuration file lists it: plain')]);
   expect(await cluster.fetch(plain)).toEqual({
     cluster: 'c',
     revision: 3,

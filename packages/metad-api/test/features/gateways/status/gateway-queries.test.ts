@@ -85,8 +85,8 @@ test('its reports come slowly, and leave free space for those of the other gatew
 }, 30_000);
 
 test.each([
-  ['{"rows":1}', 'its answer is malformed', 1],
-  ['{"rows":[],"next":1}', 'its answer is too long', 10],
+  ['{"rows":1}', 'its response is malformed', 1],
+  ['{"rows":[],"next":1}', 'its response is too long', 10],
 ])('the answer %s is given up', async (answer, reason, pages) => {
   const cluster = withInvited();
   await cluster.addKey('hv');

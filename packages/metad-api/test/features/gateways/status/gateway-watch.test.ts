@@ -94,13 +94,17 @@ test('a gateway that goes back to release 0.6.0 is not shown with its old report
 });
 
 test.each([
-  ['unguarded', { guard: false }, 'has no guard'],
+  [
+    'unguarded',
+    { guard: false },
+    'has no guard (the nftables rules that keep guests from posing as the metadata service)',
+  ],
   [
     'connection',
     { unreachable: [{ url: 'https://b', reason: 'bad CA' }] },
     "can't open a new connection to https://b (bad CA)",
   ],
-  ['clusters', { otherClusters: ['https://c'] }, 'is also answered by another cluster, at https://c'],
+  ['clusters', { otherClusters: ['https://c'] }, 'also gets responses from another cluster, at https://c'],
 ])('the problem %s comes and goes with the report', async (kind, report, message) => {
   const cluster = new GatewayCluster();
   const hv = cluster.start(await cluster.addKey('hv'), { nodes: [LEARNER], report });
@@ -141,7 +145,12 @@ test('a NIC in a network that the key does not allow is shown as unserved, on ea
   await cluster.pass(2 * TICK_MS);
   await expectEverywhere(cluster, { hv: 'up warnings unserved' });
   expect((await cluster.show('hv')).nics).toMatchObject([
-    { state: 'unserved', mac: MAC, network: 'other', reason: expect.stringContaining('may not ask') },
+    {
+      state: 'unserved',
+      mac: MAC,
+      network: 'other',
+      reason: expect.stringContaining('is not allowed to serve'),
+    },
   ]);
 });
 
