@@ -65,8 +65,8 @@ const GROUPS: Readonly<Record<string, Readonly<Record<string, (options: ProgramO
 };
 
 /**
- * Builds the commander program with all commands. If `wanted` names a command, the others are left out, which saves
- * time.
+ * Builds the commander program with all commands. If `wanted` is the name of a command, the others are left out, which
+ * saves time.
  */
 export function buildProgram(options: ProgramOptions, wanted = ''): Command {
   const program = new Command('metadctl')

@@ -19,7 +19,7 @@ export interface Member {
   readonly noAnswer: Silence | null;
   /** How many log entries the member has not applied yet. Null: unknown. */
   readonly lag: number | null;
-  /** Whether the member is known to run without a recent proof that it has all committed writes. */
+  /** Whether the member is known to run without a recent confirmation that it has all committed writes. */
   readonly isStale: boolean;
   /** Why the member has set its state aside. It then serves nothing until its repair, but still votes. */
   readonly damage: string | null;
@@ -238,8 +238,8 @@ function countUnreplicated(id: number, leader: ClusterStatus | null): number | n
 }
 
 /**
- * Whether a member that gave this status is stale. Nodes before release 0.4.0 don't say so themselves. Such a node
- * counts as stale if it knows no leader, or if it lags and has stopped responding to the leader.
+ * Whether a member that gave this status is stale. Nodes before release 0.4.0 don't say so themselves. Such a node is
+ * considered stale if it knows no leader, or if it lags and has stopped responding to the leader.
  */
 function isStaleBy(status: ClusterStatus, leader: ClusterStatus | null): boolean {
   if (typeof status.stale === 'boolean') return status.stale;

@@ -19,7 +19,9 @@ export type Compared = Member & ComparedNode;
 
 const ABSENT: ComparedNode = { verdict: 'absent', hash: null, unconfirmed_copy_of: null };
 
-/** Joins a consistency check with the present members. One that has joined since counts as absent. */
+/**
+ * Joins a consistency check with the current members. A member that has joined since the check is considered absent.
+ */
 export function compared<M extends Member>(
   members: readonly M[],
   { nodes }: Comparison,

@@ -1,7 +1,7 @@
 // In access rules, a literal path segment beats `*`, so `allow /roles/web` beats `forbid /roles/*/secret`. To make the
 // forbidding rule work, metadctl and the console add the derived rule `forbid /roles/web/secret`. A stored rule has no
 // field that could mark it as derived, but the node ignores the order of rules, so the order can serve as the mark: a
-// rule counts as derived if it comes after the rule that it can be derived from. In a rule, `mode` 1 allows and 0
+// rule is considered derived if it comes after the rule that it can be derived from. In a rule, `mode` 1 allows and 0
 // forbids.
 
 import { ALLOW, FORBID } from '@metad/kv-store/internal/host-model';

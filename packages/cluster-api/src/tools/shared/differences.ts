@@ -22,13 +22,15 @@ export interface Difference {
   /** `file` is the content of a boot file; `unknown` is a record that only a later release knows. */
   readonly kind: Change['kind'] | 'record' | 'file' | 'unknown';
   /**
-   * Names the changed thing. For the kind `data` it is the path. For other kinds it is a label, such as
+   * Identifies what has changed. For the kind `data` it is the path. For other kinds it is a label, such as
    * `rules of 10.0.0.5`.
    */
   readonly place: string;
   readonly from: Content | undefined;
   readonly to: Content | undefined;
-  /** Set if one field of a record changes. `name` names the field, and `record` is the label of the whole record. */
+  /**
+   * Set if one field of a record changes. `name` identifies the field, and `record` is the label of the whole record.
+   */
   readonly member?: { readonly name: string; readonly record: string };
   /** For the kind `file`. */
   readonly file?: { readonly host: string; readonly name: string };
@@ -111,7 +113,7 @@ function fieldText(value: unknown): string {
   return typeof value === 'string' ? value : JSON.stringify(value);
 }
 
-/** Names the VM of an enrolled host. Its owner has chosen the name, so that is quoted. */
+/** Describes the VM of an enrolled host. Its owner has chosen the name, so the name is quoted. */
 export function enrolledText({ vm, uuid, network }: Enrolled): string {
   return `the VM ${JSON.stringify(vm)} in ${network}, UUID ${uuid}`;
 }

@@ -23,7 +23,7 @@ export function allowedOutsideSelf({ mapping, rules }: Grant): string[] {
   );
 }
 
-/** Names the rule or the key of the mapping that decides whether a value is visible. */
+/** Describes the rule or the key of the mapping that decides whether a value is visible. */
 export function reasonOf({ rule, target, reason }: ExplainedLeaf): string {
   if (rule !== undefined) return `rule ${rule.index + 1}: ${ruleText(rule)}`;
   if (target !== undefined) return `mapping: ${pathText(`/self${target.key}`, target.path)}`;

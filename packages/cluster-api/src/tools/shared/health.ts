@@ -21,7 +21,6 @@ import {
   joinFaults,
   QUARANTINED,
   STALE,
-  START_EMPTY,
   STATUS_HIDDEN,
   STUCK,
   UNREACHABLE,
@@ -30,7 +29,7 @@ import { findShortTimeouts } from './round-trips.ts';
 import { findSlowFault } from './slow-nodes.ts';
 import { formatBytes } from './text.ts';
 
-// The health tests and warnings of a cluster. They are made from the view in cluster-view.ts and the checks in
+// The health tests and warnings of a cluster. They are derived from the view in cluster-view.ts and the checks in
 // member-checks.ts. `metadctl check health`, `status --wait`, the `member` commands and the console all use these three
 // files, and decide nothing about health by themselves.
 
@@ -38,7 +37,7 @@ import { formatBytes } from './text.ts';
 export interface Finding extends Partial<Fault> {
   readonly test: string;
   readonly passed: boolean;
-  /** A warning counts as passed, so it does not change the exit code. */
+  /** A warning is treated as passed, so it does not change the exit code. */
   readonly warning?: true;
   /** What a test has found although nothing is wrong. */
   readonly note?: string;
@@ -90,7 +89,7 @@ export function findNonMemberFault({ asked: { id, removed, left_behind } }: Clus
   if (left_behind)
     return {
       fault: `node ${id} is left over from an earlier cluster: its voters now belong to a different cluster, for example after a restore`,
-      remedy: `start node ${id} ${START_EMPTY}, and run metadctl member add ${id} ADDRESS with a voter in --endpoints`,
+      remedy: `start node ${id} with --standby and a new, empty data directory (keep the old one), and run metadctl member add ${id} ADDRESS with a voter in --endpoints`,
     };
   if (!removed) return null;
   return {
@@ -148,7 +147,7 @@ function findWriteFault(view: ClusterView): Fault | null {
 /** Returns a fault if the cluster could not survive the failure of another voter. */
 function findToleranceFault(view: ClusterView): Fault | null {
   const { voters, members, hasQuorum, faultTolerance } = view;
-  // A cluster with one voter never tolerates a failure. Its operator has chosen that, so it is no fault.
+  // A cluster with one voter never tolerates a failure. Its operator has chosen that, so it is not a fault.
   if (faultTolerance > 0 || voters.length < 2) return null;
   const fault = describeTolerance(view);
   if (!hasQuorum) return { fault, remedy: quorumRemedy(view) };
@@ -216,7 +215,7 @@ function findForeignNodes({ members }: ClusterView): Fault | null {
     [...foreignNodes].map(([id, host]) => ({
       fault: `node ${id} on ${host} belongs to another cluster, but tries to connect to nodes of this cluster as its peers`,
       remedy:
-        `stop node ${id} if it is left over from before a restore. To add it to this cluster, start it ${START_EMPTY}, and ` +
+        `stop node ${id} if it is left over from before a restore. To add it to this cluster, start it with --standby and a new, empty data directory (keep the old one), and ` +
         `run metadctl member add ${id} ADDRESS. If its cluster is still in use, correct the addresses of the members there`,
     })),
   );
@@ -275,7 +274,11 @@ function warningsAbout({ id, status, role }: Member, { asked, members }: Cluster
   }
   const skewMs = status.clock_skew_ms ?? 0;
   if (hasWrongClock({ status })) {
-    const fault = `its clock is ${Math.round(Math.abs(skewMs) / 1000)} s ${skewMs > 0 ? 'ahead of' : 'behind'} the cluster's time`;
+    const seconds = Math.round(Math.abs(skewMs) / 1000);
+    const fault =
+      skewMs > 0
+        ? `its clock is ${seconds} s ahead of the cluster's time`
+        : `its clock is ${seconds} s behind the cluster's time`;
     warnings.push(
       warn('clocks', fault, `check NTP on node ${id}. If its clock is right, check NTP on the voters`),
     );

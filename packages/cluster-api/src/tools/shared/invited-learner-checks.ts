@@ -64,8 +64,8 @@ const LEARNER_CHECKS: readonly LearnerCheck[] = [
   },
   { name: 'with a stuck thread', has: anyOf(STUCK), remedy: 'restart them' },
   { name: 'with a full or failing disk', has: anyOf(...BAD_DISK), remedy: 'check their disks' },
-  // Stale: it has no recent proof that it has all committed writes, however small its lag. Far behind: very many log
-  // entries are still to be applied.
+  // Stale: it has no recent confirmation that it has all committed writes, however small its lag. Far behind: very many
+  // log entries are still to be applied.
   { name: 'stale', has: ({ isStale }) => isStale, remedy: WAIT_OR_CHECK },
   { name: 'far behind', has: anyOf(FAR_BEHIND), remedy: WAIT_OR_CHECK },
   {

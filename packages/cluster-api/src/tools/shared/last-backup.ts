@@ -41,7 +41,7 @@ export function findBackupFaults(view: ClusterView): Fault[] {
   const overdue = backupPlacesOf(view).filter((place) => place.overdue);
   if (overdue.length > 0)
     return overdue.map((place) => {
-      const { fault, remedy } = faultOf(place, view, ` in ${printable(place.name)}`);
+      const { fault, remedy } = faultOf(place, view, printable(place.name));
       return {
         fault,
         remedy: `${remedy}. If this backup location is no longer used, run metadctl backup-place retire NAME`,
@@ -55,16 +55,23 @@ export function findBackupFaults(view: ClusterView): Fault[] {
   ];
 }
 
-function faultOf(last: LastBackup, { asked }: ClusterView, where = ''): Fault {
+function faultOf(last: LastBackup, { asked }: ClusterView, place?: string): Fault {
   if (last.cluster !== asked.cluster)
     return {
-      fault: `this cluster was restored, and has not yet been backed up${where}`,
+      fault:
+        place === undefined
+          ? 'this cluster was restored, and has not yet been backed up'
+          : `this cluster was restored, and has not yet been backed up in ${place}`,
       remedy:
         'give the backup job a new credential, because a restore drops all credentials, and then run the job',
     };
-  const when = last.age_ms === 0 ? `is dated ${last.time}` : `is ${formatSpan(last.age_ms)} old`;
+  const age = last.age_ms === 0 ? `dated ${last.time}` : `${formatSpan(last.age_ms)} old`;
+  const every = formatSpan(last.every_seconds * 1000);
   return {
-    fault: `the last backup${where} ${when}, but one is expected every ${formatSpan(last.every_seconds * 1000)}`,
+    fault:
+      place === undefined
+        ? `the last backup is ${age}, but one is expected every ${every}`
+        : `the last backup in ${place} is ${age}, but one is expected every ${every}`,
     remedy:
       'read the log of the backup job, for example with journalctl -u metad-backup. If backups are meant to be less frequent, ' +
       'pass --every to metadctl backup',

@@ -1,9 +1,9 @@
 import { type ClusterView, isStatusHidden, isStuck, listNodes, type Member } from './cluster-view.ts';
 import { formatBytes, printable } from './text.ts';
 
-// Lists each problem that a member of the cluster can have, with its remedy. health.ts makes its tests of these checks,
-// and metadctl uses them to say why it is waiting for a member. In a list of checks, the order matters: the first match
-// is used.
+// Lists each problem that a member of the cluster can have, with its remedy. health.ts builds its tests from these
+// checks, and metadctl uses them to say why it is waiting for a member. In a list of checks, the order matters: the
+// first match is used.
 
 /** What is wrong, and what the operator should do. Both are sentence parts, without a final full stop. */
 export interface Fault {
@@ -76,9 +76,6 @@ const hasNoAnswerCause =
   ({ noAnswer }: Member): boolean =>
     noAnswer?.cause === cause;
 
-/** Follows "start node 2" in a remedy. */
-export const START_EMPTY = 'with --standby and a new, empty data directory (keep the old one)';
-
 /**
  * Says how to replace a member. `metadctl cluster replace` does it for a voter that was installed from the system
  * packages. A learner, or a voter installed otherwise, needs the manual `steps`.
@@ -91,7 +88,7 @@ function replaceRemedy({ id, learner }: AffectedMembers, steps: string): string 
 
 function rebuildRemedy(affected: AffectedMembers): string {
   const { nodes, id, address, learner } = affected;
-  const steps = `start ${nodes} ${START_EMPTY}, and run metadctl member replace ${id} ${id} ${address}${learner}`;
+  const steps = `start ${nodes} with --standby and a new, empty data directory (keep the old one), and run metadctl member replace ${id} ${id} ${address}${learner}`;
   return replaceRemedy(affected, steps);
 }
 
@@ -255,14 +252,17 @@ const LARGE_LAG = 10_000;
 
 export const FAR_BEHIND: MemberCheck = {
   has: (member) => (member.lag ?? 0) > LARGE_LAG && isServing(member),
-  describe: ({ nodes }) => ({ fault: `${nodes} is far behind the leader`, remedy: WAIT_OR_CHECK(nodes) }),
+  describe: ({ nodes, members }) => ({
+    fault: members.length === 1 ? `${nodes} is far behind the leader` : `${nodes} are far behind the leader`,
+    remedy: WAIT_OR_CHECK(nodes),
+  }),
 };
 
 export function awaitsSnapshot({ id }: Member, { leader }: ClusterView): boolean {
   return leader?.snapshots_to?.includes(id) === true;
 }
 
-/** Makes a check for stale members with one cause, which `has` detects. */
+/** Creates a check for stale members with one cause, which `has` detects. */
 function staleBy(
   has: MemberCheck['has'],
   remedy: (affected: AffectedMembers, view: ClusterView) => string,
@@ -270,15 +270,18 @@ function staleBy(
   return {
     has: (member, view) => member.isStale && isServing(member) && has(member, view),
     describe: (affected, view) => ({
-      fault: `${affected.nodes} ${affected.members.length === 1 ? 'is' : 'are'} stale, so clients may get old data`,
+      fault:
+        affected.members.length === 1
+          ? `${affected.nodes} is stale, so clients may get old data`
+          : `${affected.nodes} are stale, so clients may get old data`,
       remedy: remedy(affected, view),
     }),
   };
 }
 
 /**
- * The causes of a stale member: one without a recent proof that it has all committed writes. The last check matches any
- * stale member.
+ * The causes of a stale member: one without a recent confirmation that it has all committed writes. The last check
+ * matches any stale member.
  */
 export const STALE: readonly MemberCheck[] = [
   ...[STUCK, ...BAD_DISK].map(({ has, describe }) => staleBy(has, (...args) => describe(...args).remedy)),

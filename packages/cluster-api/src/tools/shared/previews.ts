@@ -11,7 +11,7 @@ import type {
 } from '@metad/metad-api/client';
 import { type Difference, differencesIn, recordDifferences, reversed } from './differences.ts';
 
-// metadctl and the console plan a write themselves, then ask the cluster for a preview: a dry run that lists its
+// metadctl and the console plan a write themselves, then request a preview from the cluster: a dry run that lists its
 // changes. These functions combine a plan with its preview.
 
 /** A batch that is ready to be sent, with the differences and warnings to show before. */

@@ -40,7 +40,7 @@ function reachesNobody({ hosts, addresses, ranges, exact }: Reach): boolean {
 
 export const MORE_EFFECTS = 'More mappings or rules change, but their effects on access are not shown.';
 
-/** Names the host, address or range that gains or loses values, in the words of the list of changes. */
+/** Describes the host, address or range that gains or loses values, in the words of the list of changes. */
 export function subjectOf({ host, address, range }: AccessEffect): string {
   if (range !== null) return `range ${range}`;
   if (host === null) return `address ${address}`;

@@ -9,16 +9,18 @@ const SLOW_FSYNC_MS = 500;
 
 const CAUSES = {
   disk: {
-    delay: 'an fsync takes',
-    check: 'the disk',
-    suspects: 'errors, throttling and I/O of other programs',
+    fault: (id: number, ms: number) => `node ${id} has a slow disk: an fsync takes ${ms} ms`,
+    remedy: (id: number) => `check the disk of node ${id} for errors, throttling and I/O of other programs`,
   },
   network: {
-    delay: 'a round trip to a quorum takes',
-    check: 'the network',
-    suspects: 'packet loss and saturated links',
+    fault: (id: number, ms: number) =>
+      `node ${id} has a slow network: a round trip to a quorum takes ${ms} ms`,
+    remedy: (id: number) => `check the network of node ${id} for packet loss and saturated links`,
   },
-  process: { delay: 'pauses add', check: 'the machine', suspects: 'CPU limits, steal time and swapping' },
+  process: {
+    fault: (id: number, ms: number) => `node ${id} has a slow process: pauses add ${ms} ms`,
+    remedy: (id: number) => `check the machine of node ${id} for CPU limits, steal time and swapping`,
+  },
 };
 
 type Slowness = Omit<NonNullable<ClusterStatus['slow']>, 'fastest_ms'> & {
@@ -45,7 +47,7 @@ export function findSlowFault(member: Member, { members }: ClusterView): Fault |
   const slow = slownessOf(member);
   if (slow === null) return null;
   const { id, role } = member;
-  const { delay, check, suspects } = CAUSES[slow.cause];
+  const { fault, remedy } = CAUSES[slow.cause];
   const comparison =
     slow.fastest_ms === null ? '' : `, compared with ${slow.fastest_ms} ms on the fastest voter`;
   // The leader's own comparison is a few seconds old, and the other voters may have become slow since then.
@@ -57,12 +59,14 @@ export function findSlowFault(member: Member, { members }: ClusterView): Fault |
       ? `run metadctl transfer-leader if node ${id} remains the leader, and `
       : '';
   return {
-    fault: `node ${id} has a slow ${slow.cause}: ${delay} ${slow.delay_ms} ms${comparison}. ${consequenceFor(member)}`,
-    remedy: `${transfer}check ${check} of node ${id} for ${suspects}. See "A slow node" in docs/operations/incidents.md`,
+    fault: `${fault(id, slow.delay_ms)}${comparison}. ${consequenceFor(member)}`,
+    remedy: `${transfer}${remedy(id)}. See "A slow node" in docs/operations/incidents.md`,
   };
 }
 
 function consequenceFor({ role, isVoter }: Member): string {
   if (role === 'leader') return 'Because this node is the leader, writes and boots are delayed on all nodes';
-  return `Its clients wait longer${isVoter ? ', and all writes are delayed whenever the quorum needs this node' : ''}`;
+  return isVoter
+    ? 'Its clients wait longer, and all writes are delayed whenever the quorum needs this node'
+    : 'Its clients wait longer';
 }

@@ -3,7 +3,7 @@ import { type Difference, dataDifference } from './differences.ts';
 import { Leaves } from './files/leaves.ts';
 import type { Parsed } from './files/tree.ts';
 
-// Compares values of the data, and makes the batch operations that write them.
+// Compares values of the data, and builds the batch operations that write them.
 
 /** Values by path. */
 export type Values = ReadonlyMap<string, string>;
@@ -39,7 +39,7 @@ export function documentOf(path: string, values: Values): MetadataValue {
   return Object.fromEntries([...values].map(([leaf, value]) => [leaf.slice(start), value]));
 }
 
-/** Returns the URL path by which a batch operation names its target. */
+/** Returns the URL path by which a batch operation specifies its target. */
 export function targetOf(
   tree: '/v1/data' | '/v1/mapping' | '/v1/hosts' | '/v1/profiles' | '/v1/ranges',
   path: string,

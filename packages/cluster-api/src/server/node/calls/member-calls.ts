@@ -8,7 +8,7 @@ import {
 } from '@metad/raft-core';
 import { readNodeAddress } from '../../../common/values/address.ts';
 import type { PeerIdentity, SupportedLevels } from '../../peers/handshake/peer-identity.ts';
-import { NEW_DIRECTORY_ADVICE, replaceAdvice } from '../../peers/handshake/repair-advice.ts';
+import { replaceAdvice } from '../../peers/handshake/repair-advice.ts';
 import type { IdentifyOutcome, PeerTransport } from '../../peers/transport.ts';
 import type { Call, CallError, CallOutcome, LearnerProof } from '../../peers/wire/call.ts';
 import type { Runtime } from '../../process/runtime.ts';
@@ -158,7 +158,9 @@ export class MemberCalls {
       );
     }
     if (cluster !== null && cluster !== clusterId()) {
-      return conflict(`node ${id} at ${addr} belongs to another cluster: ${NEW_DIRECTORY_ADVICE}`);
+      return conflict(
+        `node ${id} at ${addr} belongs to another cluster: start it with --standby and a new, empty data directory (keep the old one)`,
+      );
     }
     if ((this.#recordOf(id)?.instance ?? instance) !== instance) {
       return conflict(`node ${id} is already a member with a different data directory: ${replaceAdvice(id)}`);

@@ -68,8 +68,10 @@ function planOf(config: NodeConfig): string {
   const savedIdentity = readIdentity(dataDir);
   if (start.type === 'invited') {
     const { voters, cluster } = firstVoterList(dataDir, start.invitation, savedIdentity?.cluster ?? null);
-    const action = savedIdentity?.cluster ? `node ${savedIdentity.node} continues in` : 'this node joins';
-    return `${action} the cluster ${cluster} as an invited learner; it dials ${voters.map(({ addr }) => addr).join(', ')}`;
+    const addresses = voters.map(({ addr }) => addr).join(', ');
+    return savedIdentity?.cluster
+      ? `node ${savedIdentity.node} continues in the cluster ${cluster} as an invited learner; it dials ${addresses}`
+      : `this node joins the cluster ${cluster} as an invited learner; it dials ${addresses}`;
   }
   const identity = savedIdentity ?? { node: id, instance: '', cluster: null };
   refuseOtherNode(identity, config);
@@ -88,6 +90,7 @@ function foundingText(
   { mayFound }: NodeConfig,
 ): string {
   const members = [...founders].map(([node, addr]) => `${node}=${addr}`).join(',');
-  const action = `starts a new cluster with the members ${members}`;
-  return mayFound || proposal !== undefined ? `it ${action}` : `after metadctl found, it ${action}`;
+  return mayFound || proposal !== undefined
+    ? `it starts a new cluster with the members ${members}`
+    : `after metadctl found, it starts a new cluster with the members ${members}`;
 }

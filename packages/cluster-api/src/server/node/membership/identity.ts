@@ -5,7 +5,6 @@ import type { Logger } from 'pino';
 import type { NodeConfig, Start } from '../../config/node-config.ts';
 import type { ClusterCredentials } from '../../peers/handshake/cluster-credentials.ts';
 import type { FoundingView } from '../../peers/handshake/founding-view.ts';
-import { NAME_ALL_MOVED_ADVICE } from '../../peers/handshake/repair-advice.ts';
 import type { PeerTransport } from '../../peers/transport.ts';
 import { trustedNodes } from '../consensus/members.ts';
 import type { Node } from '../consensus/node.ts';
@@ -232,7 +231,7 @@ export function startWarnings(
   const warnings = ignored === null ? [] : [ignored];
   const recorded = membership.nodes.get(node)?.addr;
   if (recorded === undefined || recorded === advertise || config.start.type === 'invited') return warnings;
-  const command = `metadctl member move ${node}=${advertise} ${NAME_ALL_MOVED_ADVICE}`;
+  const command = `metadctl member move ${node}=${advertise} (list all moved nodes in a single command)`;
   return [
     ...warnings,
     `the other nodes look for this node at ${recorded}, but its address is ${advertise}; run ${command}`,

@@ -13,7 +13,7 @@ import {
   readLogIdText,
   readNode,
 } from './peer-identity.ts';
-import { addAdvice, moveAdvice, NAME_ALL_MOVED_ADVICE, replaceAdvice } from './repair-advice.ts';
+import { addAdvice, moveAdvice, replaceAdvice } from './repair-advice.ts';
 
 // A peer connection opens with an HTTP/1.1 Upgrade on the cluster port. The dialling node sends the protocols that it
 // supports, its identity, and the node that it expects. The response contains the chosen protocol and the identity of
@@ -219,7 +219,7 @@ function checkSameId(peer: PeerIdentity, self: PeerIdentity): string | null {
     : `two processes have the id ${self.node}: start the newer one with another id and its own data directory`;
 }
 
-const addressAdvice = `the recorded address of another node is the address of this one; correct it with metadctl member move ID=HOST:PORT ${NAME_ALL_MOVED_ADVICE}`;
+const addressAdvice = `the recorded address of another node is the address of this one; correct it with metadctl member move ID=HOST:PORT (list all moved nodes in a single command)`;
 
 function wrongNode(found: NodeId, expected: NodeId): string {
   return `this is node ${found}, not node ${expected}: ${moveAdvice(expected)}`;

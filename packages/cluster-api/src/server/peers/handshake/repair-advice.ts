@@ -4,20 +4,17 @@ import type { NodeId } from '@metad/raft-core';
 // advice at the same time. So no advice deletes anything, and a data directory is given up only after a leader has
 // removed the node.
 
-/** For a node whose address differs from its membership record. */
-export function moveAdvice(node: NodeId): string {
-  return `correct the address of node ${node} with metadctl member move ${node}=HOST:PORT ${NAME_ALL_MOVED_ADVICE}`;
-}
-
 /**
- * The last words of each advice to run `metadctl member move`. If several nodes have new addresses, the node that gets
- * the command may reach no other node. It then needs the new addresses of the others, not only its own.
+ * For a node whose address differs from its membership record. If several nodes have new addresses, the node that gets
+ * the command may reach no other node. It then needs the new addresses of the others too, so the command must list all.
  */
-export const NAME_ALL_MOVED_ADVICE = '(list all moved nodes in a single command)';
+export function moveAdvice(node: NodeId): string {
+  return `correct the address of node ${node} with metadctl member move ${node}=HOST:PORT (list all moved nodes in a single command)`;
+}
 
 /** For a member whose data directory is lost or was replaced. */
 export function replaceAdvice(node: NodeId): string {
-  return `if the node is a voter installed from a package, run metadctl cluster replace ${node}. Otherwise remove it with metadctl member remove ${node}; once that is done, ${addAdvice(node)}`;
+  return `if the node is a voter installed from a package, run metadctl cluster replace ${node}. Otherwise remove it with metadctl member remove ${node}; once that is done, start it with --standby and a new, empty data directory (keep the old one), and add it with metadctl member add ${node} HOST:PORT`;
 }
 
 /** For a node that was removed. It can keep its data directory, unless its id belongs to another node now. */
@@ -27,8 +24,5 @@ export function addAgainAdvice(node: NodeId): string {
 
 /** For a node that is not a member. */
 export function addAdvice(node: NodeId): string {
-  return `${NEW_DIRECTORY_ADVICE}, and add it with metadctl member add ${node} HOST:PORT`;
+  return `start it with --standby and a new, empty data directory (keep the old one), and add it with metadctl member add ${node} HOST:PORT`;
 }
-
-export const NEW_DIRECTORY_ADVICE =
-  'start it with --standby and a new, empty data directory (keep the old one)';

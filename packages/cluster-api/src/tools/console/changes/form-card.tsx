@@ -19,7 +19,7 @@ export function FormCard({
   /** Whether the form can be reviewed. */
   readonly isComplete?: boolean;
   readonly children: ComponentChildren;
-  /** Renders the `Review` dialog, which makes the write. */
+  /** Renders the `Review` dialog, which performs the write. */
   readonly review: (close: () => void) => ComponentChildren;
   readonly onDiscard: () => void;
 }) {

@@ -1,6 +1,6 @@
 import { diffArrays } from 'diff';
 
-/** A comparison with more edits would block the page. Then the whole text counts as changed. */
+/** A comparison with more edits would block the page. Then the whole text is treated as changed. */
 const MAX_EDITS = 1000;
 
 /** Replaces the lines of the base from `start` up to before `end`. */
@@ -21,7 +21,8 @@ export interface MergedText {
  * meanwhile. In a conflict, `mine` wins.
  */
 export function mergeText(texts: Readonly<Record<'base' | 'mine' | 'theirs', string>>): MergedText {
-  // Every line gets a line feed, also the last. Otherwise appending a line would count as a change of the last line.
+  // Every line gets a line feed, including the last. Otherwise appending a line would be treated as a change of the
+  // last line.
   const linesOf = (text: string): string[] => text.split('\n').map((line) => `${line}\n`);
   const base = linesOf(texts.base);
   const [mine, theirs] = [hunksOf(base, linesOf(texts.mine)), hunksOf(base, linesOf(texts.theirs))];

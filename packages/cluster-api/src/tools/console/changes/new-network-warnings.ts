@@ -2,9 +2,10 @@ import { networkNameOf } from '@metad/kv-store/internal/host-model';
 import type { PlanContext } from './review.tsx';
 
 /**
- * Warns of each network in these addresses or ranges that does not exist yet. `10.0.0.5@red` names the network `red`;
- * without `@`, it is `default`. A network is created by its first address or range, so a typing error would create one
- * unnoticed. It warns of nothing if the node's list of networks is truncated, because the name may be in the rest.
+ * Warns of each network in these addresses or ranges that does not exist yet. `10.0.0.5@red` specifies the network
+ * `red`; without `@`, it is `default`. A network is created by its first address or range, so a typing error would
+ * create one unnoticed. It gives no warning if the node's list of networks is truncated, because the name may be in the
+ * omitted part.
  */
 export async function newNetworkWarnings(
   addresses: readonly string[],

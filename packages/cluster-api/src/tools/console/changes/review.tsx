@@ -42,7 +42,8 @@ interface Props {
   /** Reads the present state, and plans the write. The write must have conditions that fail if that state changes. */
   readonly plan: (context: PlanContext) => Promise<Plan>;
   /**
-   * The values of those inputs in `children` on which the plan depends. When this text changes, the plan is made again.
+   * The values of those inputs in `children` on which the plan depends. When this text changes, the plan is computed
+   * again.
    */
   readonly choices?: string;
   /** More inputs to show in the dialog, such as a checkbox. */
@@ -59,7 +60,7 @@ interface Props {
  */
 export function Review({ title, words, isRemoval, plan, choices = '', children, onDone, onClose }: Props) {
   const { client } = useSession();
-  // Counts the clicks on "Review again". Each makes a new plan.
+  // Counts the clicks on "Review again". Each click computes a new plan.
   const [round, setRound] = useState(0);
   const key = `${round} ${choices}`;
   const planned = useRead(key, ({ signal }) => previewPlan(plan, { client, signal }), ONCE);
@@ -117,7 +118,8 @@ export function Review({ title, words, isRemoval, plan, choices = '', children, 
 }
 
 /**
- * Makes the plan, and lets the cluster try it in a dry run. Adds the changes and warnings that only the cluster knows.
+ * Computes the plan, and lets the cluster try it in a dry run. Adds the changes and warnings that only the cluster
+ * knows.
  */
 async function previewPlan(planOf: Props['plan'], context: PlanContext) {
   const { client, signal } = context;

@@ -156,7 +156,7 @@ function Members({ view }: { readonly view: ClusterView }) {
 function Summary({ view }: { readonly view: ClusterView }) {
   const { leader, members, invited, voters, faultTolerance, asked } = view;
   const all = [...members, ...invited];
-  // An invited learner that has no link with this node counts as responding if it has a link with the leader.
+  // An invited learner that has no link with this node is shown as responding if it has a link with the leader.
   const answering = all.filter(
     ({ noAnswer, isConnected }) => noAnswer === null || (noAnswer.cause === 'noLink' && isConnected),
   ).length;

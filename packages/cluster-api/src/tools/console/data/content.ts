@@ -91,7 +91,7 @@ export function sourceOf(path: string, values: Values): Source {
     : { format: 'YAML', text: formatYaml(tree) };
 }
 
-/** Parses the editor's text into values. Throws a FileError that names the line. */
+/** Parses the editor's text into values. Throws a FileError that includes the line number. */
 export function valuesIn(path: string, { format, text }: Source): Values {
   if (format === 'Value') return new Map([[path, text]]);
   const parsed = parseTree(text, 'line', { nameLine: (line) => `Line ${line}` });

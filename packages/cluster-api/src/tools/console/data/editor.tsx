@@ -64,8 +64,9 @@ export function Editor({ draft, present = draft.base, onChange, onSaved }: Props
     [base, present],
   );
   const hasConflict = theirs.length > 0 || !present.isComplete;
-  // The condition names the newest version, not that of the base, so the write succeeds if a colleague has changed the
-  // content and then changed it back. This is safe: Save is disabled while the newest content differs from the base.
+  // The condition specifies the newest version, not that of the base, so the write succeeds if a colleague has changed
+  // the content and then changed it back. This is safe: Save is disabled while the newest content differs from the
+  // base.
   const condition: BatchCondition =
     base.values.size === 0 ? { path, absent: true } : { path, version: present.version };
   const mine = review === null ? [] : differencesOf({ path, before: base.values, after: review });

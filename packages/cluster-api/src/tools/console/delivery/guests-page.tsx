@@ -84,7 +84,10 @@ export function GuestsPage() {
   );
 }
 
-/** The guests behind a stopped gateway count as served for some minutes, so its warning stands above the counts. */
+/**
+ * The guests behind a stopped gateway are still reported as served for some minutes, so the gateway's warning is shown
+ * above the counts.
+ */
 function GatewayWarnings({ of }: { readonly of: readonly Finding[] }) {
   return (
     <Notice tone="warn" title="Gateways need attention">

@@ -12,7 +12,7 @@ const MAX_NAMED = 8;
 
 /**
  * Previews a batch in a dry run, and shows how large it is, its reach (the hosts, addresses and ranges that it affects)
- * and the cluster's warnings. With `path`, it also names the present readers of that path.
+ * and the cluster's warnings. With `path`, it also lists the current readers of that path.
  */
 export function Reach({
   batch,

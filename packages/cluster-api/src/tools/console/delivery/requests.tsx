@@ -50,7 +50,7 @@ export function Requests({ of }: { readonly of: Pick<RequestOptions, 'host' | 'a
   );
 }
 
-/** Names the VM that made a request, and the gateway that passed it on. It shows nothing without a gateway. */
+/** Shows the VM that sent a request, and the gateway that passed it on. It shows nothing without a gateway. */
 export function Place({ of: { vm, gateway } }: { readonly of: GuestRequest }) {
   if (gateway === undefined) return null;
   return (

@@ -9,7 +9,9 @@ import { comparePaths, count, GatewayLink, Text } from '../parts/text.tsx';
 import { useSession } from '../state/session.ts';
 import { useRead } from '../state/use-read.ts';
 
-/** Gateways are polled, because a change of their status makes no new version. Each read queries all members. */
+/**
+ * Gateways are polled, because a change of their status does not create a new version. Each read queries all members.
+ */
 export const GATEWAYS_POLL = { everyMs: 3000, isCostly: true };
 const MAX_ROWS = 100;
 

@@ -100,7 +100,7 @@ function vmOf(record: RecordChange | undefined): string | undefined {
   return Object(record?.after ?? record?.before).enrolled?.vm;
 }
 
-/** Names the changed fields of a record in parentheses, such as ` (session tokens)`. Empty if they are unknown. */
+/** Lists the changed fields of a record in parentheses, such as ` (session tokens)`. Empty if they are unknown. */
 function describeChangedFields({ before, after }: RecordChange): string {
   const names = recordDifferences('', before, after).flatMap((one) =>
     one.member ? labelOf(one).replace(/ of $/, '') : [],

@@ -80,7 +80,7 @@ export async function findHosts(
     ]);
     const { hosts, ...rest } = page ?? NOTHING;
     const exactMatch = exactPage?.items.find(({ name }) => address !== null || name === text);
-    // Without colons, a MAC address counts as an address only if nothing else matches.
+    // Without colons, a MAC address is treated as an address only if nothing else matches.
     const mac = address === null && hosts.length === 0 && !exactMatch ? canonicalMac(text) : null;
     if (mac !== null)
       return await findHosts(client, { ...filter, query: filter.query.replace(text, mac) }, options);

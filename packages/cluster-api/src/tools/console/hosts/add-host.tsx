@@ -28,7 +28,8 @@ import { PROFILES_FIELD } from './profile-plans.ts';
 
 const BLANK = { name: '', addresses: '', like: '', keys: '', forbidden: '', userData: '' };
 /**
- * The unsaved form. `like` names a host to copy. Until the user types a tenant or profiles, the form shows that host's.
+ * The unsaved form. `like` specifies a host to copy. Until the user types a tenant or profiles, the form shows those of
+ * the copied host.
  */
 type Draft = typeof BLANK & { readonly takesOver?: boolean } & Partial<
     Record<keyof HostMembers | 'profiles', string>

@@ -33,7 +33,7 @@ export function BootFiles({
   const { owner, of, address } = source;
   const present = [...of.files, ...(Object.keys(of.profileFiles ?? {}) as BootFile[])];
   const [chosen, setChosen] = useState<BootFile>('user-data');
-  // The node makes meta-data for every host that has boot files.
+  // The node generates meta-data for every host that has boot files.
   const files = [
     ...new Set<BootFile>([...present, ...(address === undefined ? [] : ['meta-data' as const])]),
   ];

@@ -20,7 +20,7 @@ export function missingFiles(present: readonly BootFile[]): BootFile[] {
   return BOOT_FILES.filter((file) => !present.includes(file));
 }
 
-/** The form that adds or edits a boot file. `present` names the files that its owner has. */
+/** The form that adds or edits a boot file. `present` lists the files that the host or profile already has. */
 export function FileEditor({
   owner,
   present,

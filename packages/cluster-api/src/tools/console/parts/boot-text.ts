@@ -3,7 +3,7 @@ import { profileNameOf } from '@metad/kv-store/internal/host-model';
 /** The largest boot file that the console edits. This is a node's default limit, if each character is one byte. */
 export const MAX_FILE_CHARACTERS = 1024 * 1024;
 
-/** Names an owner of boot files in a sentence: `web-1`, or `the profile web`. */
+/** Formats the owner of boot files for use in a sentence: `web-1`, or `the profile web`. */
 export function describeOwner(owner: string): string {
   const profile = profileNameOf(owner);
   return profile === null ? owner : `the profile ${profile}`;

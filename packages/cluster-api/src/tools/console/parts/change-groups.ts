@@ -52,8 +52,8 @@ function addressesOf(host: JsonValue | undefined): readonly string[] {
 }
 
 /**
- * Groups the changes of a preview or a version. The files, mappings and rules that come or go with a host or its
- * address count as a part of that host.
+ * Groups the changes of a preview or a version. The files, mappings and rules that are added or removed together with a
+ * host or its address are grouped under that host.
  */
 export function groupsOf(changes: readonly Change[], records: readonly RecordChange[] = []): ChangeGroup[] {
   const hosts = records.filter(({ kind }) => kind === 'host');
@@ -72,7 +72,7 @@ export function groupsOf(changes: readonly Change[], records: readonly RecordCha
     // The boot files and the session mode of an added or removed host or profile are not listed beside it.
     if ((kind === 'file' || kind === 'session') && (verbs.get(owner) ?? 'changed') !== 'changed') continue;
     if (kind === 'session') note('changed', 'host', path);
-    // A network always counts as changed, never as added or removed, because it exists without settings too.
+    // A network is always shown as changed, never as added or removed, because it exists without settings too.
     else note(kind === 'network' ? 'changed' : verbOf(record), RECORD_NOUNS[kind] ?? 'record', path);
   }
   for (const change of changes) {

@@ -38,7 +38,7 @@ export function Empty({ icon, title, children }: Message & { readonly icon: Icon
   );
 }
 
-/** Stands in for content that the token may not see. `needs` names the missing scopes. */
+/** Stands in for content that the token may not see. `needs` lists the missing scopes. */
 export function Forbidden({ needs }: { readonly needs: string }) {
   return (
     <Empty icon="lock" title="Your token is not allowed to see this">

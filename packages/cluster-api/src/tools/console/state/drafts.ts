@@ -11,7 +11,7 @@ import { readStored, writeStored } from './storage.ts';
 const STORED_AS = 'drafts 1';
 
 let drafts = new Map<string, unknown>();
-/** The name of the credential that made the drafts. Null for the manage token, or without a token. */
+/** The name of the credential that created the drafts. Null for the manage token, or without a token. */
 let owner: string | null = null;
 
 /** Like `useState`, but kept by name until it is set to null. A draft may contain JSON values and maps. */
@@ -25,7 +25,7 @@ export function useDraft<Draft>(name: string): [Draft | null, (draft: Draft | nu
   return [(drafts.get(name) as Draft | undefined) ?? null, set];
 }
 
-/** Asks before typed text is dropped. */
+/** Asks for confirmation before typed text is dropped. */
 export function mayDiscard(isChanged: boolean): boolean {
   return !isChanged || confirm('Discard your unsaved changes?');
 }

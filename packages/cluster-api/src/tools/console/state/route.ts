@@ -4,7 +4,7 @@ import type { RosterSort, StateFilter } from '@metad/metad-api/client';
 import { HOST_LIST_SORTS, STATE_FILTERS } from '@metad/metad-api/internal/host-order';
 import { useLayoutEffect, useState } from 'preact/hooks';
 
-// The console's routes: `LINKS` makes the link to each page, and `routeOf` parses it. The route is in the URL's
+// The console's routes: `LINKS` builds the link to each page, and `routeOf` parses it. The route is in the URL's
 // fragment. A browser does not send the fragment. So links work below any path of a proxy, and the names in them never
 // reach the proxy's log.
 
@@ -42,7 +42,7 @@ export type Route =
   | { readonly type: 'gateway' | 'profile'; readonly name: string }
   /** `cursors` has the cursor of each page after the first, up to the shown one. */
   | { readonly type: 'hosts'; readonly filter: HostFilter; readonly cursors: readonly string[] }
-  /** These prefill the form. `like` names a host to copy. */
+  /** These prefill the form. `like` specifies a host to copy. */
   | {
       readonly type: 'addHost';
       readonly address: string;

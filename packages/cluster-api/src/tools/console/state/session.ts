@@ -56,7 +56,9 @@ export class Session {
     this.#change = Promise.withResolvers();
   }
 
-  /** Asks who the token belongs to. It needs no quorum, so that an operator can sign in during an outage. */
+  /**
+   * Queries who the token belongs to. The request needs no quorum, so that an operator can sign in during an outage.
+   */
   identify(options: CallOptions = {}): Promise<OwnCredential> {
     return this.client.credentials.whoami({ ...options, consistency: 'local' });
   }

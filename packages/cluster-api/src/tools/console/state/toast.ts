@@ -6,7 +6,7 @@ const SHOWN_MS = 8000;
 export interface Toast {
   readonly text: string;
   readonly warnings: readonly string[];
-  /** The version that the write has made. */
+  /** The version that the write has created. */
   readonly version?: number;
 }
 

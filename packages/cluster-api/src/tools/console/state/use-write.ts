@@ -55,7 +55,7 @@ export function useWrite(request: unknown): Write {
 
 /**
  * Closes a form whose write seemed to fail, once the live page shows that it was applied (`isApplied`). The form must
- * `clear` the write on each edit. Otherwise an edit back to the present state would count as that success.
+ * `clear` the write on each edit. Otherwise an edit back to the present state would be mistaken for that success.
  */
 export function useLateSuccess({ error }: Write, isApplied: boolean, close: () => void): void {
   const hasSucceededLate = isApplied && error !== null;

@@ -6,7 +6,7 @@ import { detailsOf, type RemedyTexts, textOf, warningTexts } from '../../shared/
 
 // The console's own words for what the API says.
 
-/** Replaces the API's advice, which names HTTP parameters, by advice in terms of the console. */
+/** Replaces the API's advice, which refers to HTTP parameters, by advice in terms of the console. */
 const REMEDIES: RemedyTexts = {
   takeOver: 'release the address first, or take it over',
   overwrite: 'choose below whether to overwrite the later change',

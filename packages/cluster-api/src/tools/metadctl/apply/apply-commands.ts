@@ -21,7 +21,10 @@ A table needs columns for names and addresses; other columns become the host's d
   metadctl apply vms.csv --name-column 'DNS Name' --data-column Cluster
   metadctl apply vms.csv --mac-column MAC --network-column Network --cloud-init-column Boot`;
 
-/** Creates a command that shows a plan and asks before it writes. `apply` and the `import` commands are built on it. */
+/**
+ * Creates a command that shows a plan and asks for confirmation before it writes. `apply` and the `import` commands are
+ * built on it.
+ */
 export function planCommand(name: string, description: string): Command {
   return manageCommand(name, description)
     .option('--dry_run', 'Show the plan, and change nothing')

@@ -465,7 +465,7 @@ function changedSettings(
   };
 }
 
-/** Makes a step of a write that was planned as a batch of its own. */
+/** Converts a write that was planned as a separate batch into a step. */
 export function stepOf(phase: Step['phase'], { differences, batch }: PlannedWrite): Step {
   return { phase, differences, conditions: batch.if ?? [], operations: batch.do };
 }

@@ -56,13 +56,13 @@ export interface Part {
    */
   readonly sendEarly?: (version: number) => Promise<WriteResult>;
   /**
-   * Previews the part on the cluster's present state, without its conditions. `reach` also asks which guests it
-   * affects.
+   * Previews the part on the cluster's present state, without its conditions. With `reach`, the preview also reports
+   * the affected guests.
    */
   readonly preview: (reach?: boolean) => Promise<WritePreview | null>;
   /**
    * Separates the step that the node has refused from the rest of the part. `position` is the index of the refused
-   * operation in the batch, or null if the refusal names no operation.
+   * operation in the batch, or null if the refusal does not specify an operation.
    */
   readonly split: (position: number | null) => {
     readonly refused: RefusedStep | null;
@@ -183,7 +183,7 @@ export async function makePlan(
 }
 
 /**
- * Makes one batch of the steps. `afterPrevious` is a condition that holds once the previous part is written; see
+ * Combines the steps into one batch. `afterPrevious` is a condition that holds once the previous part is written; see
  * `conditionAfterPart`.
  */
 function batchPart(

@@ -100,8 +100,8 @@ function withoutFilledTargets(warned: Warned, { data }: DesiredState): string[] 
 const NO_PREVIEW: PreviewResult = { preview: null, warnings: [] };
 
 /**
- * Previews parts and collects their refusals. A node names only the first refusal of a write, so the write is previewed
- * again without the refused step.
+ * Previews parts and collects their refusals. A node reports only the first refusal of a write, so the write is
+ * previewed again without the refused step.
  */
 class PreviewRunner {
   readonly refusals: Set<string>;
@@ -120,7 +120,7 @@ class PreviewRunner {
     return this.#refusedPreviews > MAX_REFUSALS;
   }
 
-  /** Sends the preview of a part. It also asks which guests the part affects, in a dry run or without `--yes`. */
+  /** Requests the preview of a part. It also queries which guests the part affects, in a dry run or without `--yes`. */
   ask(part: Part): Promise<WritePreview | null> {
     return part.preview(this.#flags.dry_run || !this.#flags.yes);
   }

@@ -19,7 +19,7 @@ export interface Step {
   readonly phase: (typeof PHASE)[keyof typeof PHASE];
   readonly differences: readonly Difference[];
   /**
-   * The item in the files that the step comes from, as `SourceLocations` names it: `hosts/web-1`. Steps of data have
+   * The item in the files that the step comes from, as a key of `SourceLocations`: `hosts/web-1`. Steps of data have
    * none.
    */
   readonly subject?: string;
@@ -127,7 +127,7 @@ export function unchanged(
   return exists ? { tree, path, version: VERSION_PLACEHOLDER } : { tree, path, absent: true };
 }
 
-/** Makes one step of two. It has the phase and the subject of the first. */
+/** Combines two steps into one, which has the phase and the subject of the first. */
 export function joinSteps(first: Step, second: Step): Step {
   return {
     ...first,

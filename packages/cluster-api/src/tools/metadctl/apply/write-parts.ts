@@ -16,9 +16,9 @@ type Outcome = PromiseSettledResult<WriteResult>;
  * Writes the parts of a plan in order. Each part is one atomic write. Where the plan allows it, the next part is sent
  * while the node still writes the previous one.
  *
- * Each part has the condition that its paths are unchanged since the plan was made. That can fail (412) without a real
- * conflict: somebody has changed a neighbouring value, or the cluster's history no longer reaches back that far. So the
- * plan is made again, and the writing continues if the new plan has only changes that the user has approved.
+ * Each part has the condition that its paths are unchanged since the plan was computed. That can fail (412) without a
+ * real conflict: somebody has changed a neighbouring value, or the cluster's history no longer reaches back that far.
+ * So the plan is computed again, and the writing continues if the new plan has only changes that the user has approved.
  */
 export async function writeParts(
   approved: Plan,

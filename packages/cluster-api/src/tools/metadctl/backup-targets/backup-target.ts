@@ -40,13 +40,16 @@ export interface BackupTarget {
    * machine.
    */
   store(name: string, content: AsyncIterable<Uint8Array>, warn: (text: string) => void): Promise<number>;
-  /** A missing file is no error. A bucket with versioning only hides the file, and keeps its content. */
+  /** A missing file is not an error. A bucket with versioning only hides the file, and keeps its content. */
   remove(name: string): Promise<'removed' | 'hidden'>;
   /** Opens a stored file. A folder has no such method, because its files are read by their paths. */
   read?(name: string): Promise<Readable>;
 }
 
-/** Makes a valid name of a place from any text that starts and ends without a blank. A long one ends in its hash. */
+/**
+ * Converts any text without leading or trailing whitespace into a valid name for a backup location. A long name ends in
+ * a hash of the text.
+ */
 export function toPlaceName(text: string): string {
   const name = printable(text);
   if (name.length <= MAX_PLACE_NAME_LENGTH) return name;
@@ -54,8 +57,8 @@ export function toPlaceName(text: string): string {
 }
 
 /**
- * Whether an argument is a URL and not a path. Any scheme counts, so that `gs://…` or a mistyped `s3:/…` is refused,
- * and does not become a folder.
+ * Whether an argument is a URL and not a path. Every scheme is recognized, so that `gs://…` or a mistyped `s3:/…` is
+ * refused, and does not become a folder.
  */
 export function isUrl(text: string): boolean {
   return /^(?:[a-z][a-z\d+]*:\/|s3:)\//i.test(text);
@@ -78,7 +81,7 @@ export async function writePrivately(file: string, content: AsyncIterable<Uint8A
   await pipeline(content, handle.createWriteStream({ flush: true }));
 }
 
-/** Runs `action`, and turns an error of the file system into a CommandError that names `file`. */
+/** Runs `action`, and turns an error of the file system into a CommandError that mentions `file`. */
 export async function withFileErrors<T>(
   file: string,
   action: () => T | Promise<T>,

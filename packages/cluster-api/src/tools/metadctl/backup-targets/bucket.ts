@@ -94,7 +94,8 @@ export class Bucket implements BackupTarget {
       return await requestS3(this.#server, { method: 'GET', key: '', query, failure }, documentOf);
     } catch (error) {
       // If AWS_ENDPOINT_URL ends in the bucket's name, the server reads our listing as a request for an object of that
-      // name. It answers NoSuchKey, or 403 if the access key may not list. Blame the URL then, not a missing permission.
+      // name. It returns NoSuchKey, or 403 if the access key may not list. Blame the URL then, not a missing
+      // permission.
       const isMisread =
         error instanceof S3Refusal &&
         (error.code === 'NoSuchKey' || (this.#server.settings.repeatsBucket && error.status < 500));
@@ -139,8 +140,8 @@ export class Bucket implements BackupTarget {
         this.#server,
         { method: 'PUT', key: this.#prefix + name, body, failure },
         async (response) => {
-          // PutObject succeeds with a status and no document. Its Content-Type means nothing: Swift sends text/html. But
-          // the web console of a store may answer every request with 200 and a page.
+          // PutObject succeeds with a status and no document. Its Content-Type means nothing: Swift sends text/html.
+          // But the web console of a store may respond to every request with 200 and a page.
           if (/<(?:!doctype html|html|error)\b/i.test(await documentOf(response)))
             throw new CommandError(`${failure}: the server did not confirm the upload; ${NO_S3}`);
           if (ENCRYPTION_HEADER in this.#server.settings.encryption && !response.headers[ENCRYPTION_HEADER])

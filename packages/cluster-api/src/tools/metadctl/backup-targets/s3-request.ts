@@ -14,7 +14,7 @@ import { CommandError } from '../framework/command-error.ts';
 import type { S3Settings } from './s3-settings.ts';
 
 // A minimal S3 client for `Bucket`: signed requests, retries, and the little XML that the responses need. It avoids the
-// AWS SDK on purpose. The SDK would ask the instance metadata address for keys, and on a machine of this cluster that
+// AWS SDK on purpose. The SDK would query the instance metadata address for keys, and on a machine of this cluster that
 // address may be metad itself.
 
 export interface S3Server {
@@ -53,7 +53,7 @@ const CONTINUE_MS = 1_000;
 /** The limit for an XML response. It is larger than a page of 1,000 keys of the greatest length. */
 const MAX_DOCUMENT_BYTES = 8 * 1024 * 1024;
 
-/** The S3 server has answered with an error. */
+/** The S3 server has responded with an error. */
 export class S3Refusal extends CommandError {
   readonly status: number;
   readonly code: string;

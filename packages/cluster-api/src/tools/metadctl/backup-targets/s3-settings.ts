@@ -11,7 +11,7 @@ export interface S3Settings {
   /** Whether the path of the endpoint ends in the bucket. The server then takes that name for a part of each key. */
   readonly repeatsBucket: boolean;
   readonly proxy: S3Proxy | undefined;
-  /** The headers of an upload that ask for server-side encryption. */
+  /** The headers of an upload that request server-side encryption. */
   readonly encryption: Readonly<Record<string, string>>;
   readonly region: string;
   readonly accessKeyId: string;
@@ -64,8 +64,8 @@ export function readS3Settings(bucket: string, env: NodeJS.ProcessEnv): S3Settin
 }
 
 /**
- * Reads and trims a variable: a Kubernetes Secret that was made from a file often ends in a line break. The value may
- * be secret, so the error does not repeat it.
+ * Reads and trims a variable: a Kubernetes Secret that was created from a file often ends in a line break. The value
+ * may be secret, so the error does not repeat it.
  */
 function readVariable(env: NodeJS.ProcessEnv, name: string): string | undefined {
   const value = env[name]?.trim() || undefined;

@@ -7,8 +7,9 @@ import { CommandError, EXIT } from '../framework/command-error.ts';
 import type { BackupSource } from './take-backup.ts';
 
 /**
- * Makes backups from a state file instead of a node. That is the way back to a state that a repair has replaced, if the
- * majority was wrong. The id of the cluster is not in that file. With `salvages`, it reads only the tables.
+ * Creates backups from a state file instead of a node. This lets the operator recover a state that a repair has
+ * replaced, if the majority was wrong. The id of the cluster is not in that file. With `salvages`, it reads only the
+ * tables.
  */
 export function stateFileSource(stateFile: string, salvages = false): BackupSource {
   if (!statSync(stateFile, { throwIfNoEntry: false })?.isFile())

@@ -35,7 +35,10 @@ type PlannedBackup = Pick<StoredBackup, 'time' | 'isLocal' | 'isEncrypted' | 'is
 /** `-o json` prints it with the description of the content, so the field names are public. */
 export interface TargetReport {
   readonly location: string;
-  /** Whether the place has another backup that makes this one needless. The other fields then describe that one. */
+  /**
+   * Whether the backup location has another backup that makes this one redundant. The other fields then describe the
+   * other backup.
+   */
   readonly skipped: boolean;
   readonly bytes: number;
   readonly encrypted: boolean;
@@ -54,7 +57,7 @@ export interface TargetReport {
  * backups, in this order. Once the backup is found, a later failure is only a warning.
  *
  * Each voter may run this from a timer, and there is no lock between them. They need none: names are unique, files
- * appear atomically, and the backups of one period count as one when pruning.
+ * appear atomically, and the backups of one period are treated as one when pruning.
  */
 export async function backUpToTarget(options: TargetOptions): Promise<TargetReport> {
   const { warn } = options;

@@ -14,7 +14,7 @@ export interface StoredBackup extends TargetFile {
    */
   readonly time: number;
   readonly version: number;
-  /** It was taken without a quorum, so it may lack writes from before its time. */
+  /** Whether the backup was taken without a quorum, so that it may be missing writes from before its timestamp. */
   readonly isLocal: boolean;
   readonly isEncrypted: boolean;
   /** Whether it has a marker. Releases up to 0.6.0 wrote none. */
@@ -40,7 +40,7 @@ const NAME = /^metad-([\w-]{1,64})-(\d{8}T\d{6}Z-)v(\d{1,16})-[\da-f]{8}(-local)
 export const MAX_SKEW_MS = 5 * 60_000;
 
 /**
- * Builds the file name of a backup. The start of the checksum tells apart the backups that several voters make in the
+ * Builds the file name of a backup. The start of the checksum tells apart the backups that several voters create in the
  * same second.
  */
 export function backupNameOf(
@@ -81,7 +81,10 @@ export function timeInName(name: string): number {
   return Date.parse(`${year}-${month}-${day}T${hour}:${minute}:${second}Z`);
 }
 
-/** Lists the backups in a target, the oldest first. `cluster` is a whole id; without it, all clusters count. */
+/**
+ * Lists the backups in a target, the oldest first. `cluster` is a full id; without it, the backups of all clusters are
+ * listed.
+ */
 export async function listBackups(
   target: Pick<BackupTarget, 'list'>,
   cluster?: string,
@@ -115,7 +118,7 @@ export function isFuture({ time }: StoredBackup, now: number): boolean {
 
 /**
  * Returns the backup to restore, and ignores those dated in the future. That is the last regular backup, unless a later
- * local one has a higher version. A later date is not enough: a node that is cut off makes local backups of old data
+ * local one has a higher version. A later date is not enough: a node that is cut off creates local backups of old data
  * with new dates.
  */
 export function newestOf(backups: readonly StoredBackup[], now: number): StoredBackup | undefined {
@@ -153,7 +156,10 @@ export function findSamePeriod(
 
 export interface Retention {
   readonly keep: number;
-  /** Backups of one period count as one. Otherwise voters that start together would shorten the retention. */
+  /**
+   * Backups of the same period are treated as a single backup. Otherwise voters that start together would shorten the
+   * retention.
+   */
   readonly everyMs: number | undefined;
   /** The backup that was just stored. */
   readonly stored: Pick<StoredBackup, 'name' | 'time'>;

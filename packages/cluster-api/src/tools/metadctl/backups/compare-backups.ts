@@ -14,7 +14,7 @@ export interface ComparedFile {
   readonly file: string;
   /** What the operator calls it. */
   readonly name: string;
-  /** The cluster's id. Null for a node's state file, and for a backup that was made from such a file. */
+  /** The cluster's id. Null for a node's state file, and for a backup that was created from such a file. */
   readonly cluster: string | null;
 }
 
@@ -53,7 +53,7 @@ function summarize(
     const apart = `${one} is at version ${versions[0]}, and ${other} at version ${versions[1]}`;
     if (counts.none > 0)
       return `${apart}; they have ${differences} that no write explains, so one of them is damaged`;
-    // The usual advice, to take both backups again, does not apply to a file that no running cluster has made.
+    // The usual advice, to take both backups again, does not apply to a file that no running cluster has created.
     if (files.some(({ cluster }) => cluster === null)) {
       if (unreadable.length > 0) return `${apart}, and not everything can be compared`;
       const doubt =

@@ -20,8 +20,9 @@ import {
 import { lacksConfirmation } from './confirmation.ts';
 
 // Resolves the arguments of `restore`, `verify` and `backups`. A source is such an argument, as the user typed it. It
-// names either one backup, or a backup target: a folder or an S3 prefix to which `metadctl backup` writes. For `restore`
-// and `verify`, a target stands for its newest backup. The result is a `BackupInput`, which says how to read one backup.
+// specifies either one backup, or a backup target: a folder or an S3 prefix to which `metadctl backup` writes. For
+// `restore` and `verify`, a target stands for its newest backup. The result is a `BackupInput`, which says how to read
+// one backup.
 
 /** The flags of the commands that read backups. */
 export interface BackupSourceFlags {
@@ -38,7 +39,7 @@ export interface FoundBackup extends BackupInput {
   readonly onManifest?: ((manifest: SnapshotManifest) => void) | undefined;
 }
 
-/** A URL that ends like this names one S3 object. Any other URL names a prefix. */
+/** A URL that ends like this refers to one S3 object. Any other URL refers to a prefix. */
 export const OBJECT_URL = /^(.+:\/\/.+\/)([^/]+\.(?:backup|gz|age))$/;
 
 /** Returns the backup target at a URL or a path. */

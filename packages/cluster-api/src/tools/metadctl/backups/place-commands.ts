@@ -71,7 +71,7 @@ async function list(session: ManageSession): Promise<void> {
 
 async function retire(name: string, session: ManageSession): Promise<void> {
   const { client, signal, show } = session;
-  // A node of an earlier release would answer 404, as for an unknown name.
+  // A node of an earlier release would return 404, as for an unknown name.
   await readPlaces(session);
   await client.cluster.retireBackupPlace(name, { signal });
   show(

@@ -23,8 +23,8 @@ export interface BackupStatus {
   readonly cluster: string | null;
   /**
    * Returns the cluster's time (the median of the voters' clocks), by which backups are dated and pruned. If each
-   * machine used its own clock, the backups of a machine that is ahead would count as the newest, and displace those of
-   * all others.
+   * machine used its own clock, the backups of a machine that is ahead would be considered the newest, and displace
+   * those of all others.
    */
   readonly now?: (() => number) | undefined;
   readonly last: LastBackup | null;
@@ -65,10 +65,10 @@ interface NewBackup {
 }
 
 /**
- * Records a stored backup, for its place if the cluster can. A failure is only a warning.
+ * Records a stored backup, under its backup location if the cluster supports that. A failure is only a warning.
  *
- * A restore keeps the records. They then have another cluster's id and count as overdue, which is right: the restored
- * cluster refuses the credential of the backup timers until it is renewed.
+ * A restore keeps the records. They then have another cluster's id and are considered overdue, which is right: the
+ * restored cluster refuses the credential of the backup timers until it is renewed.
  */
 export async function recordBackup(
   backup: NewBackup,
@@ -141,7 +141,10 @@ function usualPeriodOf(own: BackupPlace | undefined, { last }: BackupStatus): nu
   return own.watched ? own.every_seconds : USUAL_PERIOD_S;
 }
 
-/** Warns if the target lacks a backup that was recorded for its location, unless a later one may have pruned it. */
+/**
+ * Warns if the target is missing a backup that was recorded for its location, unless a later backup run may have pruned
+ * it.
+ */
 function warnOfMissing(
   records: readonly LastBackup[],
   { record, listing }: NewBackup,

@@ -11,7 +11,7 @@ const BUSY_PAUSE_MS = 1000;
 export type BackupSource = Pick<ManagedCluster, 'withBackup'>;
 
 export interface TakeOptions {
-  /** Whether to save the state of one node without asking the other nodes. */
+  /** Whether to save the state of one node without contacting the other nodes. */
   readonly local: boolean;
   readonly signal: AbortSignal;
   /** Without it, the user could not be told of a local backup, so there is no fallback to one. */

@@ -82,7 +82,10 @@ export async function planAdditions(
   };
 }
 
-/** Returns the node at each address. One that the record lacks gets an id that was never used, and is no member yet. */
+/**
+ * Returns the node at each address. A node that is not in the record gets an id that was never used, and is not a
+ * member yet.
+ */
 export function withNodesAt(addresses: readonly string[], record: ClusterRecord, keys: KeyDirectory) {
   const others = [...(record.non_members ?? [])];
   const nodes = addresses.map((address) => {
@@ -97,7 +100,7 @@ export function withNodesAt(addresses: readonly string[], record: ClusterRecord,
 }
 
 /**
- * Asks the known endpoints and `more`, and returns the status of the member that has applied the most entries. It
+ * Queries the known endpoints and `more`, and returns the status of the member that has applied the most entries. It
  * prefers the recorded cluster, but accepts another one, because a restore by hand gives the cluster a new id.
  */
 export async function findMember(

@@ -26,7 +26,7 @@ export interface Plan {
   readonly nodes: readonly RecordedNode[];
   /** Whether an earlier run has seen the cluster. Otherwise an empty node may still be joining it. */
   readonly wasReady: boolean;
-  /** Whether a member of the cluster answered before the machines were set up. */
+  /** Whether a member of the cluster responded before the machines were set up. */
   readonly hasMember: boolean;
 }
 
@@ -34,7 +34,7 @@ export function connectionTo(endpoints: readonly string[], keys: KeyDirectory) {
   return { endpoints: endpoints.join(), ca: keys.authorityFile, token_file: keys.tokenFile };
 }
 
-/** Asks each endpoint once. A text says why it gave no status. */
+/** Queries each endpoint once. For an endpoint that returns no status, the result is a string with the reason. */
 export function askEach(
   endpoints: readonly string[],
   { keys, options }: Access,
@@ -53,7 +53,7 @@ export function askEach(
   });
 }
 
-/** Waits until all nodes answer, and `findObstacle` finds nothing in their statuses. */
+/** Waits until all nodes respond, and `findObstacle` finds nothing in their statuses. */
 export async function waitForNodes(
   nodes: readonly RecordedNode[],
   access: Access,

@@ -135,7 +135,7 @@ function withChoices<T extends Plan>(plan: T, { choices }: Job): T {
   return { ...plan, record: { ...plan.record, ...choices } };
 }
 
-/** Makes the files and the context, and sets up the machines. Returns whether the nodes run. */
+/** Creates the files and the context, and sets up the machines. Returns whether the nodes run. */
 async function startNodes({ record, nodes }: Plan, job: Job): Promise<boolean> {
   const { keys, context, installer, options } = job;
   await installer?.prepare(nodes.map(({ address }) => address));

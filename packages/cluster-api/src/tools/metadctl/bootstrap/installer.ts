@@ -1,7 +1,10 @@
 import type { RecordedNode } from '../setup/cluster-record.ts';
 import type { NodeFile } from './node-file.ts';
 
-/** Makes machines nodes: others over SSH, or this one. Each step can be repeated, and throws a CommandError. */
+/**
+ * Installs nodes, either on remote machines over SSH or on this machine. Each step can be repeated, and throws a
+ * CommandError if it fails.
+ */
 export interface Installer {
   /** Makes sure that the machines can be reached, and have the package. */
   prepare(addresses: readonly string[]): Promise<void>;

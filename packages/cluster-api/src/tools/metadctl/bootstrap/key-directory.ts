@@ -25,7 +25,7 @@ import { formatNodeFile, MAX_NODE_FILE_BYTES, type NodeFile, readNodeFile } from
 import { movedSettings, settingsOf, withSettings } from './node-settings.ts';
 
 const TOKENS = ['cluster-token', 'manage-token'] as const;
-/** A certificate that ends sooner is not put on a machine. */
+/** A certificate that expires within this time is not installed on a machine. */
 const MIN_REST_MS = 30 * 86_400_000;
 
 /** A certificate and its private key, in PEM. */
@@ -35,8 +35,8 @@ interface Pair {
 }
 
 /**
- * The operator's directory of a cluster, by default `pki`. Its files have the names that `metadctl cert` gives them, so the
- * runbooks work on it. A key is made only if it is missing, so each method can be repeated after a crash.
+ * The operator's directory of a cluster, by default `pki`. Its files have the names that `metadctl cert` gives them, so
+ * the runbooks work on it. A key is generated only if it is missing, so each method can be repeated after a crash.
  */
 export class KeyDirectory {
   /** Absolute. */
@@ -139,9 +139,9 @@ export class KeyDirectory {
   }
 
   /**
-   * Makes a new certificate if `renewal` is given, or if the present one does not fit the holder's address or ends soon. It
-   * keeps the names and the key, so a machine can swap it in one step. It also keeps the names of `inUse`, the machine's
-   * own pair, if this CA has signed that.
+   * Issues a new certificate if `renewal` is given, or if the current one does not fit the holder's address or expires
+   * soon. It keeps the names and the key, so a machine can swap the certificate in one step. It also keeps the names of
+   * `inUse`, the machine's own pair, if this CA has signed that certificate.
    */
   async certify(
     holder: Holder,
@@ -196,7 +196,7 @@ export class KeyDirectory {
     return unlessFailed(() => createPrivateKey(readFileSync(join(this.path, `${name}.key`))));
   }
 
-  /** Makes the authority and the tokens of a new cluster. */
+  /** Generates the certificate authority and the tokens of a new cluster. */
   async makeSharedKeys(): Promise<void> {
     if (!this.has('ca.crt')) await this.#makeAuthority();
     this.#writing(() => removeDurably(this.#pathToChange('ca.new')));
@@ -205,8 +205,8 @@ export class KeyDirectory {
   }
 
   /**
-   * Makes the certificate and the file of a node. A file that exists keeps its settings. Its other parts are copies, which
-   * follow a renewed certificate or token.
+   * Creates the certificate and the file of a node. A file that exists keeps its settings. Its other parts are copies,
+   * which follow a renewed certificate or token.
    */
   async makeNodeFile(node: RecordedNode, record: ClusterRecord, listen?: string): Promise<NodeFile> {
     const name = `node-${node.id}`;

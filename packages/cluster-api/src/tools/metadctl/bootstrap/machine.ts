@@ -131,7 +131,10 @@ export class Machine {
     throw new CommandError(reason, code === EXIT.conflict ? EXIT.conflict : EXIT.failed);
   }
 
-  /** The cause is in the last line, after any banner. A cloud image answers root on the standard output. */
+  /**
+   * The cause is in the last line, after any banner. A cloud image prints its refusal of a root login on standard
+   * output.
+   */
   #loginFailure(ended: Ended): CommandError {
     const { code, stdout, stderr } = ended;
     const isSudo = code !== SSH_FAILED && this.#user !== 'root' && /\bsudo/.test(stderr);

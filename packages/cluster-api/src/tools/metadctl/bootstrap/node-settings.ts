@@ -4,7 +4,7 @@ import { parseConfigFile } from '../../../server/for-tools.ts';
 import { CommandError } from '../framework/command-error.ts';
 import { type ClusterRecord, type RecordedNode, votersOf } from '../setup/cluster-record.ts';
 
-// The paths, ports and settings of a node that `init` makes.
+// The paths, ports and settings of a node that `init` creates.
 
 export const SETTINGS_DIR = '/etc/metad';
 export const SETTINGS_FILE = `${SETTINGS_DIR}/metad.yaml`;

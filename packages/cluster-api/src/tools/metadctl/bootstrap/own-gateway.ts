@@ -68,9 +68,9 @@ export async function installGateway({ bridge, network }: Bridged, job: Job): Pr
 }
 
 /**
- * Writes the present nodes into the gateway's file in the key directory, and registers its key, which a restored
- * cluster may lack. A missing file is created only if `network` is given. It names no bridge, so that the next run can
- * correct a wrong `--bridge`.
+ * Writes the current nodes into the gateway's file in the key directory, and registers its key, which a restored
+ * cluster may not have. A missing file is created only if `network` is given. The file does not specify a bridge, so
+ * that the next run can correct a wrong `--bridge`.
  */
 export async function registerOwnGateway(
   { keys, context, options }: Omit<Job, 'installer' | 'choices'>,

@@ -11,7 +11,7 @@ const MAX_OUTPUT_CHARS = 4_000;
 const ADMIN_PATH = '/usr/sbin:/sbin';
 
 export interface Ended {
-  /** Null: a signal has ended the program. */
+  /** Null if a signal terminated the program. */
   readonly code: number | null;
   readonly stdout: string;
   readonly stderr: string;

@@ -20,7 +20,9 @@ interface Verdict {
 
 const EDIT = 'add the CA to "ca" in /etc/metad-gateway/gateway.yaml';
 
-/** `check ca`: a gateway that lacks the new CA keeps its open connections, and fails only at the next restart. */
+/**
+ * `check ca`: a gateway that does not have the new CA keeps its open connections, and fails only at the next restart.
+ */
 export function checkCaCommand(options: ProgramOptions): Command {
   return manageCommand('ca', 'Test that all gateways trust a CA, before the nodes get certificates from it.')
     .argument('<file>', 'Certificate of the CA (PEM)')

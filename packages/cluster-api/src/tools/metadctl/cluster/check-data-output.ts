@@ -15,11 +15,11 @@ import { plural, printable } from '../../shared/text.ts';
 import { EXIT } from '../framework/command-error.ts';
 import { formatTable } from '../framework/output.ts';
 
-/** A comparison, and the cluster right before it. */
+/** A consistency check, and the state of the cluster right before it. */
 export interface Checked {
   readonly comparison: Comparison;
   readonly view: ClusterView;
-  /** Whether the node that has answered votes. A learner gets only the voters' hashes. */
+  /** Whether the queried node is a voter. A learner gets only the voters' hashes. */
   readonly isFromVoter: boolean;
 }
 
@@ -27,7 +27,7 @@ export function nodesOf({ comparison, view }: Checked): Compared[] {
   return compared([...view.members, ...view.invited], comparison);
 }
 
-/** Returns the comparison as `-o json` prints it. */
+/** Returns the consistency check as `-o json` prints it. */
 export function documentOf(checked: Checked) {
   const { index, time } = checked.comparison;
   const nodes = nodesOf(checked).map(({ id, role, isVoter, verdict, hash, unconfirmed_copy_of, damage }) => ({
@@ -129,7 +129,7 @@ export function whyNotTrusted(checked: Checked, voter: number): string | null {
   return node.verdict === 'outvoted' ? 'a majority of the voters agrees on different data' : null;
 }
 
-/** Whether a member has replaced its state between two comparisons, as far as its status shows. */
+/** Whether a member has replaced its state between two consistency checks, as far as its status shows. */
 export function wasRepairedBetween(earlier: Checked, later: Checked, member: number): boolean {
   const [before, after] = [earlier, later].map(({ view }) => view.members.find(({ id }) => id === member));
   if (!before?.status || !after?.status) return false;

@@ -25,7 +25,7 @@ import {
 } from './check-data-output.ts';
 import { readCluster } from './read-cluster.ts';
 
-/** For how long refusals are repeated. It outlasts an election. A comparison that has begun may take much longer. */
+/** How long a refused consistency check is retried: longer than an election. The check itself may take much longer. */
 const REFUSED_PATIENCE_MS = 20_000;
 const RETRY_PAUSE_MS = 500;
 const MAX_FINAL_COMPARISONS = 3;
@@ -37,7 +37,7 @@ interface CheckFlags {
   readonly dry_run?: true;
 }
 
-/** `check data`: lets all nodes compare their rows now. With `--trust`, it ends a dispute. */
+/** `check data`: runs a consistency check on all nodes now. With `--trust`, it resolves a dispute. */
 export function checkDataCommand(options: ProgramOptions): Command {
   return manageCommand('data', 'Run a consistency check now, to verify that all nodes have the same data.')
     .option(
@@ -120,8 +120,8 @@ async function imposeRows(
   if (!yes) await confirm(`${output === 'table' ? '' : `${plan} `}Trust the data of node ${trust}?`, signal);
   const imposed = await compare(session, trust);
   refuseUntrusted(imposed, trust, session);
-  // If the node that metadctl asks is outvoted, it answers at once, and may lack the hashes of other nodes. For those
-  // `absent` nodes, the first comparison tells whether they differ.
+  // If the queried node is outvoted, it responds at once, and may not have the hashes of other nodes. For those
+  // `absent` nodes, the first consistency check tells whether they differ.
   const replaced = all.filter((one) => {
     const verdict = imposed.comparison.nodes[one.id]?.verdict;
     return verdict === 'outvoted' || (verdict === 'absent' && differing.includes(one));
@@ -137,9 +137,9 @@ async function imposeRows(
 }
 
 /**
- * Waits for the repairs, and compares again. The wait can end too early if a member's status can't be read, because its
- * peers report its repair a moment late. The comparison then lacks that member, so both steps run up to
- * `MAX_FINAL_COMPARISONS` times.
+ * Waits for the repairs, and runs another consistency check. The wait can end too early if a member's status can't be
+ * read, because its peers report its repair a moment late. That member is then missing from the check, so both steps
+ * run up to `MAX_FINAL_COMPARISONS` times.
  */
 async function compareAfterRepairs(replaced: readonly Member[], session: ManageSession): Promise<Checked> {
   for (let attempt = 1; ; attempt += 1) {
@@ -164,11 +164,11 @@ function refuseUntrusted(checked: Checked, trust: number, { output, print }: Man
   throw new CommandError(`node ${trust} can't be trusted, because ${why}`);
 }
 
-/** Waits until these members have a new state and can take part in a comparison, or will not be repaired. */
+/** Waits until these members have a new state and can take part in a consistency check, or will not be repaired. */
 async function waitForRepairs(replaced: readonly Member[], { client, signal }: ManageSession): Promise<void> {
   const readPending = async () => {
     const { members } = await readCluster(client.cluster, { signal });
-    // A comparison does not wait for a node that its peers still list as `repairing`, so such a node is not ready.
+    // The check does not wait for a node that its peers still list as `repairing`, so such a node is not ready.
     const repairing = members.flatMap(({ status }) => status?.repairing ?? []);
     return members.filter((member) => {
       const { id, role, isConnected, isStale, status, damage } = member;
@@ -191,7 +191,7 @@ async function waitForRepairs(replaced: readonly Member[], { client, signal }: M
   );
 }
 
-/** Runs one comparison at the best endpoint. A refusal is repeated for a while, each time with a new choice. */
+/** Runs one consistency check at the best endpoint. After a refusal, retries for a while, choosing the endpoint again. */
 async function compare(session: ManageSession, trust?: number): Promise<Checked> {
   const { client, signal, probeEndpoints } = session;
   const nodes = session.eachNode({ retries: false });
@@ -206,7 +206,8 @@ async function compare(session: ManageSession, trust?: number): Promise<Checked>
       const comparison = await (nodes[best]?.client ?? client).cluster.compare({ trust, signal });
       return { comparison, view, isFromVoter: view.voters.includes(statuses[best]?.id ?? view.asked.id) };
     } catch (error) {
-      // A comparison without `trust` changes nothing by itself, so it may also be repeated after a lost answer.
+      // A consistency check without `trust` changes nothing by itself, so it may also be repeated after a lost
+      // response.
       const kinds = trust === undefined ? ['unavailable', 'unknownOutcome'] : ['unavailable'];
       if (!kinds.includes(Object(error).kind) || performance.now() > deadline) throw error;
       await sleep(RETRY_PAUSE_MS, undefined, { signal });

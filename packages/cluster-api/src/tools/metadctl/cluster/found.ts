@@ -46,7 +46,10 @@ export function foundCommand(options: ProgramOptions): Command {
     );
 }
 
-/** If `metadctl init` has made the token, records the bootstrap beside it. Otherwise `init` could bootstrap the cluster again. */
+/**
+ * If `metadctl init` has generated the token, records the bootstrap beside it. Otherwise `init` could bootstrap the
+ * cluster again.
+ */
 function tellInit(tokenFile: string | undefined, warn: (text: string) => void): void {
   if (tokenFile === undefined) return;
   try {

@@ -10,7 +10,7 @@ import { checkDataCommand } from './check-data.ts';
 import { readEndpoints } from './read-cluster.ts';
 
 /**
- * `check health`: tests the cluster, and names a remedy for each failed test. The tests are in shared/health.ts, so
+ * `check health`: tests the cluster, and suggests a remedy for each failed test. The tests are in shared/health.ts, so
  * that the console comes to the same results. This file only prints them.
  */
 export function checkCommand(options: ProgramOptions): Command {

@@ -198,7 +198,7 @@ export async function readValidInvitations({ client, signal }: ManageSession): P
   }
 }
 
-/** Throws a CommandError if the node is an invited learner. `limit` continues "an invited learner, which". */
-export function refuseInvited({ invited }: ClusterStatus, id: number, limit: string): void {
-  if (invited?.[id] !== undefined) throw new CommandError(`node ${id} is an invited learner, which ${limit}`);
+/** Throws a CommandError with `message` if the node is an invited learner. */
+export function refuseInvited({ invited }: ClusterStatus, id: number, message: string): void {
+  if (invited?.[id] !== undefined) throw new CommandError(message);
 }

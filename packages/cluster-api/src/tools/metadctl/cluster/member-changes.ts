@@ -18,7 +18,7 @@ import { hideProgress, showProgress, waitUntil } from '../framework/progress.ts'
 import { readValidInvitations, refuseInvited } from './invitations.ts';
 import { readCluster, readStartingCluster } from './read-cluster.ts';
 
-/** How long to wait for a leader, or for a new member that doesn't answer. */
+/** How long to wait for a leader, or for a new member that doesn't respond. */
 const PATIENCE_MS = 30_000;
 /** A node that was just added connects within this time. */
 const CONNECT_MS = 3_000;
@@ -36,7 +36,7 @@ export interface NewMember {
  * attempt has come, so a command can be repeated after an interruption.
  *
  * An invited learner is an untrusted read replica that joined by an invitation. It can be removed, but never gets a
- * vote. In a `ClusterView`, `asked` is the status of the node that answers metadctl.
+ * vote. In a `ClusterView`, `asked` is the status of the node that metadctl queries.
  */
 export class MemberChanges {
   readonly #session: ManageSession;
@@ -59,7 +59,11 @@ export class MemberChanges {
 
   async promote(id: number): Promise<void> {
     const view = await this.#waitUntilStable();
-    refuseInvited(view.asked, id, "can't vote; start a node with --standby, and run metadctl member add");
+    refuseInvited(
+      view.asked,
+      id,
+      `node ${id} is an invited learner, which can't vote; start a node with --standby, and run metadctl member add`,
+    );
     const { isVoter } = expectMember(view, id);
     if (!isVoter) {
       await this.#waitUntilCaughtUp(id);
@@ -103,9 +107,13 @@ export class MemberChanges {
     refuseInvited(
       view.asked,
       old,
-      `can't be replaced; run metadctl member remove ${old}, and invite another one`,
+      `node ${old} is an invited learner, which can't be replaced; run metadctl member remove ${old}, and invite another one`,
     );
-    refuseInvited(view.asked, id, "can't replace a node; start the new one with --standby");
+    refuseInvited(
+      view.asked,
+      id,
+      `node ${id} is an invited learner, which can't replace a node; start the new one with --standby`,
+    );
     const member = findMember(view, old);
     // Two members can't share an id or an address, so the old one must leave first.
     const hasSameIdOrAddress =
@@ -115,7 +123,7 @@ export class MemberChanges {
     await this.add({ id, address, votes: false });
     if (votes) await this.#setVoters((voters) => [...new Set([...without(voters, old), id])]);
     // `#setVoters` has already removed an old voter from the cluster. Removing it again could fail: it may be the node
-    // that answers metadctl, and a removed node refuses changes.
+    // to which metadctl sends its requests, and a removed node refuses changes.
     if (!votes || !member?.isVoter) await this.#removeMember(old);
     this.#say(`node ${id} has replaced node ${old}`);
     await this.#printTolerance(old);
@@ -176,7 +184,7 @@ export class MemberChanges {
       );
     }
     const leaving = members.filter(({ id }) => present.includes(id) && !voters.includes(id));
-    // The invitations are read before the change, because the node that answers may be the one that leaves.
+    // The invitations are read before the change, because the queried node may be the one that leaves.
     const invitations = leaving.length > 0 ? await readValidInvitations(this.#session) : [];
     showProgress('changing the voters');
     await client.cluster.setVoters(voters, { signal });
@@ -190,7 +198,7 @@ export class MemberChanges {
 
   /**
    * Waits until a new member has nearly all log entries. This takes long if there is much data. Returns false if the
-   * node that answers may not read the leader's status, and so can't tell. The leader itself waits for the last entries
+   * queried node may not read the leader's status, and so can't tell. The leader itself waits for the last entries
    * before a node gets a vote.
    */
   async #waitUntilCaughtUp(id: number): Promise<boolean> {
@@ -252,8 +260,8 @@ export class MemberChanges {
   }
 
   /**
-   * Prints how many failures the cluster tolerates. Prints nothing if the node that answers was just removed, because
-   * that node no longer learns the cluster's state.
+   * Prints how many failures the cluster tolerates. Prints nothing if the queried node was just removed, because that
+   * node no longer learns the cluster's state.
    */
   async #printTolerance(removed?: number): Promise<void> {
     const { asked } = await readCluster(this.#session.client.cluster, this.#session);
@@ -266,7 +274,7 @@ export class MemberChanges {
   }
 }
 
-/** Whether the node that answers follows a leader whose status it may not read. */
+/** Whether the queried node follows a leader whose status it may not read. */
 function isLeaderStatusHidden({ members }: ClusterView): boolean {
   return members.some((member) => member.role === 'leader' && isStatusHidden(member));
 }

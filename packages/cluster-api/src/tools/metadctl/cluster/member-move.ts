@@ -57,7 +57,7 @@ async function tellEachNode(
         refuseInvited(
           status,
           id,
-          'has no address to record: it connects to the voters from wherever it runs',
+          `node ${id} is an invited learner, which has no address to record: it connects to the voters from wherever it runs`,
         );
       await client.cluster.moveMembers(addresses, options);
     }),

@@ -5,20 +5,20 @@ import type { ManageSession } from '../framework/manage-command.ts';
 import { waitUntil } from '../framework/progress.ts';
 import { type ClusterSplit, type EndpointStatus, findSplit } from '../framework/same-cluster-check.ts';
 
-/** Reading the status takes a moment. An operator should not wait longer to learn that no node answers. */
+/** Reading the status takes a moment. An operator should not wait longer to learn that no node responds. */
 const ANSWER_TIMEOUT_MS = 10_000;
 /** Longer than a node waits for the other members. It leaves time for the next endpoint if a node hangs. */
 const ATTEMPT_TIMEOUT_MS = 4_000;
-/** How long a member may take to start, while only empty nodes answer. */
+/** How long a member may take to start, while only empty nodes respond. */
 const START_PATIENCE_MS = 60_000;
 
-/** Asks one node for the members. Throws a CommandError when no node that answers has a cluster. */
+/** Queries one node for the members. Throws a CommandError when no responding node belongs to a cluster. */
 export async function readCluster(cluster: ManagedCluster, options: CallOptions): Promise<ClusterView> {
   return expectCluster(await readView(cluster, options));
 }
 
 /**
- * Like `readCluster`, but waits while only empty nodes answer, and another endpoint may be a member that is starting.
+ * Like `readCluster`, but waits while only empty nodes respond, and another endpoint may be a member that is starting.
  * After a restore, the empty nodes are often up before the restored one.
  */
 export async function readStartingCluster({
@@ -55,7 +55,7 @@ async function readView(cluster: ManagedCluster, options: CallOptions): Promise<
     return viewOf(asked, others);
   };
   const first = await read();
-  // A busy member may miss one answer. So the cluster is read again: only a member that hangs misses both.
+  // A busy member may time out once. So the cluster is read again: only a member that hangs times out twice.
   const hasMemberTimedOut = first.members.some(
     ({ isConnected, noAnswer }) => isConnected && noAnswer?.cause === 'timeout',
   );

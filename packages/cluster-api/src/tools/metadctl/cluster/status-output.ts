@@ -28,7 +28,7 @@ interface StatusOptions {
    * there are.
    */
   readonly showsAll: boolean;
-  /** Whether the node that answered belongs to a working cluster. Only then is the fault tolerance shown. */
+  /** Whether the queried node belongs to a working cluster. Only then is the fault tolerance shown. */
   readonly isWorking: boolean;
 }
 

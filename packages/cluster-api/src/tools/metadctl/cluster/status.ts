@@ -26,7 +26,7 @@ const REMEDY_AFTER_MS = 10_000;
 const STANDBY_PATIENCE_MS = 10_000;
 const CLEAR_SCREEN = '\u001b[H\u001b[J';
 
-/** `status`: the members and their state, as the node that answers sees them. */
+/** `status`: the members and their state, as the queried node sees them. */
 export function statusCommand(options: ProgramOptions): Command {
   return manageCommand('status', 'Show the members of the cluster and their state.')
     .option(
@@ -71,7 +71,7 @@ interface WaitReason {
 function findWaitReason(view: EndpointsView): WaitReason | null {
   const { leader, isChanging, members, split } = view;
   // Waiting can't help here: separate clusters never merge, and a node outside the cluster does not come back by
-  // itself. So `--wait` ends, and the command fails at once.
+  // itself. So `--wait` stops waiting, and the command fails at once.
   if (split !== null || findNonMemberFault(view) !== null) return null;
   if (leader === null) return { what: 'waiting for a leader', why: findLeaderFault(view) };
   if (isChanging) return { what: 'waiting for a membership change to finish', why: null };
@@ -150,7 +150,7 @@ async function watchStatus(session: ManageSession, format: (view: EndpointsView)
   }
 }
 
-/** Returns why the node that answered can't speak for a working cluster, or null. */
+/** Returns why the queried node can't speak for a working cluster, or null. */
 function findProblem(view: EndpointsView): string | null {
   const { asked, leader, split, hasQuorum } = view;
   if (split !== null) return describeSplit(split);

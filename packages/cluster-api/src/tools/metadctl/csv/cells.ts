@@ -17,7 +17,7 @@ export const DITTO = /^(?:["“”〃]|''|-"-)$/;
 const ITEM = /[^\s,;|[\]{}']+/g;
 const WITH_LENGTH = /^([^/@]+)\/(\d{1,3}|\d{1,3}(?:\.\d{1,3}){3})(@.*)?$/;
 
-/** The value of a cell. Spaces around it are invisible in a spreadsheet, so they don't count. */
+/** The value of a cell. Spaces around it are invisible in a spreadsheet, so they are ignored. */
 export function cellText(cell: string): string {
   return unescapeFormula(cell.trim()).trim().replaceAll('\r\n', '\n');
 }
@@ -69,8 +69,8 @@ export function parseInterfaceAddress(text: string): string {
   if (length === undefined) return address;
   const [bits, max] = [bitsOf(length), address.includes(':') ? 128 : 32];
   if (!(bits <= max)) throw new InvalidArgumentError(`Expected a netmask, or a prefix length up to ${max}.`);
-  // The first address of a subnet names the subnet, and is refused. /31 and /32 (/127 and /128) are exempt: there every
-  // address belongs to a machine (RFC 3021).
+  // The first address of a subnet identifies the subnet, and is refused. /31 and /32 (/127 and /128) are exempt: there
+  // every address belongs to a machine (RFC 3021).
   const range = `${addressOf(address)}/${bits}`;
   const read = bits < max - 1 ? readRange(range) : null;
   if (read?.type === 'ok' && read.value === range)

@@ -41,7 +41,7 @@ export interface Columns {
   readonly prefixes: readonly number[];
   readonly addresses: readonly number[];
   readonly macs: readonly number[];
-  /** Each of these is -1 unless its flag names a column. */
+  /** Each of these is -1 unless its flag selects a column. */
   readonly tenant: number;
   readonly network: number;
   readonly cloudInit: number;
@@ -123,7 +123,7 @@ export function candidatesIn(headings: readonly string[], flags: ColumnFlags) {
   };
 }
 
-/** Whether the flags ask for something that a table can set without any address: it then changes existing hosts. */
+/** Whether the flags select something that a table can set without any address: it then changes existing hosts. */
 export function needsNoAddresses(headings: readonly string[], flags: ColumnFlags): boolean {
   const { address_column: addresses = [], tenant_column: tenant, cloud_init_column: cloudInit } = flags;
   return (

@@ -22,8 +22,8 @@ export interface ProgramRun {
 }
 
 /**
- * Runs a program, and resolves to its exit code or its signal. Rejects if it can't be started. If this process gets a signal
- * meanwhile, it ends the program and all its descendants, and resolves to null.
+ * Runs a program, and resolves to its exit code or its signal. Rejects if it can't be started. If this process gets a
+ * signal meanwhile, it terminates the program and all its descendants, and resolves to null.
  */
 export async function runProgram(run: ProgramRun): Promise<number | string | null> {
   const received: NodeJS.Signals[] = [];
@@ -76,11 +76,11 @@ async function awaitEnd(
 }
 
 /**
- * A program and its descendants. A process group would be simpler, but Node.js makes one only with a new session. The program
- * would then lose the terminal, on which sudo and ssh ask their questions.
+ * A program and its descendants. A process group would be simpler, but Node.js creates one only with a new session. The
+ * program would then lose the terminal, on which sudo and ssh prompt the user.
  */
 class ProcessTree {
-  /** An environment variable that all descendants inherit. It identifies those whose parent has ended. */
+  /** An environment variable that all descendants inherit. It identifies those whose parent has exited. */
   readonly #mark: string;
   #pids: ReadonlySet<number>;
 
@@ -119,7 +119,7 @@ function runningProcesses(): ReadonlyMap<number, number> {
   return parents;
 }
 
-/** Empty if the process has ended, or belongs to another user. */
+/** Empty if the process has exited, or belongs to another user. */
 function procFile(pid: number, name: string): string {
   try {
     return readFileSync(`/proc/${pid}/${name}`, 'latin1');
@@ -128,7 +128,7 @@ function procFile(pid: number, name: string): string {
   }
 }
 
-/** Sends a signal; 0 only tests the process. Returns false if the process has ended, or belongs to another user. */
+/** Sends a signal; 0 only tests the process. Returns false if the process has exited, or belongs to another user. */
 function send(pid: number, signal: NodeJS.Signals | 0): boolean {
   try {
     return process.kill(pid, signal);

@@ -55,8 +55,8 @@ export function requestsCommand(options: ProgramOptions): Command {
 }
 
 /**
- * Unknown clients keep asking, and times from different nodes are not exact. Sorted by time, their rows would change
- * places with each call.
+ * Unknown clients keep sending requests, and times from different nodes are not exact. Sorted by time, their rows would
+ * change places with each call.
  */
 function byAddress(requests: readonly GuestRequest[]): GuestRequest[] {
   const { compare } = new Intl.Collator('en', { numeric: true });
@@ -92,8 +92,8 @@ async function readRequests(
 }
 
 /**
- * Warns of the nodes whose requests are missing from a result. The node that metadctl asks collects the requests from
- * all other nodes, and lists those that don't respond as `silent`.
+ * Warns of the nodes whose requests are missing from a result. The queried node collects the requests from all other
+ * nodes, and lists those that don't respond as `silent`.
  */
 export function warnOfUnreachable(
   unreachable: readonly UnresponsiveNode[],

@@ -15,7 +15,10 @@ export interface GateFlags {
   readonly ignore_failing?: true;
 }
 
-/** `pending` is the outcome of a single look at a rollout that may still pass. With `--wait` it ends as `timed out`. */
+/**
+ * `pending` is the outcome of a single check of a rollout that may still pass. With `--wait` the final outcome of such
+ * a rollout is `timed out`.
+ */
 export type Outcome = 'passed' | 'failed' | 'timed out' | 'superseded' | 'pending';
 
 /** A rollout with its decision, as `-o json` prints it. */

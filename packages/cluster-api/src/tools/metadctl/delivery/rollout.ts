@@ -119,7 +119,9 @@ export function rolloutCommand(options: ProgramOptions): Command {
     });
 }
 
-/** Guests whose requests can't reach a node seem to have stopped asking, so `--active` lets them pass as idle. */
+/**
+ * Guests whose requests can't reach a node seem to have stopped sending requests, so `--active` lets them pass as idle.
+ */
 async function warnOfGateways(session: ManageSession): Promise<void> {
   const lost = [...(await readStatuses(session)).values()].flatMap(({ name, state, problems }) => {
     if (state === 'silent' || state === 'refused' || state === 'unknown')
@@ -139,17 +141,26 @@ function failureOf(rollout: GateResult, flags: RolloutFlags): string {
   const { outcome, version, counts, supersededBy: later, minApplied = 0 } = rollout;
   const { applied = 0, delivered, behind, idle, unknown } = counts;
   if (outcome === 'failed') return failedHostsOf(rollout);
-  const [goal, proof] = flags.applied ? ['applied', 'had applied it'] : ['delivered', 'was sent it'];
   if (outcome === 'superseded')
-    return `version ${version} can't be ${goal} any more: version ${later} has replaced it before every host ${proof}`;
-  const when = flags.wait ? `after ${formatMs(flags.timeout)}` : 'yet';
+    return flags.applied
+      ? `version ${version} can't be applied any more: version ${later} has replaced it before every host had applied it`
+      : `version ${version} can't be delivered any more: version ${later} has replaced it before every host was sent it`;
   const unapplied = flags.applied ? `${numberOf(delivered)} only delivered, ` : '';
-  const lacking = `${numberOf(behind)} behind and ${numberOf(unknown)} unknown`;
-  if (applied >= minApplied) return `version ${version} is not ${goal} ${when}: ${unapplied}${lacking}`;
-  return `version ${version} is applied on ${plural(applied, 'host')} ${flags.wait ? when : 'so far'}, and --min_applied needs ${numberOf(minApplied)}: ${numberOf(idle)} idle, ${unapplied}${lacking}`;
+  const remaining = `${unapplied}${numberOf(behind)} behind and ${numberOf(unknown)} unknown`;
+  if (applied < minApplied)
+    return flags.wait
+      ? `version ${version} is applied on ${plural(applied, 'host')} after ${formatMs(flags.timeout)}, and --min_applied needs ${numberOf(minApplied)}: ${numberOf(idle)} idle, ${remaining}`
+      : `version ${version} is applied on ${plural(applied, 'host')} so far, and --min_applied needs ${numberOf(minApplied)}: ${numberOf(idle)} idle, ${remaining}`;
+  if (flags.wait)
+    return flags.applied
+      ? `version ${version} is not applied after ${formatMs(flags.timeout)}: ${remaining}`
+      : `version ${version} is not delivered after ${formatMs(flags.timeout)}: ${remaining}`;
+  return flags.applied
+    ? `version ${version} is not applied yet: ${remaining}`
+    : `version ${version} is not delivered yet: ${remaining}`;
 }
 
-/** Names some of the failed hosts. Those that were failing before the version are named only if there are no others. */
+/** Lists some of the failed hosts. Those that were failing before the version are listed only if there are no others. */
 function failedHostsOf({ version, counts: { failed = 0 }, failingBefore = 0, hosts }: GateResult): string {
   const isOld = failed === failingBefore;
   const named = hosts
@@ -187,7 +198,7 @@ async function follow(
   const endsAt = startedAt + (wait ? timeout : 0);
   for (let [begunAt, marginMs] = [startedAt, 0]; ; begunAt = performance.now()) {
     // The window of `--active` grows, so that its start stays fixed. Otherwise a host that the change has crashed would
-    // drop out of the window and count as idle, and the rollout would look complete.
+    // drop out of the window and be considered idle, and the rollout would look complete.
     const activeMs = active && Math.min(active + begunAt - startedAt + marginMs, ACTIVE_MS.max);
     const query = {
       applied: flags.applied === true,
@@ -195,8 +206,8 @@ async function follow(
       limit,
       signal,
       activeSeconds: activeMs && Math.ceil(activeMs / 1000),
-      // Tells the node that each guest asks at least this often, so a range is unknown only for this long after a
-      // restart. Unlike `activeSeconds`, it must not grow, or the range would stay unknown for the whole wait.
+      // Tells the node that each guest sends a request at least this often, so a range is unknown only for this long
+      // after a restart. Unlike `activeSeconds`, it must not grow, or the range would stay unknown for the whole wait.
       pauseSeconds: active && Math.ceil(active / 1000),
     };
     // One poll may take as long as the whole wait, so that the command outlasts a lost quorum.

@@ -60,7 +60,7 @@ async function suggestNew(
       uuid !== undefined &&
       (await client.hosts.page({ instanceId: uuid, pageSize: 1, ...options })).items.length === 0;
     const id = getsUuid ? ` --instance-id ${shellWord(printable(uuid))}` : '';
-    // A host without boot files ends the wait of a VM that boots, and the VM would start unconfigured.
+    // Registering a host without boot files releases a VM that is waiting to boot, and the VM would start unconfigured.
     const boot = isBootFile(path) && !found ? ' --cloud-init FILE' : '';
     lines.push(
       `  ${condition ? `# only if it is ${condition}: ` : ''}metadctl host add ${name} ${address}${id}${boot}`,

@@ -96,7 +96,7 @@ export class DesiredState {
 
   /**
    * Guards a removal by `--prune`. Throws a CommandError if the files may omit `statePath` (a key as in `unread`) only
-   * because its file is empty or was skipped. `label` names the removed thing in the message.
+   * because its file is empty or was skipped. `label` describes the removed thing in the message.
    */
   expectSafeToPrune(statePath: string, label: string): void {
     for (let up = this.unread.size === 0 ? null : statePath; up !== null; up = parentOf(up))

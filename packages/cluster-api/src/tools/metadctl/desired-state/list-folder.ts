@@ -18,7 +18,7 @@ export const TABLE = /^hosts\.[ct]sv$/i;
 const HIDDEN = /^\.|~$/;
 /** Files with these names are ignored. Folders with these names are read. */
 const NOTES = /^(?:README(?:\.md|\.txt)?|Thumbs\.db|desktop\.ini)$/i;
-/** Hidden names that version control, editors, macOS and Kubernetes make. */
+/** Hidden names that version control, editors, macOS and Kubernetes create. */
 const OF_TOOLS = /^\.(?:git|hg$|svn$|idea$|vscode$|[._#])/;
 /** Kubernetes keeps the files of a mounted ConfigMap in such a folder, and links to them. */
 const MOUNTED = /^\.\.\d{4}(?:_\d\d){5}\.\d+$/;

@@ -63,7 +63,7 @@ export function readFolder(folder: string, flags: TableFlags): DesiredState {
   const tops = [...new Set(files.map(([top = '']) => top))];
   noteMisnamed(desired, folder, tops);
   if (tops.some((top) => TABLE.test(top))) {
-    // A folder counts as a table if hosts.csv is its only source of hosts, addresses, ranges and networks.
+    // A folder is treated as a table if hosts.csv is its only source of hosts, addresses, ranges and networks.
     desired.isTable = tops.every(
       (top) => TABLE.test(top) || /^(?:data|profiles|exclude|cloud-init)\b/.test(top),
     );

@@ -81,7 +81,7 @@ export function addTable(
 
 /**
  * Returns a function that formats `FILE:LINE`. The desired state stores such functions for later messages. A closure
- * made inside a method could keep the whole row in memory, and one made here can't.
+ * created inside a method could keep the whole row in memory, and one created here can't.
  */
 function locationOf(file: string, line: number): () => string {
   return () => `${file}:${line}`;

@@ -34,7 +34,7 @@ function writtenNetwork(row: NamedRow): string {
 
 /** Reads the settings in the rows of one file. */
 export class RowSettingsReader {
-  /** By network: the text of the first cell that names it, and that cell's location. */
+  /** By network: the text of the first cell that specifies the network, and that cell's location. */
   readonly networks = new Map<string, { readonly written: string; readonly where: string }>();
   readonly #folder: string;
   readonly #fixesNames: boolean;

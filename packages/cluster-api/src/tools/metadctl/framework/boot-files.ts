@@ -119,7 +119,7 @@ function readFolder(folder: string): BootFiles {
   throw new CommandError(`${folder} has no file for cloud-init; ${advice}`);
 }
 
-/** Names the files that were probably meant as a missing boot file, such as `user-data.yaml`. */
+/** Lists the files that were probably meant as a missing boot file, such as `user-data.yaml`. */
 function misnamedIn(folder: string, content: BootFiles['content']): string[] {
   return readdirSync(folder).flatMap((name) => {
     const file = join(folder, name);

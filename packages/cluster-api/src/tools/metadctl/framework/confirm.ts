@@ -5,7 +5,9 @@ export function hasTerminal(): boolean {
   return process.stdin.isTTY && process.stderr.isTTY;
 }
 
-/** Asks the user to agree. Without a terminal there is nobody to ask, so the command fails and names `--yes`. */
+/**
+ * Asks the user for confirmation. Without a terminal there is nobody to ask, so the command fails and suggests `--yes`.
+ */
 export async function confirm(question: string, signal: AbortSignal): Promise<void> {
   if (!hasTerminal()) {
     throw new CommandError(

@@ -44,7 +44,8 @@ export async function expectLevel(feature: string, { client, signal }: ManageSes
 
 /**
  * Awaits a request about `address`. A node up to release 0.5.0 refuses a MAC address as invalid (400), which becomes
- * the advice to upgrade. So the request must be valid in all else. A newer node names the feature level itself.
+ * the advice to upgrade. So the request must be valid in every other respect. A newer node reports the required feature
+ * level itself.
  */
 export async function unlessMacsAreUnknown<T>(address: string, asking: Promise<T>): Promise<T> {
   try {

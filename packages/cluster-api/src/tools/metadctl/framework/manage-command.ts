@@ -25,8 +25,8 @@ export interface ProgramOptions {
   /** Writes one or several lines to standard output. */
   readonly print: (text: string) => void;
   /**
-   * Returns a signal that is aborted when the user interrupts the command. Only commands that send requests or make
-   * temporary files need it, to clean up. An interrupt simply ends the others.
+   * Returns a signal that is aborted when the user interrupts the command. Only commands that send requests or create
+   * temporary files need it, to clean up. An interrupt simply terminates the other commands.
    */
   readonly interruption: () => AbortSignal;
   /** Whether the reader of standard output has gone, as `head` does. */
@@ -42,7 +42,7 @@ export interface ManageSession {
    */
   readonly eachNode: (options?: { readonly retries: boolean }) => EndpointClient[];
   /**
-   * Asks each of several endpoints for its status. `client` and those of `eachNode` do that by themselves before the
+   * Queries each of several endpoints for its status. `client` and those of `eachNode` do that by themselves before the
    * first write, and refuse endpoints of several clusters.
    */
   readonly probeEndpoints: () => Promise<EndpointStatus[]>;
@@ -55,7 +55,7 @@ export interface ManageSession {
   readonly warn: (text: string) => void;
   /** Whether the reader of standard output has gone. A long list may then end early. */
   readonly isOutputClosed: () => boolean;
-  /** Prints the document in the form of `--output`. `text` makes the forms that are not JSON or YAML. */
+  /** Prints the document in the form of `--output`. `text` produces the forms that are not JSON or YAML. */
   readonly show: (document: unknown, text: TextForms) => void;
 }
 
@@ -87,7 +87,7 @@ const DEFAULT_ENDPOINTS = 'http://127.0.0.1:9611';
 const NO_CLUSTER_CHOSEN =
   'That is the default address, because no context or --endpoints is set. Run metadctl on the machine where you ran init or setup, and as the same user, or see metadctl context add.';
 
-/** Makes a command that uses the manage port. Its options can also be given as METADCTL_ variables. */
+/** Creates a command that uses the manage port. Its options can also be given as METADCTL_ variables. */
 export function manageCommand(name: string, description: string): Command {
   return addConnectionOptions(new Command(name).description(description))
     .addOption(option('--context <name>', 'Saved connection to use; see metadctl context'))

@@ -19,7 +19,7 @@ export function formatContent(content: MetadataValue, form: Exclude<OutputForm, 
     .join('\n');
 }
 
-/** Formats any document. `text` makes the forms that are not JSON or YAML. */
+/** Formats any document. `text` produces the forms that are not JSON or YAML. */
 export function formatDocument(document: unknown, form: OutputForm, text: TextForms): string {
   return form === 'json' || form === 'yaml' ? formatData(document, form) : text[form]();
 }

@@ -1,7 +1,7 @@
 import type { ClusterStatus, ManageConnectionOptions, MetadManageClient } from '@metad/metad-api/client';
 import { CommandError, EXIT } from './command-error.ts';
 
-// Checks that all `--endpoints` belong to the same cluster. Restoring one backup on several nodes makes several
+// Checks that all `--endpoints` belong to the same cluster. Restoring one backup on several nodes creates several
 // clusters, and a write would then reach only one of them. The check runs before a command's first write, and in
 // `status` and `check health`.
 
@@ -57,7 +57,7 @@ export interface EndpointStatus {
   readonly status: ClusterStatus | null;
 }
 
-/** Asks all endpoints for their status. Returns an empty list for a single endpoint, which needs no comparison. */
+/** Queries all endpoints for their status. Returns an empty list for a single endpoint, which needs no comparison. */
 export async function probeEndpoints(
   nodes: readonly EndpointClient[],
   options: ProbeOptions,

@@ -26,7 +26,7 @@ export interface WriteFlags {
 
 interface Plan {
   readonly differences: readonly Difference[];
-  /** Asks the user even if little is removed. */
+  /** Asks for confirmation even if little is removed. */
   readonly needsConsent?: boolean;
   /** Replaces "Nothing to change.", for a plan that spares something. */
   readonly whenUnchanged?: string;

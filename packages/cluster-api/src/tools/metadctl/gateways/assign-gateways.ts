@@ -40,7 +40,10 @@ export async function assignGateways(
     throw conflict(`${listNames(skipped)} did not get the change`);
 }
 
-/** Asks before a change that moves a VLAN to another tenant, or leaves VMs unserved. Returns the warnings that it has shown. */
+/**
+ * Asks for confirmation before a change that moves a VLAN to another tenant, or leaves VMs unserved. Returns the
+ * warnings that it has shown.
+ */
 async function confirmDisruption(
   change: AssignmentChange,
   { client, signal, warn }: ManageSession,

@@ -54,7 +54,7 @@ interface AssignFlags {
 
 const NAME = ['<name>', 'Name of the gateway, such as that of its hypervisor', parseName] as const;
 
-/** `gateway`: the keys with which hypervisors ask for their VMs, and the condition of each gateway. */
+/** `gateway`: the keys with which hypervisors request metadata for their VMs, and the condition of each gateway. */
 export function gatewayCommand(options: ProgramOptions): Command {
   return new Command('gateway')
     .description('Manage the gateways on hypervisors.')
@@ -287,7 +287,7 @@ function removeCommand(options: ProgramOptions): Command {
     );
 }
 
-/** Asks before revoking a key with which the gateway serves running VMs. */
+/** Asks for confirmation before revoking a key with which the gateway serves running VMs. */
 async function confirmRevocation(name: string, keepsNewest: boolean, session: ManageSession): Promise<void> {
   const { client, signal } = session;
   const status = (await readStatuses(session)).get(name);
@@ -300,7 +300,7 @@ async function confirmRevocation(name: string, keepsNewest: boolean, session: Ma
   );
 }
 
-/** Names the key that is left. Warns if the hypervisor has another one, because it is cut off then. */
+/** Describes the remaining key. Warns if the hypervisor uses a different key, because its gateway is then cut off. */
 async function describeKept(name: string, session: ManageSession): Promise<string> {
   const keys = await session.client.gateways.list({ signal: session.signal });
   const kept = keys.filter((key) => key.name === name).map(({ fingerprint }) => fingerprint);

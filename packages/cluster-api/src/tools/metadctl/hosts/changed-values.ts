@@ -91,7 +91,7 @@ function layerOf(files: StoredFiles): MetadataTree {
   return { nocloud: Object.fromEntries(values) };
 }
 
-/** Where each file but `meta-data` comes from. The two files of the network count as one. */
+/** Where each file but `meta-data` comes from. The two network files are treated as one. */
 function originsOf(files: readonly Record<'name' | 'owner', string>[]): MetadataTree {
   const byName = Map.groupBy(
     files.filter(({ name }) => name !== 'meta-data'),

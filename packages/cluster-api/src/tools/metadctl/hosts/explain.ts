@@ -72,7 +72,7 @@ async function findAddress(text: string, session: ManageSession): Promise<string
   const address = canonicalClient(text);
   if (address !== null && !address.includes('@')) return address;
   const { addressGrants } = expectAddress(await selectHost(text, session, OR_BY_VM));
-  // A host with a MAC address asks through a gateway, and only that client is shown its NICs.
+  // A host with a MAC address sends its requests through a gateway, and only that client is shown its NICs.
   const first = (addressGrants.find((one) => isMacClient(one.address)) ?? addressGrants[0])?.address;
   if (grantsDiffer(addressGrants))
     session.warn(`the addresses of ${text} have different mappings or rules; this is what ${first} sees`);

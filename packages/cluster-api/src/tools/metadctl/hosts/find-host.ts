@@ -91,7 +91,7 @@ async function findByVmName(text: string, { client, signal }: ManageSession): Pr
   return hosts;
 }
 
-/** Names the enrolled hosts whose VM has this name. Returns null if there is none. */
+/** Lists the enrolled hosts whose VM has this name. Returns null if there is none. */
 export async function describeLabel(text: string, session: ManageSession): Promise<string | null> {
   return describeNamed(await findByVmName(text, session));
 }

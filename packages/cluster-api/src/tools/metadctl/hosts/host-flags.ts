@@ -127,7 +127,7 @@ function parseTokenClaim(text: string): string {
 
 /**
  * Returns the host's new settings for identity tokens: null removes them, and undefined keeps them. The audiences are
- * sorted as in the cluster, so that an equal list is no change.
+ * sorted as in the cluster, so that an equal list is not a change.
  */
 function identityOf(
   { audience, claim, remove_identity }: HostFlags,
@@ -215,10 +215,13 @@ export async function readOwners(
 }
 
 function addressTakenError(address: string, { name, isLegacyCluster }: Host): CommandError {
-  const state = name === null ? 'already has a mapping or rules' : `already belongs to ${printable(name)}`;
+  const fault =
+    name === null
+      ? `${address} already has a mapping or rules`
+      : `${address} already belongs to ${printable(name)}`;
   const takeOver = isLegacyCluster ? '' : ', take it with --take-over';
   return new CommandError(
-    `${address} ${state}; change it with metadctl host edit ${address}${takeOver}, or remove it with metadctl host remove ${address}`,
+    `${fault}; change it with metadctl host edit ${address}${takeOver}, or remove it with metadctl host remove ${address}`,
     EXIT.conflict,
   );
 }

@@ -134,9 +134,13 @@ function knownHostsCommand(options: ProgramOptions): Command {
             entries.push(...knownHostsOf(report, network));
         for (const text of texts) {
           const found = knownHostsOf(await readReport(await nameOf(text, session), session), network);
-          const where = network === undefined ? '' : ` in the network ${network}`;
           if (found.length === 0)
-            throw new CommandError(`${printable(text)} has no reported SSH host key${where}`, EXIT.notFound);
+            throw new CommandError(
+              network === undefined
+                ? `${printable(text)} has no reported SSH host key`
+                : `${printable(text)} has no reported SSH host key in the network ${network}`,
+              EXIT.notFound,
+            );
           entries.push(...found);
         }
         const print = () => entries.map(({ names, key }) => `${names.join()} ${printable(key)}`).join('\n');

@@ -38,8 +38,8 @@ export async function readLastRequest(
       limit: MAX_REQUESTS,
       signal,
     });
-    // Requests from before the host got its address were another machine's, and name no host. They count only while
-    // they are still open. A request that is not `identified` has the address of a proxy.
+    // Requests from before the host got its address were another machine's, and are not attributed to a host. They are
+    // considered only while they are still open. A request that is not `identified` has the address of a proxy.
     const requestsOfHost = requests.filter(
       (one) => one.identified && (one.host === (record?.name ?? null) || one.waiting),
     );

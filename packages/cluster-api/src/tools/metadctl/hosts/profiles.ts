@@ -24,7 +24,7 @@ export async function allProfiles(session: ManageSession): Promise<ManagedProfil
   return profiles;
 }
 
-/** Reads a profile. Throws a CommandError that names the existing ones if it is missing. */
+/** Reads a profile. If it does not exist, throws a CommandError that lists the existing profiles. */
 export async function readExistingProfile(name: string, session: ManageSession) {
   const state = await session.client.profiles.get(name, { signal: session.signal });
   if (state.found) return state;
@@ -47,7 +47,7 @@ export async function readProfiles(
   return profiles;
 }
 
-/** Names each boot file that a host gets, with the profiles that it comes from. `own` has its own files. */
+/** Lists each boot file that a host gets, with the profiles that it comes from. `own` has the host's own files. */
 export function filesWithOrigins(
   own: readonly string[],
   fromProfiles: Readonly<Record<string, readonly string[] | undefined>> = {},

@@ -168,8 +168,8 @@ function withdrawCommand(options: ProgramOptions): Command {
 }
 
 /**
- * Whether `key` has the node and the algorithm of `withdrawn`, and stops signing no later. Such a key does not count as
- * its replacement.
+ * Whether `key` has the node and the algorithm of `withdrawn`, and stops signing no later. Such a key is not considered
+ * a replacement for `withdrawn`.
  */
 function isNoReplacement(key: ManagedKey, withdrawn: ManagedKey): boolean {
   return (

@@ -81,7 +81,7 @@ async function readGroups(
       else buffer.addRules(network, path.slice(1), parseJson(value.toString()));
     }
   } catch (error) {
-    // Missing access is tolerated only if no group was asked for, and none was read in part. A mapping that is imported
+    // Missing access is tolerated only if no group was requested, and none was read in part. A mapping that is imported
     // without its rules could show more than it did.
     if (!(error instanceof AccessDenied) || groups.size + seen.size > 0) throw error;
     buffer.leaveOut(

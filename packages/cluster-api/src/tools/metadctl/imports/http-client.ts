@@ -57,7 +57,7 @@ export function downloaderFor(source: URL, flags: SourceTlsFlags, signal: AbortS
         agent: false,
         ...tls,
       });
-      // A later error also ends the response, which reports it.
+      // A later error also aborts the response, which reports the error.
       request.on('error', () => undefined).end(body && JSON.stringify(body));
       const response: IncomingMessage = (await once(request, 'response'))[0];
       return { status: response.statusCode ?? 0, text: (await bytesOf(response)).toString() };

@@ -175,7 +175,7 @@ export async function moveSchedule(node: RecordedNode, machine: Machine): Promis
   if (text !== '') await machine.write(path, moved, ROOT_SECRET);
 }
 
-/** Returns the token of the backups. Makes a new one if it is missing or refused, as it is after a restore. */
+/** Returns the token of the backups. Creates a new token if it is missing or refused, as it is after a restore. */
 async function workingToken(cluster: KnownCluster): Promise<string> {
   const { keys, options, record } = cluster;
   const connection = {

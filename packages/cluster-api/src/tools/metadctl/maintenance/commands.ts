@@ -178,7 +178,7 @@ const MEMBERSHIP_CHANGES = ['add', 'promote', 'demote', 'remove', 'replace', 'mo
 
 /**
  * After a `member` command has changed the members, updates the record and the context. It does so only if the token
- * file is in a key directory that `init` has made.
+ * file is in a key directory that `init` has created.
  */
 export function updatingKeys(member: Command, options: ProgramOptions): Command {
   return member.hook('postAction', async (_, command) => {

@@ -70,14 +70,33 @@ export async function expectGatewaysAt(
     );
 }
 
+/** Where the operator must run `metad-gateway use`. `others` is printed if this machine's gateway is already switched. */
+const INSTRUCTIONS = {
+  gatewaysFollow: {
+    all: 'On each hypervisor that was off, or has fixed_nodes, run now:',
+    others: 'On each other hypervisor that was off, or has fixed_nodes, run now:',
+  },
+  gatewaysCutOff: {
+    all: 'On each hypervisor, run now:',
+    others: 'On each other hypervisor, run now:',
+  },
+  restored: {
+    all: 'On each hypervisor, unless a voter has kept its address, run now:',
+    others: 'On each other hypervisor, unless a voter has kept its address, run now:',
+  },
+};
+
 /**
  * Prints the command that points a gateway at the voters. If this machine is a voter with the gateway of
- * `setup --bridge`, it also runs the command here. `condition` continues the words "On each hypervisor".
+ * `setup --bridge`, it also runs the command here.
  */
-export async function tellHypervisors(condition: string, cluster: KnownCluster): Promise<void> {
+export async function tellHypervisors(
+  situation: keyof typeof INSTRUCTIONS,
+  cluster: KnownCluster,
+): Promise<void> {
   const voters = votersOf(cluster.record);
   const endpoints = voters.map(endpointOf).join();
-  let others = '';
+  let instruction = INSTRUCTIONS[situation].all;
   for (const { address } of voters) {
     const machine = await cluster.machineAt(address);
     if (!machine.isLocal || !(await machine.test('[ -e /etc/metad-gateway/gateway.yaml ]'))) continue;
@@ -90,9 +109,7 @@ export async function tellHypervisors(condition: string, cluster: KnownCluster):
         'could not switch the gateway on this machine to the new nodes, so its VMs may get no metadata; see metad-gateway status',
       )
     )
-      others = 'other ';
+      instruction = INSTRUCTIONS[situation].others;
   }
-  cluster.print(
-    `\nOn each ${others}hypervisor${condition}, run now:\n  metad-gateway use ${shellWord(endpoints)}\n`,
-  );
+  cluster.print(`\n${instruction}\n  metad-gateway use ${shellWord(endpoints)}\n`);
 }

@@ -103,7 +103,7 @@ export class InstalledNode {
 }
 
 /**
- * Checks the machines that are to become these nodes, and makes their keys and files in the key directory. Changes no
+ * Checks the machines that are to become these nodes, and creates their keys and files in the key directory. Changes no
  * machine. Returns one step for each node, which sets it up with the addresses in `record`. On a new machine, the step
  * installs and starts the node. On one with a node, it only writes the certificate and the settings.
  */

@@ -30,7 +30,7 @@ import type { Plan } from './plans/plan.ts';
 // The base of the `cluster` commands. Each surveys the machines, gets a plan from a pure function in plans/, has it
 // confirmed, and only then acts. A second run surveys and plans again, and so completes an interrupted one.
 
-/** Enough for a command that was killed to end. */
+/** Enough for a command that was killed to exit. */
 const LOCK_PATIENCE_MS = 3_000;
 
 /** How long a node may take to start and to catch up. */
@@ -157,7 +157,10 @@ export class KnownCluster {
     return !isDryRun;
   }
 
-  /** Takes the members into the record, if one answers at a known address or at `more`. Returns its status. */
+  /**
+   * Updates the record with the current members, if a member responds at a known address or at one in `more`. Returns
+   * that member's status.
+   */
   async refresh(more: readonly string[] = []): Promise<ClusterStatus | undefined> {
     refuseDuringRestore(this.record);
     const member = await findMember(this.record, this, more);
@@ -165,7 +168,10 @@ export class KnownCluster {
     return member;
   }
 
-  /** Writes the record, and gives the context its nodes. The context comes first, because only the old record names the nodes to drop. */
+  /**
+   * Writes the record, and updates the nodes of the context. The context comes first, because only the old record lists
+   * the nodes to drop.
+   */
   async save(changes: Partial<ClusterRecord> = {}): Promise<void> {
     this.record = { ...this.record, ...changes };
     const former = [...(readRecord(this.keys.path)?.nodes ?? []), ...(this.record.non_members ?? [])];
@@ -182,7 +188,7 @@ export class KnownCluster {
     return withConnection(connectionTo(nodes.map(endpointOf), this.keys), this.options, act);
   }
 
-  /** A text says why there is no view. */
+  /** Reads the state of the cluster. If that fails, returns the reason as a string. */
   view(): Promise<ClusterView | string> {
     return this.withSession(({ client, signal }) => readCluster(client.cluster, { signal })).catch(
       (error: unknown) => {
@@ -215,28 +221,38 @@ export class KnownCluster {
   waitUntilHealthy(nodes: readonly RecordedNode[]): Promise<ClusterView> {
     return this.waitFor((view) => {
       const unwell = nodes.filter(({ id }) => !isHealthy(view, id));
-      if (unwell.length > 0) return `${listNodes(unwell)} is not healthy`;
+      if (unwell.length > 1) return `${listNodes(unwell)} are not healthy`;
+      if (unwell.length === 1) return `${listNodes(unwell)} is not healthy`;
       return view.leader === null ? 'the cluster has no leader' : null;
     });
   }
 
-  /** Throws a CommandError if the other voters could not go on without the node. A single voter has no others. */
+  /**
+   * Throws a CommandError if the other voters have no quorum without the node, or if the cluster's status can't be read.
+   * The only voter of a cluster may be restarted.
+   */
   async expectSpare(id: number): Promise<void> {
     if (this.isForced) return;
     const isNeeded = (view: ClusterView) =>
       view.voters.length > 1 &&
       view.voters.includes(id) &&
       spareVoters(view, (one) => one.id !== id && isHealthy(view, one.id)) < 0;
+    const needed = `node ${id} is needed for the quorum`;
+    const giveUp = (obstacle: string) =>
+      obstacle === needed
+        ? conflict(
+            `a restart of node ${id} would cost the cluster its quorum; start or add another voter. To accept some seconds without writes, pass --force`,
+          )
+        : new CommandError(
+            `cannot check whether node ${id} can be restarted safely: ${obstacle}. To see more, run metadctl check health; then run this command again`,
+            EXIT.unavailable,
+          );
+    const findObstacle = (view: ClusterView | string) => {
+      if (typeof view === 'string') return view;
+      return isNeeded(view) ? needed : null;
+    };
     // A node that was just restarted needs a moment.
-    await this.waitFor(
-      (view) => (isNeeded(view) ? `node ${id} is needed for the quorum` : null),
-      15_000,
-    ).catch((error: unknown) => {
-      if (this.signal.aborted) throw error;
-      throw conflict(
-        `a restart of node ${id} would cost the cluster its quorum; start or add another voter. To accept some seconds without writes, pass --force`,
-      );
-    });
+    await waitUntil(() => this.view(), findObstacle, { signal: this.signal, patienceMs: 15_000, giveUp });
   }
 }
 

@@ -80,7 +80,9 @@ export function recordOf(
   return addresses.flatMap((one) => record.learners?.find((learner) => learner.address === one) ?? [])[0];
 }
 
-/** Makes a machine an invited learner with these rights. One that is that already keeps its data. */
+/**
+ * Sets up a machine as an invited learner with these rights. A machine that is already such a learner keeps its data.
+ */
 export async function setUpLearner(
   wanted: RecordedLearner,
   present: InstalledNode | null,

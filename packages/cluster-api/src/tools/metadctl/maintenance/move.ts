@@ -31,7 +31,7 @@ export async function move(addresses: readonly string[], cluster: KnownCluster):
   const nodesAfter = (done: readonly RecordedNode[]) =>
     before.map((old) => done.find(({ id }) => id === old.id) ?? old);
   const planned = withMembers(cluster.record, nodesAfter(moved));
-  // The address at which each node answers now.
+  // The address at which each node responds now.
   const present = new Map(answering.map(({ id, address }) => [id, address]));
   const down = moved.filter(({ id }) => !present.has(id));
   const movesAll = votersOf(planned).every(({ id }) => moved.some((node) => node.id === id));
@@ -80,7 +80,7 @@ export async function move(addresses: readonly string[], cluster: KnownCluster):
     await cluster.expectSpare(node.id);
     await moveTogether([node]);
   }
-  if (moved.length > 0) await tellHypervisors(canFollow ? ' that was off, or has fixed_nodes' : '', cluster);
+  if (moved.length > 0) await tellHypervisors(canFollow ? 'gatewaysFollow' : 'gatewaysCutOff', cluster);
   for (const learner of learners) {
     await setUpLearner(learner, machines.at(learner.address), cluster);
     tellToPrefer(learner.address, cluster);

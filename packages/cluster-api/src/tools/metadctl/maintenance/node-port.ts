@@ -10,7 +10,8 @@ import { waitUntil } from '../framework/progress.ts';
 import type { Holder } from '../setup/cluster-record.ts';
 import { type KnownCluster, PATIENCE_MS } from './known-cluster.ts';
 
-// Asks a manage port what a gateway would find there. It sends no token, because a learner is not trusted with one.
+// Queries a manage port to see what a gateway would find there. It sends no token, because a learner is not trusted
+// with one.
 
 const ANSWER_TIMEOUT_MS = 5_000;
 

@@ -11,7 +11,7 @@ import { ADDRESS, type RecordedNode } from '../setup/cluster-record.ts';
 import type { InstalledNode } from './installed-node.ts';
 import type { NodeFacts } from './plans/facts.ts';
 
-// Turns the output of survey.sh into facts. An answer that does not fit counts as unknown, and never as "no data".
+// Turns the output of survey.sh into facts. Unexpected output is treated as unknown, and never as "no data".
 
 const MAX_FAULT_CHARS = 1_000;
 const CLUSTER = z.string().regex(/^[\w-]{1,64}$/);
@@ -60,7 +60,7 @@ export const BLANK: Omit<NodeFacts, 'address' | 'id'> = {
   boundAddress: null,
 };
 
-/** Asks a machine about its node. With `folder`, it reads the data there, and not those of the node. */
+/** Queries a machine about its node. With `folder`, it reads the data there instead of the node's data. */
 export async function readMachine(
   node: InstalledNode,
   keys: KeyDirectory,

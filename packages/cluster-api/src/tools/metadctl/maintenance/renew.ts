@@ -6,7 +6,9 @@ import { waitForPort } from './node-port.ts';
 import { addressesOrAll, planRenewal } from './plans/upkeep-plans.ts';
 import { Machines } from './survey.ts';
 
-/** `cluster renew`. It needs no answer of a node, because an expired cluster gives none. */
+/**
+ * `cluster renew`. It does not need a response from any node, because nodes with expired certificates can't be queried.
+ */
 export async function renew(
   addresses: readonly string[],
   days: number | undefined,
@@ -39,7 +41,8 @@ export async function renew(
       await waitForPort(holder, 'certificate', cluster);
   await cluster.refresh(members.map(endpointOf));
   await cluster.save();
-  // With expired certificates, no node answered the first `refresh`, so the record may have lacked some members.
+  // With expired certificates, no node responded to the first `refresh`, so some members may have been missing from the
+  // record.
   const missed = cluster.record.nodes.flatMap((one) =>
     members.some(({ id }) => id === one.id) ? [] : one.address,
   );

@@ -49,7 +49,7 @@ export async function switchClusters(plan: RestorePlan, machines: Machines, clus
       `node ${first.id} has lost the restored data; to restart the restore, run this command again`,
     );
   cluster.print(`node ${first.id} serves the new cluster ${id}, from version ${restore?.version}`);
-  await tellHypervisors(', unless a voter has kept its address', cluster);
+  await tellHypervisors('restored', cluster);
 
   const emptied = new Set(restore?.unfinished?.emptied);
   for (const node of others) {

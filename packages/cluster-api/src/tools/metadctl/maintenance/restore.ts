@@ -19,8 +19,9 @@ import { finishRestore, noteProgress, switchClusters } from './restore-switch.ts
 import { findSchedule } from './schedule-file.ts';
 import { Machines } from './survey.ts';
 
-// `cluster restore`, up to the point where nodes stop. The first node gets the backup in a folder beside its data, while
-// everything still runs. Then the record names the new cluster, and from there on each run continues that one.
+// `cluster restore`, up to the point where nodes stop. The first node gets the backup in a folder beside its data,
+// while everything still runs. Then the new cluster is written to the record, and from there on each run continues with
+// that cluster.
 
 interface Job {
   readonly source: string;
@@ -45,7 +46,8 @@ export async function restore(
     named.map((address) => endpointOf({ address })),
   );
   const isSame = last?.source === source && last.checksum.startsWith(flags.checksum ?? '');
-  // Repeating a finished restore is no error, but only with `--checksum`: a folder or a bucket may have a newer backup by now.
+  // Repeating a finished restore is not an error, but only with `--checksum`: a folder or a bucket may have a newer
+  // backup by now.
   const mayBeDone =
     isSame && !last.unfinished && flags.checksum && member?.cluster === cluster.record.cluster;
   if (member !== undefined && !last?.unfinished) cluster.record = updated(cluster.record, member);
@@ -101,7 +103,9 @@ function planRest(machines: Machines, { voters, cluster: { record, isForced } }:
   return planRestore(machines, { record, voters, isForced, backup, restored: record.cluster });
 }
 
-/** `--checksum` stands for the answer, as in release 0.7.0, unless the survey has seen writes that would be lost. */
+/**
+ * `--checksum` replaces the confirmation, as in release 0.7.0, unless the survey has seen writes that would be lost.
+ */
 function needsQuestion({ risks, losses }: RestorePlan, { flags, cluster, accepted }: Job): boolean {
   const asked = flags.checksum === undefined ? risks : cluster.isForced ? [] : losses;
   return asked.some((risk) => !accepted.has(risk));
@@ -225,7 +229,7 @@ async function stage(
 ) {
   const machine = await cluster.machineAt(first.address);
   const node = new InstalledNode(machine, await machine.read(SETTINGS_FILE));
-  // Release 0.6.0 lacks `--after_version`, so it is passed only if it matters.
+  // Release 0.6.0 does not have `--after_version`, so it is passed only if it matters.
   const isAhead = Math.floor(floor / VERSION_STEP) > Math.floor(manifest.version / VERSION_STEP);
   const values = {
     DATA: node.dataDir,

@@ -6,8 +6,8 @@ import { SETTINGS_DIR } from '../bootstrap/node-settings.ts';
 import { CommandError, EXIT } from '../framework/command-error.ts';
 import type { KnownCluster } from './known-cluster.ts';
 
-// backup.env: the settings of the timer `metad-backup`. Each voter has them, and asks its own node. The key directory has a
-// copy, for the day when all machines are lost.
+// backup.env: the settings of the timer `metad-backup`. Each voter has them, and backs up through its own node. The key
+// directory has a copy, for the day when all machines are lost.
 
 /** The variables of backup.env, without those that say how to reach the node. */
 export type Schedule = Readonly<Record<string, string>>;
@@ -18,7 +18,7 @@ export const ENV = 'backup.env';
 export const KEY = 'backup.key';
 
 const CREDENTIALS = ['AWS_ACCESS_KEY_ID', 'AWS_SECRET_ACCESS_KEY', 'AWS_SESSION_TOKEN'];
-/** The other documented variables of a bucket. Those in one list make one setting. */
+/** The other documented variables of a bucket. Those in one list form one setting. */
 const SETTINGS = [
   ['AWS_ENDPOINT_URL', 'AWS_ENDPOINT_URL_S3'],
   ['AWS_REGION', 'AWS_DEFAULT_REGION'],
@@ -33,7 +33,10 @@ export function bucketIn(variables: Variables, names = [...CREDENTIALS, ...SETTI
   return Object.fromEntries(Object.entries(variables).filter(([name]) => names.includes(name))) as Schedule;
 }
 
-/** With an access key, only the operator's own variables apply. Without one, `saved` gives the key, and each setting that `own` lacks. */
+/**
+ * With an access key, only the operator's own variables apply. Without one, `saved` gives the key, and each setting
+ * that `own` does not have.
+ */
 export function bucketFor(own: Variables, saved: Schedule): Schedule {
   if (own.AWS_ACCESS_KEY_ID) return bucketIn(own);
   const settings = SETTINGS.map((names) => bucketIn(names.some((name) => name in own) ? own : saved, names));

@@ -45,7 +45,7 @@ export class Machines implements Survey {
     return machines;
   }
 
-  /** Asks and locks these machines, and those that their nodes name. Changes none. */
+  /** Queries and locks these machines, and the machines that their nodes refer to. Changes no machine. */
   async include(addresses: readonly string[]): Promise<void> {
     const further = [...new Set(addresses)].filter((one) => !this.addresses.includes(one)).sort();
     if (further.length === 0) return;
@@ -73,7 +73,7 @@ export class Machines implements Survey {
     return keys.has(`learner-${address}.key`) && !record.nodes.some((one) => one.address === address);
   }
 
-  /** A machine on which anything fails is unreached. Only another command's lock ends the survey. */
+  /** A machine on which anything fails is treated as unreachable. Only another command's lock aborts the survey. */
   async #askBySsh(address: string): Promise<NodeFacts | undefined> {
     const cluster = this.#cluster;
     const machine = await cluster.machineAt(address);
@@ -93,7 +93,7 @@ export class Machines implements Survey {
     }
   }
 
-  /** Completes what SSH has found by the answer of the manage port. */
+  /** Adds the response of the manage port to the facts that were found over SSH. */
   async #askPort(address: string, node: NodeFacts | undefined): Promise<NodeFacts | []> {
     if (node?.isLearner ?? this.#isLearner(address)) return node ?? [];
     const [answer = ''] = await askEach([endpointOf({ address })], this.#cluster);

@@ -157,7 +157,7 @@ function listCommand(options: ProgramOptions): Command {
     );
 }
 
-/** An older node, which does not count them, names none. */
+/** Returns no networks for an older node, which does not count their hosts. */
 async function networksWithHosts({ client, signal }: ManageSession): Promise<string[]> {
   try {
     const { networks } = await client.fleet.counts({ signal });

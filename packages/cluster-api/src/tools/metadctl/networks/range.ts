@@ -86,7 +86,11 @@ function listCommand(options: ProgramOptions): Command {
           listing.add(page.items.map((item) => entryOf(item.range, grantOf(item))));
           cursor = page.cursor;
         }
-        listing.end('There are no ranges. Add one with metadctl range set RANGE --path KEY=PATH.');
+        listing.end(
+          network === undefined
+            ? 'There are no ranges. Add one with metadctl range set RANGE --path KEY=PATH.'
+            : `There are no ranges in the network ${network}. To list the ranges of all networks, omit --network.`,
+        );
       }),
     );
 }

@@ -61,7 +61,7 @@ const RECORD = z.object({
       checksum: z.string(),
       /** The first version of the new cluster. The next restore begins above it. */
       version: z.int(),
-      /** Missing once the restore has ended. */
+      /** Missing once the restore has finished. */
       unfinished: z
         .object({
           /** The members of the old cluster. */

@@ -7,7 +7,7 @@ import { type ManageSession, manageCommand, withClient } from '../framework/mana
 // `metadctl complete`. Commands and options come from the program, and paths, hosts, ranges and networks from the
 // cluster.
 
-/** This answer tells the shell script to complete file names by itself. */
+/** This result tells the shell script to complete file names by itself. */
 const FILES = ':files';
 
 /** Longer than a node on another continent needs, and short enough for a user who waits at the prompt. */
@@ -88,7 +88,7 @@ function localCandidates(syntax: string): readonly string[] {
   return /path|file|dir|folder/i.test(syntax) ? [FILES] : [];
 }
 
-/** Asks the cluster for its hosts, profiles, ranges or networks. Null for any other kind of value. */
+/** Queries the cluster for its hosts, profiles, ranges or networks. Null for any other kind of value. */
 function clusterCandidates(
   kind: string | undefined,
   prefix: string,
@@ -106,7 +106,7 @@ function clusterCandidates(
   });
 }
 
-/** Asks the cluster for the names that continue a path. */
+/** Queries the cluster for the names that continue a path. */
 function pathCandidates(current: string, earlier: readonly string[]): Promise<readonly string[]> {
   const end = current.lastIndexOf('/') + 1;
   const parent = current.slice(0, end) || '/';

@@ -33,7 +33,7 @@ export interface ClientFlags extends CommonFlags {
 
 type Print = (text: string) => void;
 
-/** Makes a certificate authority. Throws a CommandError, as the others here do. */
+/** Creates a certificate authority. Throws a CommandError on failure, like the other functions in this file. */
 export async function makeAuthority(flags: AuthorityFlags, print: Print): Promise<void> {
   const files = filesOf(flags.dir, 'ca');
   const { certificate, key } = await issueAuthority(flags);
@@ -66,7 +66,7 @@ export async function makeNode(flags: NodeFlags, print: Print): Promise<void> {
   tls_ca: ${filesOf(flags.dir, 'ca').certificate}`);
 }
 
-/** The certificate names no node and no client, so its holder can't use it to join or to log in. */
+/** The certificate identifies neither a node nor a client, so its holder can't use it to join or to log in. */
 export async function makeLearner(flags: LearnerFlags, print: Print): Promise<void> {
   const authority = readAuthority(flags.dir);
   const learner = await issueServer(authority, { addresses: flags.address, days: flags.days });

@@ -30,13 +30,11 @@ export async function warningsOfEmptyBoot(
     addresses.some((address) => holding.has(networkNameOf(address))),
   );
   if (first === undefined) return [];
-  const subject =
-    others.length === 0
-      ? `${first.name} has`
-      : `${first.name} and ${plural(others.length, 'more host')} have`;
   return [
     printable(
-      `${subject} no boot files, so a VM that waits for its registration now boots without user-data; ${remedy}`,
+      others.length === 0
+        ? `${first.name} has no boot files, so a VM that waits for its registration now boots without user-data; ${remedy}`
+        : `${first.name} and ${plural(others.length, 'more host')} have no boot files, so a VM that waits for its registration now boots without user-data; ${remedy}`,
     ),
   ];
 }

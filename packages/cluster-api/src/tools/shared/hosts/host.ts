@@ -77,7 +77,7 @@ export function waitingNetworks({ record }: Host, addressGrants: readonly Addres
 
 /**
  * Returns the networks that a host keeps, besides those of its addresses, when it gets `address`. Undefined means that
- * the write names no networks, and the cluster chooses them.
+ * the write does not specify any networks, and the cluster chooses them.
  */
 export function networksAfterMove(host: Host, address: string): readonly string[] | undefined {
   const waiting = waitingNetworks(host, host.addressGrants);

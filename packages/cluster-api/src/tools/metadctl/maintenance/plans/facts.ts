@@ -24,7 +24,7 @@ export interface NodeFacts {
   /** Whether it has the cluster token of the key directory, and trusts its CA. A learner has both if its key is there. */
   readonly hasToken: boolean;
   readonly hasAuthority: boolean;
-  /** A process that can't vote any more, as in a quarantine, does not count. */
+  /** False for a process that is running but can no longer vote, for example in quarantine. */
   readonly runs: boolean;
   readonly isEnabled: boolean;
   /** The members that it is connected to. Null: it has not said. */
@@ -41,7 +41,7 @@ export interface NodeFacts {
   /** Why its settings would not start. */
   readonly fault: string | null;
   readonly needsCertificate: boolean;
-  /** Why its manage port fails the operator, although it answers on its own machine. */
+  /** Why the operator can't use the node's manage port, although the port responds on the node's own machine. */
   readonly portFault: string | null;
   /** Whether apt may not upgrade its package. */
   readonly isHeld: boolean;
@@ -52,9 +52,9 @@ export interface NodeFacts {
 export interface Survey {
   /** The key directory, for messages. */
   readonly keys: string;
-  /** Each address that was asked. */
+  /** Each address that was queried. */
   readonly addresses: readonly string[];
-  /** A machine that SSH has not reached is here too, if its manage port has answered. */
+  /** A machine that SSH has not reached is here too, if its manage port has responded. */
   readonly nodes: readonly NodeFacts[];
   /** The machines that SSH has not reached, each with the reason. Their nodes may well run. */
   readonly unreached: ReadonlyMap<string, string>;
@@ -85,14 +85,14 @@ export function addressesIn(record: ClusterRecord, contextHosts: readonly string
   return [...nodes.map(({ address }) => address), ...(record.not_retired ?? []), ...contextHosts];
 }
 
-/** The further machines that a survey must ask once it has found this node. */
+/** The additional machines that a survey must query once it has found this node. */
 export function addressesNamedBy({ data, successor }: NodeFacts): string[] {
   return [...(data?.members.map(({ address }) => address) ?? []), ...(successor?.voters ?? [])];
 }
 
 /**
- * Whether a node runs, and the survey can't rule out that its cluster has a quorum. A voter that was not reached counts as
- * running, unless every voter that does run says that it has no link to it.
+ * Whether a node runs, and the survey can't rule out that its cluster has a quorum. A voter that was not reached is
+ * assumed to be running, unless every voter that does run says that it has no link to it.
  */
 export function mayHaveQuorum({ runs, data, isUnreadable }: NodeFacts, survey: Survey): boolean {
   if (!runs || data === null) return runs && isUnreadable;

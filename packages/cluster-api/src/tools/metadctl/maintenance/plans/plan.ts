@@ -67,7 +67,9 @@ export function refuseReplaced(survey: Survey, cluster: string | undefined): voi
       );
 }
 
-/** Refuses to start nodes with their present data if that could make a second cluster. Returns the risks that remain. */
+/**
+ * Refuses to start nodes with their current data if that could create a second cluster. Returns the risks that remain.
+ */
 export function risksOfStarting(nodes: readonly NodeFacts[], survey: Survey): string[] {
   for (const { data } of nodes) refuseReplaced(survey, data?.cluster);
   const risks: string[] = [];

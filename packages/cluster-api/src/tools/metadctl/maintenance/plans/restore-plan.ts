@@ -31,7 +31,7 @@ export interface RestorePlan extends Plan {
   readonly empty: readonly string[];
   /** The machines that may have an old node, which the command can't retire. */
   readonly notRetired: readonly string[];
-  /** The risks that are certain losses: the survey has seen data that the backup lacks. */
+  /** The risks that are certain losses: the survey has seen data that is missing from the backup. */
   readonly losses: readonly string[];
   /** How to avoid these losses, if there is a way. */
   readonly advice: string | null;
@@ -177,7 +177,7 @@ export function planAbandon(survey: Survey, record: ClusterRecord) {
   return {
     empty: empty.map(({ address }) => address),
     takeBack: own.map(({ address }) => address),
-    // These may keep the new cluster or an earlier one, so later commands must ask them.
+    // These machines may hold the new cluster or an earlier one, so later commands must query them.
     notRetired: [...new Set([...(record.not_retired ?? []), ...silentIn(survey)])],
     risks: [
       ...(restore.unfinished.before === undefined && served.length > 0

@@ -129,7 +129,7 @@ export function planReplacement(
 export interface MoveRequest {
   readonly addresses: readonly string[];
   readonly members: readonly RecordedNode[];
-  /** The members that answer at their recorded address. */
+  /** The members that respond at their recorded address. */
   readonly answering: readonly RecordedNode[];
   readonly isForced: boolean;
 }
