@@ -28,13 +28,13 @@ function guest(path: string, from: string, headers = {}): Promise<Reply> {
   return send({ port: cluster.node(1).ports.metadata, path, from, headers });
 }
 
-/** The names of conformance cases, or a function that asks the node. */
+/** The names of conformance cases, or a function that queries the node. */
 type Check = readonly string[] | (() => Promise<void>);
 
 /** By the first and the last cell of the row, so that a changed statement needs a look at its check. */
 const CHECKS: Readonly<Record<string, readonly Check[]>> = {
   'any write: is visible on the manage port once confirmed': [['writes-are-visible-at-once']],
-  'a large write: is applied whole': [['writes-large-body']],
+  'a large write: is applied completely and atomically': [['writes-large-body']],
   'X-Metad-Version: is the same on every node, and survives restarts': [
     ['headers-version-is-the-same-everywhere'],
     async () => {
@@ -45,43 +45,45 @@ const CHECKS: Readonly<Record<string, readonly Check[]>> = {
       expect(await cluster.version(1)).toBe(before);
     },
   ],
-  'a long poll whose target is deleted: 404': [['wait-deletion-answers-404']],
-  'a long poll without a change: ends after 25 seconds, or after timeout': [
+  'a long poll whose target is deleted: returns 404': [['wait-deletion-answers-404']],
+  'a long poll without a change: returns after 25 seconds, or after timeout': [
     ['wait-timeout'],
     async () => expect(DEFAULT_METAD_SETTINGS.waitTimeoutSeconds).toBe(25),
   ],
-  '/self?wait=true without a mapping: waits for one': [['wait-self-unmapped']],
-  'a change that the client may not see: does not': [['wait-forbidden-change']],
-  'wait=true&prev_version=0, which confd sends: waits for a second at most': [
+  '/self?wait=true without a mapping: waits until the client has a mapping': [['wait-self-unmapped']],
+  'a change that the client may not see: does not make the long poll return': [['wait-forbidden-change']],
+  'wait=true&prev_version=0, which confd sends: waits for at most one second': [
     async () => {
       // An ordinary long poll would outlast the time limit of the request.
       expect((await guest('/self?wait=true&prev_version=0&timeout=600', '127.0.1.9')).status).toBe(404);
-      expect(constant('metad-api/metadata/metadata-api', 'PRESENT_STATE_WAIT_MS')).toBe(1000);
+      expect(constant('metad-api/core/metadata/metadata-api', 'PRESENT_STATE_WAIT_MS')).toBe(1000);
     },
   ],
-  'a number such as 1161888007138312192 or 1.10: keeps its digits': [
+  'a number such as 1161888007138312192 or 1.10: keeps its exact digits': [
     ['coercion-number-formats', 'coercion-large-integers'],
   ],
-  'a body that is not UTF-8, or has text after its JSON: 400': [
+  'a body that is not UTF-8, or has text after its JSON: is rejected with 400': [
     ['errors-text-after-the-body'],
     async () => expect((await manage('PUT', '/v1/data/a', Buffer.from('"\xe9"', 'latin1'))).status).toBe(400),
   ],
-  'rules with "Path" and "Mode": 400: write path and mode': [
+  'rules with "Path" and "Mode": are rejected with 400; use path and mode': [
     async () =>
       expect((await manage('PUT', '/v1/rule', '{"10.0.0.1":[{"Path":"/","Mode":1}]}')).status).toBe(400),
   ],
-  'two rules for one path, or the mode -1: 400': [
+  'two rules for one path, or the mode -1: are rejected with 400': [
     ['errors-rule-duplicate-path', 'errors-rule-mode-minus-one'],
   ],
-  'an exact rule beside a rule with *: does not': [['rules-exact-sibling-does-not-lift-a-wildcard']],
-  'the parameter hosts or subs on a write that does not use it: 400': [
+  'an exact rule beside a rule with *: leaves the wildcard rule in effect for sibling paths': [
+    ['rules-exact-sibling-does-not-lift-a-wildcard'],
+  ],
+  'the parameter hosts or subs on a write that does not use it: is rejected with 400': [
     async () => {
       expect((await manage('DELETE', '/v1/mapping?hosts=10.0.0.1')).status).toBe(400);
       expect((await manage('DELETE', '/v1/rule?subs=10.0.0.1')).status).toBe(400);
       expect((await manage('PUT', '/v1/data?subs=a', '{"a":"1"}')).status).toBe(400);
     },
   ],
-  'DELETE ?subs=a&subs=b: removes both': [
+  'DELETE ?subs=a&subs=b: removes both a and b': [
     async () => {
       await put('/v1/data/subs', { a: '1', b: '2', c: '3' });
       await manage('DELETE', '/v1/data/subs?subs=a&subs=b');
@@ -89,18 +91,18 @@ const CHECKS: Readonly<Record<string, readonly Check[]>> = {
     },
   ],
   'DELETE ?subs=: removes nothing': [['deletes-empty-subs']],
-  'DELETE /v1/rule without hosts: the same, and the response says so': [
+  'DELETE /v1/rule without hosts: removes nothing, and the response says so': [
     ['rules-delete-without-hosts'],
     async () => expect((await manage('DELETE', '/v1/rule')).text).toContain('no rules were removed'),
   ],
-  'a mapping target with *, without rules: the * is a name; give the client rules': [
+  'a mapping target with *, without rules: the * is taken literally; use access rules for wildcards': [
     async () => {
       await put('/v1/data/stars', { '*': 'star', other: 'secret' });
       await put('/v1/mapping/127.0.1.1', { all: '/stars/*' });
       expect((await guest('/stars', '127.0.1.1')).text).toBe('/*\tstar\n');
     },
   ],
-  'a rule such as /key*, or /v1/mapping/10.0.0.0/24: the same, with a warning': [
+  'a rule such as /key*, or /v1/mapping/10.0.0.0/24: is also taken literally, but with a warning': [
     async () => {
       const rule = await put('/v1/rule', { '10.0.0.2': [{ path: '/key*', mode: 1 }] });
       expect(rule.headers['x-metad-warning']).toContain('key*');
@@ -109,7 +111,7 @@ const CHECKS: Readonly<Record<string, readonly Check[]>> = {
       expect((await manage('GET', '/v1/mapping/10.0.0.0')).text).toBe('/24/site\t/sites/a\n');
     },
   ],
-  'X-Forwarded-For with --xff: counts only from trusted proxies': [
+  'X-Forwarded-For with --xff: is accepted only from trusted proxies': [
     async () => {
       await put('/v1/data/forwarded', 'yes');
       await put('/v1/mapping/10.0.0.3', { key: '/forwarded' });
@@ -118,7 +120,7 @@ const CHECKS: Readonly<Record<string, readonly Check[]>> = {
       expect((await guest('/self/key', '127.0.1.2', header)).status).toBe(404);
     },
   ],
-  '/latest/…, with a key cloud-init in the mapping: boot files': [
+  '/latest/…, with a key cloud-init in the mapping: returns boot files': [
     async () => {
       await put('/v1/data/boot', { 'meta-data': { 'instance-id': 'i-4' }, 'user-data': '#cloud-config\n' });
       await put('/v1/mapping/127.0.1.3', { 'cloud-init': '/boot' });

@@ -44,14 +44,14 @@ const CONNECTIONS = 'cluster-api/server/config/connection-limits';
 const SHAPE = shapeLimits({});
 
 const DATA: readonly Row[] = [
-  ['the state', setting('max_state_size'), '[507](#a-full-state)'],
+  ['size of the state', setting('max_state_size'), '[507](#a-full-state)'],
   ['disk space kept free', setting('disk_reserve'), '[507](incidents.md#a-full-disk)'],
-  ['a value or a boot file', setting('max_value_size'), '413'],
+  ['size of a value or a boot file', setting('max_value_size'), '413'],
   ['length of a path', setting('max_path_size'), '414 or 400'],
   ['depth of a path', setting('max_path_depth'), '400'],
   ['layers of a mapping target', count('metad-api/core/manage/commands/mapping-tree', 'MAX_LAYERS'), '400'],
   [
-    'keys and rules of a range',
+    'mapping keys and rules of a range',
     `${count('metad-api/features/ranges/range-routes', 'MAX_ITEMS')}, with ${count('metad-api/features/ranges/range-routes', 'MAX_CHARACTERS')} characters`,
     '400',
   ],
@@ -61,12 +61,12 @@ const HOSTS: readonly Row[] = [
   ['addresses, or networks, of a host', count(REGISTRY, 'MAX_HOST_ADDRESSES'), '400'],
   ['profiles of a host', count(REGISTRY.replace('registry', 'profile'), 'MAX_HOST_PROFILES'), '400'],
   [
-    'a boot file that is merged, unpacked',
+    'each boot file that is merged, after unpacking',
     `${size('metad-api/features/boot-files/user-data/join', 'MAX_JOINED_BYTES')}, ${count('metad-api/features/boot-files/user-data/faults', 'MAX_PARTS')} parts`,
     '400',
   ],
   [
-    'keys and rules that one write gives to hosts',
+    'mapping keys and rules that one write gives to hosts',
     `${count(REGISTRY, 'MAX_HOST_ROWS')}, with ${size(REGISTRY, 'MAX_HOST_CHARACTERS')}`,
     '413',
   ],
@@ -83,62 +83,66 @@ const HOSTS: readonly Row[] = [
   [
     'hosts in one `metadctl host edit`',
     count('cluster-api/tools/metadctl/hosts/several-hosts', 'MAX_EDITED_HOSTS'),
-    'refused',
+    'the command fails',
   ],
   [
-    'boot files of all hosts of a table',
+    'total size of the boot files in a CSV import',
     size('cluster-api/tools/metadctl/desired-state/read-table', 'MAX_BOOT_BYTES'),
-    'refused',
+    'the command fails',
   ],
   ["a guest's boot report", `${size(REPORT, 'MAX_BOOT_BYTES')}, ${count(REPORT, 'MAX_KEYS')} keys`, '400'],
-  ['a reported password', size(REPORT, 'MAX_PASSWORD_BYTES'), '400'],
+  ['a password that a guest reports', size(REPORT, 'MAX_PASSWORD_BYTES'), '400'],
   [
-    'reports per host and node',
-    `${count(POSTS, 'BURST_POSTS')}, then one in ${time(POSTS, 'POST_INTERVAL_MS')}`,
+    'guest reports per host, on each node',
+    `${count(POSTS, 'BURST_POSTS')}, then one every ${time(POSTS, 'POST_INTERVAL_MS')}`,
     '429',
   ],
   [
-    'the identity of a host',
+    'identity token settings of a host',
     `${count(IDENTITY, 'MAX_AUDIENCES')} audiences, ${count(IDENTITY, 'MAX_JWT_CLAIMS')} claims`,
     '400',
   ],
   [
-    'identity tokens per host and node',
-    `${count(TOKENS, 'RATE_LIMIT.burst')}, then one in ${time(TOKENS, 'RATE_LIMIT.intervalMs')}`,
+    'identity tokens per host, on each node',
+    `${count(TOKENS, 'RATE_LIMIT.burst')}, then one every ${time(TOKENS, 'RATE_LIMIT.intervalMs')}`,
     '429',
   ],
   ['a request for an identity token', size(TOKENS, 'MAX_BODY_BYTES'), '400'],
-  ['signing keys of a voter', count('kv-store/commands/issuer', 'MAX_NODE_KEYS'), 'a new key waits'],
+  ['signing keys of a voter', count('kv-store/commands/issuer', 'MAX_NODE_KEYS'), 'new keys are postponed'],
   [
     'enrolled hosts of a network',
     `${count('kv-store/apply/hosts/enrollment', 'DEFAULT_ENROLL_LIMIT')} by default`,
     '[refused](enrollment.md#refusals)',
   ],
   [
-    'enrollments per gateway and node',
-    `${count(ENROLLER, 'ENROLLMENT_RATE.burst')}, then one in ${time(ENROLLER, 'ENROLLMENT_RATE.intervalMs')}`,
+    'enrollments per gateway, on each node',
+    `${count(ENROLLER, 'ENROLLMENT_RATE.burst')}, then one every ${time(ENROLLER, 'ENROLLMENT_RATE.intervalMs')}`,
     '503',
   ],
   ['networks with settings', count('metad-api/features/networks/networks', 'MAX_NETWORKS'), '400'],
   ['proxies of a network', count('metad-api/client/network-settings', 'MAX_PROXIES'), '400'],
-  ['listeners per node', count('cluster-api/common/values/values', 'MAX_NETWORK_LISTENERS'), 'no start'],
+  [
+    'network listeners per node',
+    count('cluster-api/common/values/values', 'MAX_NETWORK_LISTENERS'),
+    'the node does not start',
+  ],
 ];
 
 const REQUESTS: readonly Row[] = [
-  ['headers', inUnits(maxHeaderSize, SIZES), '431'],
+  ['request headers', inUnits(maxHeaderSize, SIZES), '431'],
   ['time to send the headers', setting('header_timeout'), '408'],
   ['time to send the request', setting('request_timeout'), '408'],
-  ['a body', setting('max_body_size'), '413'],
-  ["a write, with each value's full path", 'twice `--max_body_size`', '413'],
+  ['a request body', setting('max_body_size'), '413'],
+  ["size of a write, including each value's full path", 'twice `--max_body_size`', '413'],
   ['values in one write, or in a response of the manage port', setting('max_leaves'), '413'],
   [
-    'a JSON body; grows with `--max_leaves`',
+    'a JSON body (the limit grows with `--max_leaves`)',
     `${digits(SHAPE.maxValues)} values, ${digits(SHAPE.maxItems)} per object or list`,
     '413',
   ],
   ['a JSON body for `/v1/data` or `/v1/mapping`', `${digits(SHAPE.maxItems)} values`, '413'],
-  ['a JSON body that holds no data', `${digits(FEW_VALUES)} values`, '413'],
-  ['nesting of JSON', count('metad-api/core/routing/json-shape', 'MAX_DEPTH'), '400'],
+  ['a JSON body without metadata, such as a credential', `${digits(FEW_VALUES)} values`, '413'],
+  ['nesting depth of JSON', count('metad-api/core/routing/json-shape', 'MAX_DEPTH'), '400'],
   [
     'operations, or conditions, in a batch',
     count('metad-api/features/batches/batch-route', 'MAX_ITEMS'),
@@ -158,40 +162,48 @@ const REQUESTS: readonly Row[] = [
   [
     'a response of the manage port',
     size('metad-api/core/manage/read/tree-reads', 'MAX_TREE_BYTES'),
-    '413: use pages',
+    '413; use pagination',
   ],
-  ['entries in a page', count('metad-api/features/search/search-routes', 'MAX_PAGE_ITEMS'), 'capped'],
+  [
+    'entries in a page',
+    count('metad-api/features/search/search-routes', 'MAX_PAGE_ITEMS'),
+    'reduced to the limit',
+  ],
   [
     'values of one version in `/v1/changes`',
     size('metad-api/features/history/change-page', 'MAX_VERSION_CHARACTERS'),
-    '410: list anew',
+    '410; read the current data again',
   ],
-  ['changes in a preview', count('kv-store/state/previewer', 'MAX_CHANGES'), 'truncated'],
-  ['`timeout` of a long poll', setting('max_wait_timeout'), 'capped'],
+  ['changes in a preview', count('kv-store/state/previewer', 'MAX_CHANGES'), 'the list is truncated'],
+  ['`timeout` of a long poll', setting('max_wait_timeout'), 'reduced to the limit'],
   [
     '`jitter` of a long poll',
     time('metad-api/core/http/query-options', 'MAX_JITTER_SECONDS * 1000'),
-    'capped',
+    'reduced to the limit',
   ],
 ];
 
 const LOAD: readonly Row[] = [
   ['long polls and SSE streams', setting('max_waiters'), '[429 or 503](#clients)'],
-  ['the same, per client address', setting('max_waiters_per_address'), '429'],
+  ['long polls and SSE streams per client address', setting('max_waiters_per_address'), '429'],
   [
     'connections to the metadata port',
     `\`--max_waiters\` + ${count(CONNECTIONS, 'MAX_READING_CLIENTS')}`,
     '429 or 503',
   ],
-  ['connections to each other port', count(CONNECTIONS, 'MAX_ADMIN_CONNECTIONS'), '429 or 503'],
+  ['connections to each of the other ports', count(CONNECTIONS, 'MAX_ADMIN_CONNECTIONS'), '429 or 503'],
   [
     'long polls of `/v1/changes`',
     count('metad-api/features/history/history-waits', 'MAX_WAITS'),
     '429 or 503',
   ],
   ['writes in flight', setting('max_inflight_proposals'), '503'],
-  ['size of writes, or of bodies, in flight', setting('max_uncommitted_size'), '429 or 503'],
-  ['unsent large responses', size('metad-api/core/http/transfers', 'MAX_SENT_BYTES'), '429 or 503'],
+  ['total size of writes, or of request bodies, in flight', setting('max_uncommitted_size'), '429 or 503'],
+  [
+    'total size of large responses waiting to be sent',
+    size('metad-api/core/http/transfers', 'MAX_SENT_BYTES'),
+    '429 or 503',
+  ],
   ['previews in flight', count('cluster-api/server/node/calls/previews', 'MAX_OPEN'), '503'],
   [
     'queries for readers and rollouts',
@@ -204,9 +216,9 @@ const LOAD: readonly Row[] = [
     '503',
   ],
   [
-    'log entries that wait for a repair',
+    'log entries buffered while a node awaits repair',
     size('cluster-api/server/node/comparisons/repair', 'MAX_WAITING_BYTES'),
-    'quarantine',
+    '[the node is quarantined](incidents.md#a-quarantined-node)',
   ],
 ];
 
@@ -216,23 +228,31 @@ const RETENTION: readonly Row[] = [
     `${count(HISTORY, 'HISTORY_LIMITS.maxVersions')} versions, ${size(HISTORY, 'HISTORY_LIMITS.maxBytes')}`,
     '410 for older versions',
   ],
-  ['old values of one version in the history', size(HISTORY, 'HISTORY_LIMITS.maxVersionBytes'), 'omitted'],
+  [
+    'old values of one version in the history',
+    size(HISTORY, 'HISTORY_LIMITS.maxVersionBytes'),
+    'the old values are not recorded',
+  ],
   [
     'undo data',
     `${count('kv-store/apply/history/kept-values', 'KEPT_LIMITS.maxVersions')} versions, ${setting('max_undo_size')}`,
-    'the oldest is dropped',
+    'the oldest undo data is deleted',
   ],
   [
     'idempotency keys of all clients',
     `${count(RETRIES, 'REQUEST_LIMITS.maxRequests')}, for ${time(RETRIES, 'REQUEST_LIMITS.maxAgeMs')}`,
-    'a retry is applied again',
+    'a retry with a discarded key is applied again',
   ],
   [
     'registered addresses whose requests a node records',
     count('metad-api/features/delivery/request-log/quota', 'REQUEST_LIMITS.maxClients.registered'),
-    'not recorded',
+    'further addresses are not recorded',
   ],
-  ['places of backups', count('kv-store/commands/admin', 'MAX_BACKUP_PLACES'), 'not watched'],
+  [
+    'backup locations',
+    count('kv-store/commands/admin', 'MAX_BACKUP_PLACES'),
+    'further locations are not monitored',
+  ],
   [
     'a compressed backup in a bucket',
     size('cluster-api/tools/metadctl/backup-targets/bucket', 'MAX_OBJECT_BYTES'),
@@ -242,7 +262,11 @@ const RETENTION: readonly Row[] = [
 
 const ACCESS: readonly Row[] = [
   ['credentials', count('metad-api/features/credentials/credential-routes', 'MAX_CREDENTIALS'), '409'],
-  ['paths in a scope', count('metad-api/features/credentials/credential-routes', 'MAX_PATHS'), '400'],
+  [
+    "paths in a credential's scope",
+    count('metad-api/features/credentials/credential-routes', 'MAX_PATHS'),
+    '400',
+  ],
   [
     'lifetime of a session token',
     time('metad-api/features/sessions/sessions', 'MAX_TTL_SECONDS * 1000'),
@@ -253,9 +277,9 @@ const ACCESS: readonly Row[] = [
     count('metad-api/features/sessions/routes/session-routes', 'MAX_CLIENTS'),
     '413',
   ],
-  ['keys of gateways', count('metad-api/features/gateways/gateway-keys', 'MAX_GATEWAY_KEYS'), '409'],
+  ['gateway keys', count('metad-api/features/gateways/gateway-keys', 'MAX_GATEWAY_KEYS'), '409'],
   [
-    "networks in a gateway's file",
+    "networks in a gateway's configuration file",
     count('metad-api/features/gateways/routes/gateway-routes', 'MAX_NETWORKS'),
     '400',
   ],
@@ -266,22 +290,30 @@ const ACCESS: readonly Row[] = [
     '400',
   ],
   [
-    'assigned nodes of a gateway',
+    'preferred nodes assigned to a gateway',
     count('metad-api/features/gateways/assignments/assignment-schemas', 'MAX_PREFERRED'),
     '400',
   ],
   [
-    'revoked keys of gateways',
+    'revoked gateway keys',
     count('metad-api/features/gateways/gateway-keys', 'MAX_REVOKED_KEYS'),
-    'the oldest is forgotten',
+    'the oldest record is deleted',
   ],
-  ['addresses of a gateway', count(`${GATEWAYS}/gateway-contacts`, 'MAX_ENDPOINTS'), 'served, but not shown'],
+  [
+    'addresses from which one gateway connects',
+    count(`${GATEWAYS}/gateway-contacts`, 'MAX_ENDPOINTS'),
+    'the rest are served, but omitted from the status',
+  ],
   [
     "NICs in a gateway's report",
     count(`${GATEWAYS}/gateway-report`, 'MAX_NICS_PER_REPORT'),
-    'served, but not shown',
+    'the rest are served, but omitted from the status',
   ],
-  ['reports of all gateways', size(`${GATEWAYS}/gateway-contacts`, 'MAX_TOTAL_SIZE'), 'NICs are not shown'],
+  [
+    'total size of the status reports of all gateways',
+    size(`${GATEWAYS}/gateway-contacts`, 'MAX_TOTAL_SIZE'),
+    'NICs are omitted from the status',
+  ],
   ['invitations', count('cluster-api/server/api/routes/invitation-tasks', 'MAX_INVITATIONS'), '409'],
   [
     'invited learners',
@@ -289,12 +321,12 @@ const ACCESS: readonly Row[] = [
     'the join is refused',
   ],
   [
-    'removed learners that can come back',
+    'removed learners that can rejoin',
     count('kv-store/apply/settings/rejoin-records', 'MAX_FORMER_RECORDS'),
-    'the oldest is forgotten',
+    'the oldest record is deleted',
   ],
   [
-    'keys for which a backup is encrypted',
+    'recipient keys of an encrypted backup',
     count('cluster-api/tools/metadctl/backups/age-encryption', 'MAX_RECIPIENTS'),
     'the backup fails',
   ],
@@ -311,6 +343,6 @@ const SECTIONS = {
 
 export function limitTables(): string {
   return Object.entries(SECTIONS)
-    .map(([title, rows]) => `## ${title}\n\n${table(['subject', 'limit', 'beyond it'], rows)}`)
+    .map(([title, rows]) => `## ${title}\n\n${table(['subject', 'limit', 'when exceeded'], rows)}`)
     .join('\n\n');
 }
