@@ -45,6 +45,10 @@ test.for(['docs/client.md', 'release/client/README.md'])('%s reads its own write
   expect(await outputOfNode('--input-type=module', '--eval', program)).toBe('3.0.0\n');
 });
 
+test("the README shows the guide's watcher, which tours.test.ts runs", () => {
+  expect(codeBlock('README.md', 'ts')).toBe(codeBlock('docs/guide/try-it.md', 'js'));
+});
+
 test('a node converts JSON values as docs/lists.md says', async () => {
   const rows = [...read('docs/lists.md').matchAll(/^\| `(.+?)` +\| `(.+?)`/gm)];
   expect(rows).not.toEqual([]);
