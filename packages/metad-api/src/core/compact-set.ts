@@ -1,6 +1,6 @@
 /**
  * A set that saves memory: null for no item, the item itself for one, and a Set for several. A Set takes 150 bytes, and
- * an open request is alone in most of the groups that list it.
+ * most groups of open requests have only one member.
  */
 export type CompactSet<T extends object> = T | Set<T> | null;
 
@@ -25,7 +25,7 @@ export function itemsOf<T extends object>(set: CompactSet<T>): Iterable<T> {
 
 const NONE: readonly never[] = [];
 
-/** Groups of items by key. It keeps no empty group. */
+/** Groups items by key. Empty groups are removed. */
 export class Groups<K, T extends object> {
   readonly #groups = new Map<K, CompactSet<T>>();
 

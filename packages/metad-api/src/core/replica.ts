@@ -11,7 +11,7 @@ export interface Replica {
   readonly state: StateSource;
   /** Replicates one write. Works on any node. After the outcome `applied`, `state` includes the write. */
   propose(write: WriteCommand): Promise<ProposeOutcome>;
-  /** Applies a write to this node's state, and rolls it back. Default: there are no previews. */
+  /** Applies a write to this node's state, and rolls it back. Without this method, previews are not available. */
   preview?(write: WriteCommand, options?: PreviewOptions): Promise<PreviewOutcome>;
   /** Resolves when `state` includes everything that any node had committed before the call. */
   readBarrier(): Promise<BarrierOutcome>;
@@ -23,8 +23,8 @@ export interface Replica {
   /** The cluster's time in milliseconds since 1970, as of the last read barrier. Default: this node's clock. */
   clusterTime?(): number;
   /**
-   * Sends a peer query ("survey") to another member, which answers it from its request log with
-   * `MetadApps.observations.answer`. Never rejects. Default: no member answers.
+   * Sends a peer query ("survey") to another member, which responds from its request log with
+   * `MetadApps.observations.answer`. Never rejects. Without this method, no other member can be queried.
    */
   survey?(node: number, question: string): Promise<PeerQueryOutcome>;
 }
@@ -33,8 +33,8 @@ export interface Replica {
 export type PeerQueryOutcome =
   | { readonly type: 'answered'; readonly text: string }
   /**
-   * The member is unreachable or did not answer. `reason` completes the sentence "the node has not answered: …".
-   * `awayMs` is the minimum time for which the member has had no link with this node.
+   * The member is unreachable or did not respond. `reason` explains why, and is shown to operators after a colon.
+   * `awayMs` is the minimum time for which the member has been disconnected from this node.
    */
   | { readonly type: 'silent'; readonly reason: string; readonly awayMs?: number };
 
@@ -44,8 +44,8 @@ export function clusterTimeOf(replica: Replica): number {
 
 export type ProposeOutcome =
   /**
-   * Committed, and applied on this node. `version` is the version that the write created. If the write was `repeated` with
-   * the same idempotency key, this is the version of the first time.
+   * Committed, and applied on this node. `version` is the version that the write created. If the write was `repeated`
+   * with the same idempotency key, this is the version that the first attempt created.
    */
   | {
       readonly type: 'applied';
@@ -69,12 +69,12 @@ export type ProposeOutcome =
 
 export type PreviewOutcome =
   | ({ readonly type: 'previewed' } & Preview)
-  /** The leader would refuse the write, or this node can't try it now. */
+  /** The leader would refuse the write, or this node can't preview it now. */
   | ({ readonly type: 'refused' } & Problem);
 
 export type BarrierOutcome =
   | { readonly type: 'ready' }
-  /** No quorum answered in time, or this node can't catch up. */
+  /** No quorum responded in time, or this node can't catch up. */
   | { readonly type: 'unavailable'; readonly message: string };
 
 export interface ReplicaStatus {
@@ -85,9 +85,11 @@ export interface ReplicaStatus {
    * leader was found for a long time. Default: false.
    */
   readonly showsLastState?: boolean;
-  /** Whether this node will stop soon. It still answers, but clients should go to another node. Default: false. */
+  /**
+   * Whether this node will stop soon. It still serves requests, but clients should go to another node. Default: false.
+   */
   readonly isStopping?: boolean;
-  /** Whether the consensus thread does not answer. Local reads still work, but may be stale. Default: false. */
+  /** Whether the consensus thread is unresponsive. Local reads still work, but may be stale. Default: false. */
   readonly isStuck?: boolean;
   /** Whether this node votes, as far as it knows. Default: false. */
   readonly isVoter?: boolean;
@@ -103,15 +105,15 @@ export interface ReplicaStatus {
    * Describes the lack of free disk space that keeps this node from applying changes. Null or absent if there is none.
    */
   readonly lackOfRoom?: string | null;
-  /** Why this node has set its state aside, and waits for a repair. Null or absent if it has not. */
+  /** Why this node considers its state damaged, and is waiting for a repair. Null or absent if the state is intact. */
   readonly damage?: string | null;
-  /** Why this running node must not answer requests. Null or absent if it may. */
+  /** Why this running node must not serve requests. Null or absent if it may. */
   readonly quarantine?: string | null;
   /** The DNS names in the addresses of the members, in lower case. */
   readonly memberHosts?: readonly string[];
-  /** The id of this node. Default: this node is alone. */
+  /** The id of this node. If absent, this node is treated as the only member. */
   readonly id?: number;
-  /** The ids of all members. Default: this node is alone. */
+  /** The ids of all members. If absent, this node is treated as the only member. */
   readonly members?: readonly number[];
   /**
    * The trusted members: all but the invited learners, voters first. `index` is the log index of the committed

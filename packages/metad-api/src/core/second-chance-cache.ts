@@ -17,14 +17,14 @@ const MAX_CHANCES = 1000;
 
 /**
  * A cache with a maximum weight and second-chance (CLOCK) eviction. Unlike in an LRU list, marking an entry as used is
- * one assignment and needs no look-up. So an entry can also be marked when it is reached through a reference in another
+ * one assignment and needs no lookup. So an entry can also be marked when it is reached through a reference in another
  * entry, without its key.
  */
 export class SecondChanceCache<K, V extends Cached> {
   readonly #maxWeight: number;
   readonly #onDrop: (entry: V) => void;
   readonly #entries = new Map<K, V>();
-  /** Stays at the oldest entry. A new iterator would have to skip all that were deleted. */
+  /** An iterator that stays at the oldest entry. A new iterator would have to skip all deleted entries. */
   #oldest: MapIterator<[K, V]> | null = null;
   /** The position of `sweep`. */
   #sweep: MapIterator<[K, V]> | null = null;
@@ -61,13 +61,14 @@ export class SecondChanceCache<K, V extends Cached> {
   delete(key: K): void {
     this.#weight -= this.#entries.get(key)?.weight ?? 0;
     this.#entries.delete(key);
-    // An iterator that does not advance keeps each outgrown table of its map alive.
+    // An idle iterator prevents the garbage collection of every hash table that its Map has outgrown.
     this.#oldest = null;
   }
 
   /**
-   * Checks the next `count` entries, and drops the dead ones. It stops at the newest entry, and the next call starts again
-   * at the oldest. With a finite `count`, call it regularly, because an idle iterator keeps outgrown tables alive.
+   * Checks the next `count` entries, and drops the dead ones. It stops at the newest entry, and the next call starts
+   * again at the oldest. With a finite `count`, call it regularly, because an idle iterator keeps the Map's old hash
+   * tables in memory.
    */
   sweep(count: number, isDead: (entry: V) => boolean): void {
     this.#sweep ??= this.#entries.entries();

@@ -1,10 +1,13 @@
 /** The configurable settings of both APIs. Limits that nobody needs to change are constants next to the code they limit. */
 export interface MetadSettings {
-  /** Whether `X-Forwarded-For` from a trusted proxy names the client. Otherwise the peer of the connection is the client. */
+  /**
+   * Whether `X-Forwarded-For` from a trusted proxy identifies the client. Otherwise the peer of the connection is the
+   * client.
+   */
   readonly xff: boolean;
   /**
-   * Addresses or prefixes (`10.0.9.0/28`) of trusted proxies. The client is the right-most address in the header that is not
-   * one of them. Empty for the proxies on this machine.
+   * Addresses or prefixes (`10.0.9.0/28`) of trusted proxies. The client is the right-most address in the header that
+   * is not one of them. An empty list trusts only the proxies on this machine.
    */
   readonly trustedProxies: readonly string[];
   /** The secrets with which OpenStack's metadata proxy may sign instance ids. Default: none. */
@@ -31,7 +34,7 @@ export interface MetadSettings {
   readonly maxWaiters: number;
   /**
    * A lower maximum for the long polls and streams with a connection of their own, as file descriptors may be scarce.
-   * Those on the HTTP/2 connection of a gateway don't count.
+   * This limit does not apply to requests on the HTTP/2 connection of a gateway.
    */
   readonly maxWaitingConnections?: number | undefined;
   /** Maximum number of long polls and streams per client address (0 = no limit). Further ones get status 429. */
@@ -40,7 +43,7 @@ export interface MetadSettings {
   readonly waitTimeoutSeconds: number;
   /** Maximum duration of a long poll. A longer `timeout` is reduced to this. */
   readonly maxWaitTimeoutSeconds: number;
-  /** Maximum random delay of the answer to a change, without a `jitter` parameter. */
+  /** Maximum random delay of the response to a change, without a `jitter` parameter. */
   readonly waitJitterSeconds: number;
   /** Maximum time that a request waits for this node to reach a version that its client has seen elsewhere. */
   readonly catchUpTimeoutMs: number;
@@ -53,7 +56,7 @@ export interface MetadSettings {
   readonly manageToken?: string | null;
   /** Host names under which the manage port may be called, in lower case. Addresses and `localhost` are always allowed. */
   readonly allowedHosts: readonly string[];
-  /** Maximum memory for cached answers. */
+  /** Maximum memory for cached responses. */
   readonly maxAnswerCacheBytes: number;
   /** Maximum number of clients whose compiled rules and mapping are cached. */
   readonly maxCachedClients: number;

@@ -26,7 +26,10 @@ function isSurrogate(unit: number): boolean {
 /** Compares two items, like the argument of `Array.sort`. */
 type Compare<T> = (a: T, b: T) => number;
 
-/** A stable merge sort in steps. It is fast for lists that consist of few sorted runs, and copies nothing if there is one. */
+/**
+ * A stable merge sort in steps. It is fast for lists that consist of few sorted runs, and copies nothing if the list is
+ * already sorted.
+ */
 export function* sorted<T>(items: readonly T[], compare: Compare<T>): Steps<readonly T[]> {
   const meter = new StepMeter();
   let runs: (readonly T[])[] = [];

@@ -13,7 +13,8 @@ export const MAX_STEP_LEAVES = 512;
 export const MAX_STEP_CHARACTERS = 64 * 1024;
 
 /**
- * The fixed cost of one database query, expressed as a number of leaves. The leaves that it returns count in addition.
+ * The fixed cost of one database query, expressed as a number of leaves. The leaves that it returns are added to this
+ * cost.
  */
 export const QUERY_COST = 4;
 
@@ -32,8 +33,8 @@ export class StepMeter {
   }
 
   /**
-   * Adds work to the current step. Returns true, and starts the next step, if this one is full. The unit of work is the time
-   * to read one leaf, about a microsecond. So callers give any other work as a number of leaves, too.
+   * Adds work to the current step. Returns true, and starts the next step, if this one is full. The unit of work is the
+   * time to read one leaf, about a microsecond. So callers express any other work as a number of leaves, too.
    */
   shouldYieldAfter(leaves: number, characters = 0): boolean {
     this.#leaves += leaves;
@@ -77,7 +78,7 @@ export async function inTurns<T extends object>(steps: Steps<T>): Promise<T> {
   }
 }
 
-/** Runs one step in each turn of the event loop, like a long answer. */
+/** Runs one step in each turn of the event loop, like a large response. */
 export async function stepwise<T>(steps: Steps<T>): Promise<T> {
   for (;;) {
     const step = steps.next();

@@ -2,26 +2,29 @@ import { hash } from 'node:crypto';
 import { isAtOrBelow, type Setting, type StateView } from '@metad/kv-store';
 import { z } from 'zod';
 
-/** What a credential can allow. Each route of the manage and the cluster port needs one of them. `admin` includes all. */
+/**
+ * The scopes that a credential can have. Each route of the manage port and the cluster port requires one of them.
+ * `admin` includes all other scopes.
+ */
 export const SCOPES = ['read', 'write', 'rules', 'metrics', 'backup', 'membership', 'admin'] as const;
 export type BasicScope = (typeof SCOPES)[number];
 
 /**
  * `SCOPES`, and the scope `addresses`, which binds and releases addresses; its paths are `/NETWORK`. That scope is not
- * in `SCOPES`, because programs make credentials from that list, and a cluster below feature level 3 refuses a
+ * in `SCOPES`, because programs create credentials from that list, and a cluster below feature level 3 refuses a
  * credential with `addresses`.
  */
 export const ALL_SCOPES = [...SCOPES, 'addresses'] as const;
 export type Scope = (typeof ALL_SCOPES)[number];
 
-/** Who sends a request, and what it may do. */
+/** The sender of a request, and the sender's permissions. */
 export interface Identity {
   /**
    * The name of the credential, for the history and the audit log. Null if the port is open (it needs no token), or if
    * the sender used the port's own token, which is configured on the node.
    */
   readonly name: string | null;
-  /** The paths below which each scope holds. `/` is everything. */
+  /** For each scope, the path prefixes to which it applies. `/` covers all paths. */
   readonly scopes: Readonly<Partial<Record<Scope, readonly string[]>>>;
 }
 
@@ -34,19 +37,19 @@ export const CREDENTIAL = z.strictObject({
   /** In ms since 1970. */
   createdAt: z.number().int().optional(),
   /**
-   * Orders the credentials of one name in place of `createdAt`. Set if an earlier credential has a later time, because
-   * the clock has gone back. Needs feature level 4.
+   * Orders the credentials of one name in place of `createdAt`. It is set if an earlier credential has a later time,
+   * because the clock was set back. This field requires feature level 4.
    */
   order: z.number().int().optional(),
 });
 export type Credential = z.output<typeof CREDENTIAL>;
 
-/** The owner of a port's own token, which works without a leader. */
+/** The identity of a sender that uses the port's own token. That token works without a leader. */
 export const ADMIN: Identity = { name: null, scopes: { admin: ['/'] } };
 
 /**
- * Returns the name of the setting that stores a token's credential. It has only a hash of the token, so a copy of the
- * state gives no access.
+ * Returns the name of the setting that stores a token's credential. The name contains only a hash of the token, so a
+ * copy of the state gives no access.
  */
 export function settingOfToken(token: string): string {
   return `credential/token/${hash('sha256', token)}`;
@@ -75,7 +78,7 @@ export function storedCredential(setting: string, credential: Credential): Setti
   return [setting, JSON.stringify(credential)];
 }
 
-/** Whether the identity may use a scope for everything at and below a path. Without a path: for all data. */
+/** Whether the identity may use a scope for everything at and below a path. The default path covers all data. */
 export function allows({ scopes }: Identity, scope: Scope, path = '/'): boolean {
   if (scopes.admin !== undefined) return true;
   return scopes[scope]?.some((prefix) => isAtOrBelow(path, prefix)) ?? false;

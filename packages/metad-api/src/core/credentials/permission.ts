@@ -4,13 +4,11 @@ import { allows, type Identity, type Scope } from './credential.ts';
 /** What a request needs: one of these scopes, for everything at and below `path`. */
 export interface Need {
   readonly scopes: readonly Scope[];
-  /** Null: the scope for any one path is enough, and the handler checks the paths. */
+  /** If null, having the scope for any path is enough to reach the handler, which then checks the individual paths. */
   readonly path: string | null;
 }
 
-/**
- * Returns a `forbidden` problem that names the missing scope if the identity lacks what a request needs, or else null.
- */
+/** Returns a `forbidden` problem that reports the missing scope, or null if the identity has a required scope. */
 export function findLack(identity: Identity, { scopes, path }: Need): Problem | null {
   if (identity.scopes.admin !== undefined) return null;
   const isAllowed = scopes.some((scope) =>

@@ -9,24 +9,27 @@ import {
   identityAt,
 } from './credential.ts';
 
-/** For how long a port without a token may stay open after the first credential was made elsewhere. */
+/**
+ * How long a port without a token may still accept unauthenticated requests after the first credential was created
+ * elsewhere.
+ */
 const MAX_OPEN_MS = 1000;
 
 interface CredentialSource {
   readonly state: Pick<StateReader, 'read'>;
   /**
-   * Returns the version of the state that a read sees at least. If it is given, each credential is read only once per
-   * version. If not, nothing is cached.
+   * Returns a lower bound of the version that a read sees. With this option, each credential is read only once per
+   * version. Without it, nothing is cached.
    */
   readonly version?: () => Version;
   readonly now?: () => number;
 }
 
-/** The credentials in the state of this node. Its methods are options of `createGuard`. */
+/** Looks up credentials in the state of this node. The returned functions are meant as options for `createGuard`. */
 export function storedCredentials({ state, version, now = Date.now }: CredentialSource): {
   readonly findCredential: (setting: string) => Identity | null;
   readonly hasCredentials: () => boolean;
-  /** Empties the cache. A repair replaces the rows without a new version. */
+  /** Empties the cache. This is needed after a repair, which replaces the rows without creating a new version. */
   readonly forget: () => void;
 } {
   // Caches the credentials that were found at one version. Misses are not cached, so wrong tokens can't fill it.
@@ -59,7 +62,7 @@ export function storedCredentials({ state, version, now = Date.now }: Credential
   };
 }
 
-/** A credential and the setting that stores it. A name can have several. */
+/** A credential and the setting that stores it. Several credentials can have the same name. */
 export interface CredentialSetting {
   readonly setting: string;
   readonly credential: Credential;

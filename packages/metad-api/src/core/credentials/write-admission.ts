@@ -5,7 +5,7 @@ import { allows, type Identity } from './credential.ts';
 
 /**
  * Checks the parts of a credential's write that depend on the state, and returns the idempotency key to propose. The
- * view must be from after a read barrier.
+ * view must have been opened after a read barrier.
  */
 export function admitWrite(
   view: StateView,
@@ -17,8 +17,8 @@ export function admitWrite(
 }
 
 /**
- * Returns the idempotency key as the state stores it. Each credential has its own keys, so that one can neither block nor
- * replay the writes of another.
+ * Returns the idempotency key as the state stores it. Each credential has its own keys, so that one credential can
+ * neither block nor replay the writes of another.
  */
 function storedKeyOf(view: StateView, { name }: Identity, key: string): string {
   if (name === null || key === '' || !view.separatesKeys()) return key;

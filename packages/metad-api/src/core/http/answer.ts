@@ -7,7 +7,7 @@ const NOT_MODIFIED = 304;
 
 const NO_HEADERS: Readonly<Record<string, string>> = {};
 
-/** The body of an answer. A large body is a list of buffers, which many connections can send without copying. */
+/** The body of a response. A large body is a list of buffers, which many connections can send without copying. */
 export type Body = string | readonly Buffer[];
 
 export function bytesIn(body: Body): number {
@@ -17,7 +17,7 @@ export function bytesIn(body: Body): number {
   return length;
 }
 
-/** The answer to a request, without the request ID. It is immutable, so many requests may share one. */
+/** The response to a request, without the request ID. It is immutable, so many requests may share one. */
 export interface Answer {
   readonly status: number;
   readonly contentType: string;
@@ -27,19 +27,19 @@ export interface Answer {
   /** The version of the state in the body. Null when the body shows no state. */
   readonly version: Version | null;
   readonly headers: Readonly<Record<string, string>>;
-  /** For an error answer: the `summary` of its problem, which the request log stores instead of the message. */
+  /** For an error response: the `summary` of its problem, which the request log stores instead of the message. */
   readonly summary?: string;
-  /** The prepared header fields and body, for answers that are sent often. */
+  /** The prepared header fields and body, for responses that are sent often. */
   readonly wire?: WireForm;
 }
 
-/** An answer whose body is produced while it is sent. */
+/** A response whose body is produced while it is sent. */
 export interface StreamedAnswer {
   readonly headers: Readonly<Record<string, string>>;
   readonly stream: ReadableStream<Uint8Array>;
 }
 
-/** An answer as `node:http` takes it. */
+/** A response in the form that `node:http` accepts. */
 interface WireForm {
   /** Header names and values alternate. The request ID is missing. */
   readonly fields: readonly string[];
@@ -70,7 +70,9 @@ export function answerOf(options: {
   };
 }
 
-/** Returns a copy of the answer with its `wire` form. Pass `fields` if the result of `fieldsOf` is at hand. */
+/**
+ * Returns a copy of the response with its `wire` form. Pass `fields` if the result of `fieldsOf` is already available.
+ */
 export function prepared(answer: Answer, fields = fieldsOf(answer)): Answer {
   const { status, contentType, body, length, version, headers } = answer;
   return { status, contentType, body, length, version, headers, wire: newWireForm(answer, fields) };
@@ -88,7 +90,7 @@ export function fieldsOf({ headers, version }: Pick<Answer, 'headers' | 'version
   return fields;
 }
 
-/** A 304 must not describe the body: a cache would apply these fields to its stored answer. */
+/** A 304 must not describe the body: a cache would apply these fields to its stored response. */
 function newWireForm(answer: Answer, others: readonly string[]): WireForm {
   const { status, contentType, length } = answer;
   const fields =
@@ -104,14 +106,14 @@ export function shareable({ body, length }: Pick<Answer, 'body' | 'length'>): Bo
   return typeof body !== 'string' || length < MIN_SHARED_BYTES ? body : [Buffer.from(body)];
 }
 
-/** Returns the same answer with more header fields. Names and values alternate. */
+/** Returns the same response with more header fields. Names and values alternate. */
 export function withFields(answer: Answer, more: readonly string[]): Answer {
   if (more.length === 0 || answer === CONNECTION_RESET) return answer;
   const { fields, body } = wireFormOf(answer);
   return { ...answer, wire: { fields: fields.concat(more), body } };
 }
 
-/** 304: the client already has the current answer. It gets only the headers. */
+/** Creates a 304 response, which has only headers, for a client that already has the current content. */
 export function notModifiedAnswer(options: {
   readonly etag: string;
   readonly version: Version;
@@ -129,8 +131,8 @@ export function notModifiedAnswer(options: {
 }
 
 /**
- * Resets the connection instead of answering. Clients such as confd switch to another node only after a connection error,
- * and treat every body as data.
+ * Resets the connection instead of responding. Clients such as confd switch to another node only after a connection
+ * error, and treat every body as data.
  */
 export const CONNECTION_RESET: Answer = {
   status: STATUS_OF.notServing,

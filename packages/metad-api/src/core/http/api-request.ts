@@ -11,9 +11,12 @@ export interface ApiRequest {
   readonly peerAddress: string | undefined;
   /** Set if the request arrived at the listener of one network. */
   readonly network?: string | undefined;
-  /** Set if the connection is a gateway's: the fingerprint of the key that it has proved, which may be unknown. */
+  /**
+   * Set only for a gateway's connection: the fingerprint of the key with which the gateway has authenticated. The
+   * cluster may not know this key.
+   */
   readonly gatewayKey?: string | undefined;
-  /** The connection, for what TLS knows of the client. Null for a request without one, as in tests. */
+  /** The connection, which provides the client's TLS details. Null for a request without a connection, as in tests. */
   readonly socket: Socket | null;
   /** The budget account that this request is charged to. It is computed at each access, as few requests need it. */
   readonly claimant: BudgetAccount;
@@ -21,9 +24,12 @@ export interface ApiRequest {
   header(name: string): string | undefined;
   /** The unread body. It can be read once. */
   readonly body: BodySource;
-  /** Calls `listener` when the client disconnects before its answer. Returns a function that removes the listener. */
+  /**
+   * Calls `listener` when the client disconnects before it has received the response. Returns a function that removes
+   * the listener.
+   */
   onGone(listener: () => void): () => void;
-  /** Calls `listener` once, when the client has received the whole answer or has disconnected. */
+  /** Calls `listener` once, when the client has received the whole response or has disconnected. */
   onDone(listener: () => void): void;
 }
 
@@ -47,7 +53,7 @@ export interface BodySink {
 /** `brokenOff`: the client disconnected or was too slow. */
 export type BodyEnd = 'read' | 'brokenOff';
 
-/** A client that waits for an answer, and may disconnect before it gets one. */
+/** A client that waits for a response, and may disconnect before it gets one. */
 export type Requester = Pick<ApiRequest, 'claimant' | 'onGone'>;
 
 /** The parts of a request that say who sent it. */
@@ -68,7 +74,7 @@ export interface ResponseWriter {
 
 /** Writes the events of one stream to its client. */
 export interface EventSink {
-  /** Always takes the chunk. Returns false if the caller should write no more until `onceWritable` calls back. */
+  /** Always accepts the chunk. Returns false if the caller should write no more until `onceWritable` calls back. */
   write(chunk: string | Buffer): boolean;
   onceWritable(listener: () => void): void;
   /** Ends the stream after the chunks that were written. */

@@ -13,7 +13,9 @@ export interface BudgetAccount {
    * - `stranger`: an unknown client, which may see no data. All unknown clients together get a quarter of a budget.
    */
   readonly rank: 'proxy' | 'client' | 'stranger';
-  /** Whether its requests are streams of a gateway's connection, so that they take no file descriptor. */
+  /**
+   * Whether the account's requests are HTTP/2 streams on a gateway's connection, and therefore need no file descriptor.
+   */
   readonly sharesConnection?: boolean;
 }
 
@@ -36,8 +38,9 @@ export type BudgetUse = Pick<Budget, 'used' | 'limit'>;
 const UNKNOWN_CLIENTS_FRACTION = 1 / 4;
 
 /**
- * Limits the total use of a resource, such as connections or bytes, and shares it fairly. A client gets no more once it
- * uses more than is left. So a single client gets at most half, and some is always left for the next client.
+ * Limits the total use of a resource, such as connections or bytes, and shares it fairly. A client is refused once it
+ * uses more than the remaining capacity. So a single client gets at most half, and some capacity is always left for the
+ * next client.
  *
  * Connections, long polls and streams, queued requests and the bytes of large bodies each have a budget.
  */
@@ -57,7 +60,7 @@ export class Budget {
     /** The name of the resource for error messages, in the plural: `connections`. */
     readonly things: string;
     readonly limit: number;
-    /** Maximum for one client. Default: `limit`. 0: one client may use everything. */
+    /** The maximum for one client. The default is `limit`. With 0, one client may use the entire budget. */
     readonly maxShare?: number;
     /** A lower limit for all accounts together that have connections of their own. */
     readonly limitWithConnections?: number | undefined;

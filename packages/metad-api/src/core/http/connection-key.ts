@@ -1,6 +1,9 @@
 import type { Socket } from 'node:net';
 
-/** A property, because each request of the metadata port reads it, and a WeakMap is slower. */
+/**
+ * The key is stored as a property of the socket, because each request of the metadata port reads it, and a WeakMap is
+ * slower.
+ */
 const GATEWAY_KEY = Symbol('key of the gateway');
 
 type MarkedSocket = Socket & { [GATEWAY_KEY]?: string };
@@ -13,7 +16,10 @@ export function markAsGateway(socket: MarkedSocket, fingerprint: string): void {
   socket[GATEWAY_KEY] = fingerprint;
 }
 
-/** Returns the fingerprint of the key that a gateway's connection has proved. Undefined for all other connections. */
+/**
+ * Returns the fingerprint of the key with which a gateway's connection has authenticated. Undefined for all other
+ * connections.
+ */
 export function gatewayKeyOf(socket: MarkedSocket): string | undefined {
   return socket[GATEWAY_KEY];
 }

@@ -2,7 +2,7 @@ import { type Version, version } from '@metad/kv-store';
 import type { Format } from './negotiate.ts';
 
 /**
- * The ETag of an answer: the version of the state and the format. It is a strong ETag: for one client and one URL, the
+ * The ETag of a response: the version of the state and the format. It is a strong ETag: for one client and one URL, the
  * same ETag means the same bytes.
  */
 export function etagOf(version: Version, format: Format): string {
@@ -24,14 +24,14 @@ type EtagList =
   | { readonly type: 'tags'; readonly tags: readonly Etag[] }
   | { readonly type: 'malformed' };
 
-/** Enough for some hundred ETags. */
+/** This length is enough for several hundred ETags. */
 const MAX_HEADER_LENGTH = 8192;
 /** RFC 9110, section 8.8.3: visible ASCII characters except the quote, and bytes above 0x7f. */
 const TAG = /^(?:W\/)?"([\x21\x23-\x7e\x80-\xff]*)"$/;
 const METAD_ETAG = /^(\d{1,16})(?:\.(text|json|yaml))?$/;
 const FORMATS: Readonly<Record<string, Format>> = { text: 'text', json: 'json', yaml: 'yaml' };
 
-/** Parses a list of ETags. A weak ETag counts like a strong one, because the version identifies the content. */
+/** Parses a list of ETags. A weak ETag is treated like a strong one, because the version identifies the content. */
 export function readEtags(header: string): EtagList {
   const list = header.trim();
   if (list === '*') return { type: 'any' };

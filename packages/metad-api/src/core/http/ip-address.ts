@@ -22,7 +22,7 @@ export function canonicalAddress(text: string): string | null {
 
 /**
  * Returns a name for all the addresses that one machine can easily use: an IPv4 address itself, or the /64 subnet of an
- * IPv6 address. Budgets count by this name. It has nothing to do with the named networks in `ADDRESS@NETWORK`.
+ * IPv6 address. Budgets track usage under this name. The name is unrelated to the named networks in `ADDRESS@NETWORK`.
  */
 export function subnetOf(address: string): string {
   const canonical = canonicalAddress(address.replace(/%.*$/s, '')) ?? address;
@@ -30,7 +30,7 @@ export function subnetOf(address: string): string {
   return ipaddr.IPv6.parse(canonical).parts.slice(0, 4).join(':');
 }
 
-/** Returns the canonical address of the client that sent a request, or null if it can't be known. */
+/** Returns the canonical address of the client that sent a request, or null if it cannot be determined. */
 export type ClientIp = (peerAddress: string | undefined, forwardedFor: string | undefined) => string | null;
 
 interface ProxySettings {
@@ -86,8 +86,8 @@ export function createProxyCheck(settings: ProxySettings): (peerAddress: string)
 
 /**
  * Returns a function that says whether a request comes from the client itself: the peer, and every address in
- * `X-Forwarded-For` after the first, must be a trusted proxy. If the client only forwards a request of somebody else,
- * as an open proxy does, its own address comes later in the header. Throws a RangeError like `createClientIp`.
+ * `X-Forwarded-For` after the first, must be a trusted proxy. If the client only forwards another sender's request, as
+ * an open proxy does, its own address comes later in the header. Throws a RangeError like `createClientIp`.
  */
 export function createForwardCheck(
   settings: ProxySettings,
@@ -131,8 +131,8 @@ function createPeerReader(trusted: TrustedProxies): (text: string) => Peer {
 }
 
 /**
- * Parses an IPv4 address and checks whether it is trusted. Returns null for any other text. This is in the path of
- * every read. It uses no cache, because a large fleet would overflow the cache, which is then slower.
+ * Parses an IPv4 address and checks whether it is trusted. Returns null for any other text. This code runs for every
+ * read. It uses no cache, because a large fleet would overflow the cache, which is then slower.
  */
 function readIpv4Peer(text: string, { ranges }: TrustedProxies): Peer | null {
   const address = text.startsWith(MAPPED) ? text.slice(MAPPED.length) : text;

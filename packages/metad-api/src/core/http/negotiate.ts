@@ -8,7 +8,7 @@ export const CONTENT_TYPE: Readonly<Record<Format, string>> = {
   yaml: 'application/yaml',
 };
 
-/** The format of an answer, and whether it is indented. `pretty` matters for JSON only. */
+/** The format of a response, and whether it is indented. `pretty` matters for JSON only. */
 export interface Form {
   readonly format: Format;
   readonly pretty: boolean;
@@ -36,8 +36,9 @@ const MAX_ACCEPT_LENGTH = 1024;
 const formatsByAccept = new BoundedCache<Format>({ maxWeight: MAX_REMEMBERED });
 
 /**
- * Chooses the format of an answer by its `Accept` header. The highest q wins. At equal q a full type wins over `type/*`,
- * and that over the full wildcard. Then the order of `OFFERED` decides. If nothing is acceptable, the answer is text.
+ * Chooses the format of a response by its `Accept` header. The highest q wins. At equal q a full type wins over
+ * `type/*`, which in turn wins over the full wildcard. Then the order of `OFFERED` decides. If nothing is acceptable,
+ * the response is text.
  */
 export function negotiate(accept: string | undefined): Format {
   if (accept === undefined || accept === '*/*' || accept === 'text/plain') return 'text';
@@ -49,7 +50,7 @@ export function negotiate(accept: string | undefined): Format {
   return format;
 }
 
-/** Whether the client prefers an event stream to every other type. A wildcard does not count as one. */
+/** Whether the client prefers an event stream to every other type. A wildcard does not select an event stream. */
 export function prefersEvents(accept: string | undefined): boolean {
   if (accept === undefined || accept.length < EVENT_STREAM.length || !/event-stream/i.test(accept))
     return false;

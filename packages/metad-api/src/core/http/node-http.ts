@@ -9,7 +9,7 @@ import { REQUEST_ID_HEADER } from './headers.ts';
 import { dropRest, headerOf, nodeBody, onSocketClose } from './node-request.ts';
 import { FREE_BYTES } from './transfers.ts';
 
-/** A client that reads nothing of a large answer for this time is disconnected, as the answer takes memory. */
+/** A client that stops reading a large response for this long is disconnected, because the response occupies memory. */
 export const MAX_PAUSE_MS = 60_000;
 
 /**
@@ -97,7 +97,9 @@ export class NodeExchange implements ApiRequest, ResponseWriter {
   }
 }
 
-/** Closes a connection without an answer. Node.js can't reset a TLS connection, and throws if it is asked to. */
+/**
+ * Closes a connection without a response. Node.js can't reset a TLS connection, and throws an error on such an attempt.
+ */
 export function resetConnection(socket: Socket): void {
   if ('encrypted' in socket) socket.destroy();
   else socket.resetAndDestroy();
@@ -111,7 +113,7 @@ export function sendBody(outgoing: Writable, body: Body | Buffer, length: number
   else sendPieces(outgoing, body);
 }
 
-/** Sends the pieces as fast as the client reads, at most one per turn of the event loop, and ends the response. */
+/** Sends the pieces as fast as the client reads, at most one piece per turn of the event loop, and ends the response. */
 export function sendPieces(outgoing: Writable, pieces: readonly Buffer[]): void {
   let next = 0;
   const send = (): void => {
@@ -119,7 +121,7 @@ export function sendPieces(outgoing: Writable, pieces: readonly Buffer[]): void 
     next += 1;
     if (piece === undefined) outgoing.end();
     else if (outgoing.write(piece)) setImmediate(send);
-    // A fast socket emits `drain` in the same turn, so other requests need this pause too.
+    // A fast socket emits `drain` in the same turn of the event loop, so yield here too, to let other requests run.
     else outgoing.once('drain', () => setImmediate(send));
   };
   send();

@@ -90,8 +90,9 @@ const MAX_DROPPED_BYTES = 64 * 1024 * 1024;
 const MAX_DROPPING_MS = 5_000;
 
 /**
- * Reads and discards the rest of a body whose request has been answered. The connection can then carry the next request,
- * and a client that sends the whole body before it reads gets its answer. Closes the connection after 64 MiB or 5 seconds.
+ * Reads and discards the rest of a body after the response has been sent. The connection can then carry the next
+ * request, and a client that sends the whole body before it reads gets its response. Closes the connection after 64 MiB
+ * or 5 seconds.
  */
 export function dropRest(incoming: IncomingMessage): void {
   if (incoming.destroyed) return;
@@ -116,13 +117,14 @@ export function dropRest(incoming: IncomingMessage): void {
 const closeListeners = new WeakMap<Socket, CompactSet<() => void>>();
 
 /**
- * Calls `listener` when the connection closes, or at once if it is closed. Returns a function that removes the listener.
+ * Calls `listener` when the connection closes, or at once if it is closed. Returns a function that removes the
+ * listener.
  *
  * Listens to the socket, because a pipelined response that waits for the one before it gets no `close` event. All
  * requests of a connection share one listener on the socket.
  *
- * Call it only for requests that are held for long. While there are listeners, a client that closes its sending half
- * counts as gone: when a client disconnects, the server usually sees only this half-close.
+ * Call it only for requests that stay open for a long time. While there are listeners, a client that closes its sending
+ * half is considered disconnected: when a client disconnects, the server usually sees only this half-close.
  */
 export function onSocketClose(socket: Socket, listener: () => void): () => void {
   if (socket.readableEnded) socket.destroy();

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
 
-/** Describes an answered request, for metrics and logs. */
+/** Describes a completed request, for metrics and logs. */
 export interface RequestReport {
   readonly app: 'metadata' | 'manage' | 'cluster';
   readonly method: string;
@@ -21,21 +21,27 @@ export interface RequestReport {
 export const STREAM_ROUTE = 'stream';
 /** The route of requests that the HTTP server has refused. Their duration is unknown. */
 export const MALFORMED_ROUTE = 'malformed';
-/** The route of the requests of guests that must wait for their registration. They are no errors of the node. */
+/**
+ * The route of the requests of guests that must wait for their registration. These requests do not indicate errors of
+ * the node.
+ */
 export const UNREGISTERED_ROUTE = 'unregistered';
 const WAIT = '?wait=true';
 
-/** The route of requests that wait for a change of what `route` shows. */
+/** Returns the route label for long polls on `route`. */
 export function waitRoute(route: string): string {
   return `${route}${WAIT}`;
 }
 
-/** Whether requests of this route stay open for as long as their clients want, so that their duration says nothing. */
+/**
+ * Whether requests of this route stay open for as long as their clients want, so that their duration is not a measure
+ * of latency.
+ */
 export function isHeldRoute(route: string): boolean {
   return route === STREAM_ROUTE || route.endsWith(WAIT);
 }
 
-/** An entry of the audit log: a refused request, or a request that changed who may do what. */
+/** An entry of the audit log: a refused request, or a request that changed permissions. */
 export interface AuditEntry {
   readonly app: RequestReport['app'];
   /** The name of the credential. Null for the port's own token, and for an unknown client. */
@@ -49,7 +55,7 @@ export interface AuditEntry {
   readonly requestId: string;
 }
 
-/** Measures one request from its arrival to its answer. */
+/** Measures one request from its arrival to its response. */
 export class Exchange {
   readonly requestId: string;
   /** Whether the request belongs in the audit log even if it succeeds. */

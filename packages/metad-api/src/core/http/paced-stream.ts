@@ -3,23 +3,26 @@ import { Writable } from 'node:stream';
 
 /** A body up to this size needs no pacing. */
 export const UNPACED_BYTES = 16 * 1024;
-/** What all paced streams of a connection queue at one time. A link of 20 Mbit/s sends it in 50 ms. */
+/**
+ * The total amount that the paced streams of one connection queue at a time. A link of 20 Mbit/s sends this amount in
+ * 50 ms.
+ */
 const ROUND_BYTES = 128 * 1024;
 const MIN_SLICE_BYTES = 1024;
 
 interface Link {
   /** By guest: the number of its streams that are sending. */
   readonly guests: Map<string, number>;
-  /** The streams that wait for the answer to a ping. */
+  /** The streams that are waiting for a ping to be acknowledged. */
   readonly waiting: (() => void)[];
 }
 
 const links = new WeakMap<Http2Session, Link>();
 
 /**
- * Writes to an HTTP/2 stream in slices, each after the socket has taken the last. Node.js would otherwise queue the whole
- * flow control window of every stream, and on a slow link all other answers would wait behind those megabytes. Each
- * guest gets an equal share, however many streams it has.
+ * Writes to an HTTP/2 stream in slices, each after the socket has accepted the previous slice. Node.js would otherwise
+ * queue the whole flow control window of every stream, and on a slow link all other responses would wait behind those
+ * megabytes. Each guest gets an equal share, however many streams it has.
  */
 export function paced(stream: Http2Stream, guest: string): Writable {
   const { session } = stream;
@@ -41,7 +44,8 @@ export function paced(stream: Http2Stream, guest: string): Writable {
     if (isSending) {
       const size = Math.max(Math.floor(ROUND_BYTES / guests.size / streams), MIN_SLICE_BYTES);
       const next = (): void => send(rest.subarray(size), done);
-      // The socket takes megabytes too. Its window keeps one stream from filling it, but several must wait for delivery.
+      // The socket also buffers megabytes. The flow control window prevents a single stream from filling that buffer,
+      // but a guest with several streams must wait until each slice is delivered.
       stream.write(rest.subarray(0, size), streams === 1 ? next : () => afterPing(session, link, next));
     } else if (!stream.destroyed) done();
   };

@@ -23,14 +23,17 @@ export function prefixLengthOf(range: string): number {
   return bitsOf(range).length - 1;
 }
 
-/** Whether one of `ranges` contains the address. They must be valid addresses or ranges. For many, use a `PrefixSet`. */
+/**
+ * Whether one of `ranges` contains the address. The entries must be valid addresses or ranges. For many ranges, use a
+ * `PrefixSet`.
+ */
 export function isAmong(address: string, ranges: readonly string[]): boolean {
   return ranges.some((range) => bitsOf(address).startsWith(bitsOf(range)));
 }
 
 /**
  * A set of IP addresses and ranges, which must be valid. An entry that was added several times must be deleted as
- * often. The cost of a look-up depends on the number of different prefix lengths, not on the number of entries.
+ * often. The cost of a lookup depends on the number of different prefix lengths, not on the number of entries.
  */
 export class PrefixSet {
   /** How often each entry was added, by its text from `bitsOf`. */

@@ -25,7 +25,7 @@ export const STATUS_OF = {
   clientGone: 499,
   internal: 500,
   noLeader: 503,
-  /** This node lacks part of the state. It would answer 404 for data that exists. */
+  /** This node does not have the complete state, so it would return 404 for data that exists. */
   notServing: 503,
   overloaded: 503,
   stopping: 503,
@@ -59,7 +59,7 @@ export type MessageWithDetails = Pick<Problem, 'message' | 'details'>;
 
 type Detail = null | number | string | { readonly [name: string]: Detail };
 
-/** For paths that are missing, forbidden or not mapped. A client must not be able to tell which. */
+/** For paths that are missing, forbidden or not mapped. A client must not be able to tell these cases apart. */
 export const NOT_FOUND: Problem = { reason: 'notFound', message: 'Not found' };
 
 export const CLIENT_GONE: Problem = { reason: 'clientGone', message: 'The connection was closed' };
@@ -71,7 +71,7 @@ const RETRY_AFTER_SECONDS = 1;
 /** `Retry-After` for a full disk. It is longer, because an operator must first free space. */
 const RETRY_AFTER_DISK_FULL_SECONDS = 30;
 
-/** A message may quote the request, which can have megabytes. */
+/** Messages are truncated to this length, because they may quote a request of several megabytes. */
 const MAX_MESSAGE_CHARACTERS = 4096;
 
 export function badRequest(text: string): Problem {
@@ -130,23 +130,23 @@ export function tooLarge(message: string): Problem {
   return { reason: 'tooLarge', message };
 }
 
-/** The request was definitely not done. The client may try again soon, here or at another node. */
+/** The request was definitely not executed. The client may try again soon, here or at another node. */
 export function unavailable(message: string): Problem {
   return { reason: 'unavailable', message };
 }
 
 /**
- * For a request whose address passed to another host while it was open. It is not a 404: on a node that was behind, the
- * sender may be the new owner, and would conclude that its own data are missing.
+ * The problem for a request whose address was reassigned to another host while the request was open. The status is not
+ * 404, because on a lagging node the sender may be the new owner, and would conclude that its own data is missing.
  */
 export const REASSIGNED: Problem = unavailable('this address got a new owner during the request; try again');
 
-/** This client uses too much. Other clients are still served. */
+/** This client has exceeded its share of a resource. Other clients are still served. */
 export function tooManyRequests(message: string): Problem {
   return { reason: 'tooManyRequests', message };
 }
 
-/** The write may have been applied, or may still be. */
+/** The write may have been applied, or may be applied later. */
 export function unknownOutcome(message: string): Problem {
   return {
     reason: 'unknownOutcome',
@@ -158,7 +158,7 @@ export function methodNotAllowed(allowed: string): Problem {
   return { reason: 'methodNotAllowed', message: 'Method not allowed', headers: { Allow: allowed } };
 }
 
-/** The headers of the answer to a refused request. */
+/** The headers of the response to a refused request. */
 export function headersOf({ reason, headers = {} }: Problem): Readonly<Record<string, string>> {
   const seconds = retryAfterSeconds(reason);
   return seconds === null ? headers : { ...headers, 'Retry-After': String(seconds) };

@@ -9,7 +9,7 @@ export function isPretty(query: URLSearchParams | null): boolean {
   return value !== '' && value !== 'false';
 }
 
-/** True for `wait=true`, in upper or lower case. Every other value starts no long poll. */
+/** True for `wait=true`, in upper or lower case. Other values do not start a long poll. */
 export function isWait(query: URLSearchParams): boolean {
   return query.get('wait')?.toLowerCase() === 'true';
 }
@@ -58,14 +58,14 @@ export function findIgnoredVersion(query: URLSearchParams): string | null {
 }
 
 /**
- * Whether the query has `prev_version=0`: the client wants the current state soon, even if nothing changes. confd asks
- * like this after it switches nodes.
+ * Whether the query has `prev_version=0`: the client wants the current state soon, even if nothing changes. confd sends
+ * this value after it switches nodes.
  */
 export function wantsPresentState(query: URLSearchParams): boolean {
   return previousVersionText(query) === '0';
 }
 
-/** The minimum version of the answer: `min_version`, or the version header of an earlier answer if that is newer. */
+/** The minimum version of the response: `min_version`, or the version header of an earlier response if that is newer. */
 export function readMinVersion(
   query: URLSearchParams | null,
   header: string | undefined,
@@ -92,11 +92,11 @@ export function readTimeoutMs(
   return ok(Math.min(seconds.value ?? settings.waitTimeoutSeconds, settings.maxWaitTimeoutSeconds) * 1000);
 }
 
-/** Maximum delay of the answer to a long poll after a change. */
+/** Maximum delay of the response to a long poll after a change. */
 const MAX_JITTER_SECONDS = 60;
 
 /**
- * Reads `jitter`. After a change, the answer to a long poll is delayed by a random fraction of this time, so that
+ * Reads `jitter`. After a change, the response to a long poll is delayed by a random fraction of this time, so that
  * clients do not all return at once. A value above the maximum is reduced to the maximum.
  */
 export function readJitterMs(
@@ -108,7 +108,7 @@ export function readJitterMs(
   return ok(Math.min(seconds.value ?? settings.waitJitterSeconds, MAX_JITTER_SECONDS) * 1000);
 }
 
-/** The maximum age of the state in the answer. Null when the request does not limit it. */
+/** The maximum age of the state in the response. Null when the request does not limit it. */
 export function readMaxLagMs(query: URLSearchParams | null): Checked<number | null> {
   const seconds = readSeconds(query, 'max_lag');
   if (seconds.type === 'problem') return seconds;

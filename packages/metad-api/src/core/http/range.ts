@@ -4,7 +4,10 @@ import { EXPECTED_NETWORK, inNetwork, NETWORK_NAME } from './client-name.ts';
 import { canonicalAddress } from './ip-address.ts';
 import { badRequest, type Checked, ok, refuse } from './problem.ts';
 
-/** Returns the stored name of `ADDRESS/LENGTH` or `ADDRESS/LENGTH@NETWORK`. The problem names the text and its mistake. */
+/**
+ * Returns the stored name of `ADDRESS/LENGTH` or `ADDRESS/LENGTH@NETWORK`. If the text is invalid, the problem quotes
+ * it and explains the mistake.
+ */
 export function readRange(text: string): Checked<string> {
   const wrong = (why: string) => refuse(badRequest(`${JSON.stringify(text)} is not a range: ${why}`));
   const [, written = '', digits = '', network = DEFAULT_NETWORK] =

@@ -5,15 +5,15 @@ import { type Checked, CLIENT_GONE, invalidJson, ok, type Problem, refuse, tooLa
 import { FREE_BYTES } from './transfers.ts';
 
 /**
- * A body that is too large is still read and discarded up to this multiple of the limit. Otherwise a client that sends the
- * whole body before it reads would find its connection reset, and not see the answer.
+ * A body that is too large is still read and discarded up to this multiple of the limit. Otherwise a client that sends
+ * the whole body before it reads would find its connection reset, and not see the response.
  */
 const DROPPED_MULTIPLE = 8;
 
 export interface BodyLimits {
   /** Maximum size of one body. */
   readonly maxBytes: number;
-  /** Total size of all bodies in memory. The first `FREE_BYTES` of each body do not count. */
+  /** Total size of all bodies in memory. The first `FREE_BYTES` of each body are not charged. */
   readonly budget: Budget;
 }
 
@@ -79,7 +79,10 @@ class BodyCollector implements BodySink {
     return Math.max(this.#bytes, this.#announced) > this.#limits.maxBytes;
   }
 
-  /** Charges the client until the request is answered, as the parsed body takes at least as much memory. */
+  /**
+   * Charges the bytes to the client until the response is sent, because the parsed body occupies at least as much
+   * memory.
+   */
   #charge(bytes: number): boolean {
     const { budget } = this.#limits;
     const taken = budget.take(this.#share?.claimant ?? this.#request.claimant, bytes);
@@ -101,7 +104,8 @@ const utf8 = new TextDecoder('utf-8', STRICT);
 
 /**
  * Decodes a body chunk by chunk. Most bodies have one chunk, which is decoded as a whole. Chunks of longer bodies are
- * decoded at once and not kept: a client may send single bytes, and each chunk takes about a hundred bytes of memory.
+ * decoded immediately and not kept: a client may send single bytes, and each chunk takes about a hundred bytes of
+ * memory.
  */
 export class BodyText {
   #firstChunk: Uint8Array | null = null;

@@ -87,7 +87,7 @@ export function describePathExcess(excess: PathExcess, limits: PathLimits): stri
     : `the path is deeper than ${limits.maxPathDepth} levels`;
 }
 
-/** Dots, repeated slashes and escapes make a written path longer than the one that it stands for. */
+/** Dot segments, repeated slashes and escapes can make a path in a request longer than its canonical form. */
 const MAX_WRITTEN_MULTIPLE = 4;
 
 /** Refuses a path from a body that is far too long. Splitting megabytes of it into names would block the thread. */

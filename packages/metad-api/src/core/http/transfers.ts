@@ -4,14 +4,14 @@ import { Budget, type BudgetAccount, type BudgetUse, type Share } from './budget
 import type { Problem } from './problem.ts';
 
 /**
- * The first bytes of each body and each answer are not charged to a budget. The number of open requests bounds them, and
- * most requests are smaller.
+ * The first bytes of each body and each response are not charged to a budget. The number of open requests bounds the
+ * memory for these bytes, and most requests are smaller.
  */
 export const FREE_BYTES = 64 * 1024;
 
 const MAX_SENT_BYTES = 256 * 1024 * 1024;
 
-/** A large answer that is being sent. */
+/** A large response that is being sent. */
 interface Sending {
   readonly share: Share;
   readonly bytes: number;
@@ -24,11 +24,11 @@ export interface TransfersInUse {
   readonly sent: BudgetUse;
 }
 
-/** Limits the memory that large request bodies and large answers take, on all ports of a thread. */
+/** Limits the memory that large request bodies and large responses take, on all ports of a thread. */
 export class Transfers implements TransfersInUse {
   /** Bytes of request bodies in memory. */
   readonly received: Budget;
-  /** Bytes of answers that are being sent. */
+  /** Bytes of responses that are being sent. */
   readonly sent = new Budget({ things: 'bytes of unsent answers', limit: MAX_SENT_BYTES });
   readonly #sending = new Map<Answer, Sending>();
 
@@ -37,9 +37,9 @@ export class Transfers implements TransfersInUse {
   }
 
   /**
-   * Reserves memory for an answer until its client has received it. Returns a problem if there is none left, else null.
-   * An answer that many clients share is in memory once. It is charged once, to the first client, until the last client has
-   * received it.
+   * Reserves memory for a response until its client has received it. Returns a problem if there is none left, else
+   * null. A response that many clients share is in memory once. It is charged once, to the first client, until the last
+   * client has received it.
    */
   admit(answer: Answer, request: Pick<ApiRequest, 'claimant' | 'onDone'>): Problem | null {
     if (answer.length <= FREE_BYTES) return null;
@@ -56,7 +56,7 @@ export class Transfers implements TransfersInUse {
   }
 
   #begin(answer: Answer, account: BudgetAccount): Sending | Problem {
-    // An answer larger than the whole budget is sent when there is no other.
+    // A response that is larger than the entire budget can be sent while no other large response is in progress.
     const bytes = Math.min(answer.length, MAX_SENT_BYTES);
     const share = this.sent.take(account, bytes);
     if (share.type === 'problem') return share.problem;

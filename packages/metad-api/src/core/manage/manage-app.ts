@@ -30,7 +30,10 @@ export interface RouteContext {
 }
 
 export interface ManageApp {
-  /** Takes more routes until its first request. As always in Hono, middleware applies to the routes that follow it. */
+  /**
+   * Routes can be added until the app receives its first request. As always in Hono, middleware applies to the routes
+   * that follow it.
+   */
   readonly app: PortApp;
   /** Serves the app on a `node:http` server. */
   readonly listener: RequestListener;
@@ -43,7 +46,7 @@ export interface ManageApp {
 
 /**
  * Builds the manage API, through which operators read and write: a Hono app with all routes of `routes/`. It opens no
- * port. `middleware/port-app.ts` says what runs before each route.
+ * port. `middleware/port-app.ts` describes what runs before each route.
  */
 export function createManageApp(options: {
   readonly parts: ManageParts;

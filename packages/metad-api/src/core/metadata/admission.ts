@@ -42,9 +42,9 @@ export interface AdmissionParts {
 }
 
 /**
- * Identifies the caller of a request in a state that is fresh enough for it. A node that lags would take the caller for
- * the previous owner of the address. So the caller is identified again after each wait, and its session token is checked
- * only afterwards.
+ * Identifies the caller of a request, using a state that is fresh enough for the request. A lagging node could mistake
+ * the caller for the previous owner of the address. The caller is therefore identified again after each wait, and its
+ * session token is checked only afterwards.
  */
 export class Admission {
   readonly #parts: AdmissionParts;
@@ -53,7 +53,7 @@ export class Admission {
     this.#parts = parts;
   }
 
-  /** Returns the caller at once, unless the request must wait or is refused. This is in the path of every read. */
+  /** Returns the caller at once, unless the request must wait or is refused. This code runs for every read. */
   admit(response: PendingResponse): Caller | Promise<Checked<Caller>> {
     const { callers, consistency, boots } = this.#parts;
     if (consistency.isBootAtAdmission(response) && !boots?.tryShareBarrier(response))

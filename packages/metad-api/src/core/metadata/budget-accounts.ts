@@ -20,9 +20,9 @@ export interface BudgetAccounts {
 const UNIDENTIFIED: BudgetAccount = { name: '', rank: 'stranger' };
 
 /**
- * A client that may see something by its own rules, mapping or boot files has an account for its address. All other
- * clients, including those with the rules of an address range, count by their IPv4 address or their IPv6 /64, in which
- * one guest could use any address. A client that may see nothing has the rank `stranger`.
+ * A client that may read data through its own rules, mapping or boot files has an account for its address. All other
+ * clients, including those with the rules of an address range, are charged by their IPv4 address or their IPv6 /64, in
+ * which one guest could use any address. A client that may see nothing has the rank `stranger`.
  */
 export function createBudgetAccounts(parts: {
   readonly feed: ChangeFeed;
@@ -39,15 +39,15 @@ export function createBudgetAccounts(parts: {
   });
   const entitlementIn = (view: StateView, client: string): Entitlement =>
     entitlementAt(entitlements, client, atOf(view));
-  // Most guests open a connection for each read, and there may be more guests than cached entitlements (compiled rules and
-  // mappings). So the result has a larger cache of its own.
+  // Most guests open a connection for each read, and there may be more guests than cached entitlements (compiled rules
+  // and mappings). The result of this check therefore has a larger cache of its own.
   const hasOwnAccess = new RecordCache({
     feed,
     maxEntries: parts.maxRecords,
     changedBy: ['owner', 'mapping', 'rules'],
     load(view, client) {
       const ofSelf = entitlements.forSelf(view, client, atOf(view));
-      // The entitlement from `forSelf` may lack the boot files.
+      // The entitlement from `forSelf` may not include the boot files.
       const entitlement = seesAnything(ofSelf) ? ofSelf : entitlementIn(view, client);
       return seesAnything(entitlement) && entitlement.range === undefined;
     },

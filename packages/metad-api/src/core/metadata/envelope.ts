@@ -19,8 +19,8 @@ export function readEnvelope(query: URLSearchParams | null): Checked<boolean> {
 }
 
 /**
- * Wraps a JSON answer or a 404 in `{version, stale, access, value}`, and returns other answers unchanged. The body is
- * not copied. `access` is null for a 404 that no grant decides, such as that of the favicon.
+ * Wraps a JSON response or a 404 in `{version, stale, access, value}`, and returns other responses unchanged. The body
+ * is not copied. `access` is null for a 404 that does not depend on a grant, such as that of the favicon.
  */
 export function inEnvelope(answer: Answer, stale: boolean, access: EnvelopeNotes['access']): Answer {
   const { status, version, headers } = answer;

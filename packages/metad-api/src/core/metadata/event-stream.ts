@@ -10,7 +10,7 @@ import type { WaitEnd, Waiter, WaitQuery } from '../wait/waiter.ts';
 import type { Waiters } from '../wait/waiters.ts';
 import { heartbeat, OPENING, STOPPING, type StateEvent, stateEventOf } from './state-event.ts';
 
-/** A request for a stream, and what the stream needs from its surroundings. */
+/** A request for a stream, and the callbacks that the stream needs. */
 interface StreamRequest extends WaitQuery {
   /** The version that the client has seen; null for none. */
   readonly since: Version | null;
@@ -19,9 +19,12 @@ interface StreamRequest extends WaitQuery {
   readonly fields: readonly string[];
   /** Reads what the client sees now: compact JSON with status 200, or 404. Any other status ends the stream. */
   read(): Answer | Promise<Answer>;
-  /** Reserves memory for an answer until the returned function is called; null when there is none. */
+  /** Reserves memory for a response until the returned function is called. Returns null if the budget is exhausted. */
   admit(answer: Answer): (() => void) | null;
-  /** Ends the stream if its permit has ended: it lacks a valid session token, or its address has a new owner. */
+  /**
+   * Closes the stream if its permit has ended, because the client has no valid session token or its address has a new
+   * owner.
+   */
   checkPermit(): void;
   /** Returns why this node must not serve the stream any longer; null if it may. */
   findProblem(): Problem | null | Promise<Problem | null>;
@@ -34,9 +37,10 @@ interface StreamRequest extends WaitQuery {
 const MAX_UNREAD_HEARTBEATS = 4;
 
 /**
- * A stream of server-sent events. It sends a client the state that it sees, and every later one. After each event the
- * stream waits from the version that it sent, so the guarantees of long polls apply: no change is missed. A slow client
- * skips states. It gets the newest state when it is ready, never a backlog.
+ * A stream of server-sent events. It sends a client the data that the client can see, and sends the data again after
+ * each change. After each event the stream waits for changes after the version that it sent, so the guarantees of long
+ * polls apply: no change is missed. A slow client skips states. It gets the newest state when it is ready, never a
+ * backlog.
  */
 export class EventStream implements Timed {
   /** The deadline of the next heartbeat. */
@@ -52,7 +56,7 @@ export class EventStream implements Timed {
   /** True between the pieces of a large event. No heartbeat may be sent there. */
   #isWithinEvent = false;
   #unreadHeartbeats = 0;
-  /** The last event id that the client has got. Ids are versions of the state. */
+  /** The last event id that the client was sent. Ids are versions of the state. */
   #lastId: Version | null;
   #lastDigest: string | null = null;
   #end: WaitEnd | null = null;
@@ -79,7 +83,7 @@ export class EventStream implements Timed {
     return !this.#isBlocked && this.#waiter?.state === 'waiting';
   }
 
-  /** Resolves when the client or this node has ended the stream. */
+  /** Resolves when the client or this node has closed the stream. */
   async run(sink: EventSink): Promise<void> {
     this.#sink = sink;
     this.#streams.add(this);
@@ -94,13 +98,13 @@ export class EventStream implements Timed {
     if (this.#end === 'stopped') this.#endWith(STOPPING);
   }
 
-  /** Ends the stream with a `stopping` event, so that the client connects to another node. */
+  /** Closes the stream with a `stopping` event, so that the client connects to another node. */
   stop(): void {
     this.#finish('stopped');
   }
 
   /**
-   * Ends the stream because its permit has ended. Unlike `stop`, it does not wait for a read in progress, and drops
+   * Closes the stream because its permit has ended. Unlike `stop`, it does not wait for a read in progress, and drops
    * data that are not sent yet.
    */
   withdraw(lastEvent: string): void {
@@ -188,7 +192,10 @@ export class EventStream implements Timed {
     return answer.version;
   }
 
-  /** Writes the pieces as fast as the client reads them. If the stream is stopped meanwhile, writes the rest at once. */
+  /**
+   * Writes the pieces as fast as the client reads them. If the stream is stopped in the meantime, writes the rest at
+   * once.
+   */
   async #writeEvent(sink: EventSink, [first = '', ...others]: StateEvent['frame']): Promise<void> {
     this.#write(sink, first);
     this.#isWithinEvent = others.length > 0;

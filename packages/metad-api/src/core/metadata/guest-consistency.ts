@@ -22,11 +22,10 @@ interface ConsistencyParts {
 }
 
 /**
- * Keeps a node that lags from misleading its guests: see docs/consistency.md.
- *
- * - No answer is older than a version that its request names. This never gives way.
- * - A boot, and the verdict that a client is unknown, pass a read barrier. If that fails, they give way: the guest gets
- *   the state of this node, marked as stale.
+ * Prevents a lagging node from misleading its guests: see docs/consistency.md.
+ * - A response is never older than a version that the request specifies. This guarantee has no fallback.
+ * - The node passes a read barrier before it serves a boot file, and before it reports that a client is unknown. If the
+ *   barrier fails, the node falls back to its local state, and marks the response as stale.
  */
 export class GuestConsistency {
   readonly #parts: ConsistencyParts;
@@ -36,8 +35,8 @@ export class GuestConsistency {
   }
 
   /**
-   * Whether the request is for a boot file. Each of these needs a barrier, because a node can't tell where a boot
-   * begins. `BootBarriers` has the exceptions. This is in the path of every read.
+   * Whether the request is for a boot file. Each such request needs a barrier, because a node can't tell which request
+   * is the first of a boot. `BootBarriers` implements the exceptions. This code runs for every read.
    */
   isBoot(response: PendingResponse): boolean {
     const { request, path, query } = response;
@@ -51,15 +50,16 @@ export class GuestConsistency {
   }
 
   /**
-   * Whether a request that is no boot must pass a barrier before it is admitted. Most unknown clients pass it only
-   * after a 404, because looking up the caller would slow down every cached read.
+   * Whether a request that is not for a boot file must pass a barrier before it is admitted. Most unknown clients pass
+   * the barrier only after a 404, because looking up the caller would slow down every cached read.
    */
   needsBarrierAtAdmission(response: PendingResponse, caller: Caller): boolean {
     if (caller.refusal !== undefined && caller.refusal.reason !== 'notFound') return false;
     if (caller.client === null) return lacksBarrier(response) && !isLongPoll(response);
     if (caller.refusal !== undefined) return lacksBarrier(response);
     const { method } = response.request;
-    // A session token is bound to the owner of the address, so one from before a handover would be refused.
+    // A session token is bound to the owner of the address. If a lagging node issued a token for the previous owner,
+    // that token would later be refused.
     if (method === 'PUT') return lacksBarrier(response);
     return method === 'POST' && this.isUnknown(response, caller.client);
   }
@@ -69,7 +69,10 @@ export class GuestConsistency {
     return lacksBarrier(response) && (client === null || this.#parts.owners.get(client) === null);
   }
 
-  /** Passes a barrier, or gives way. Returns a problem if the request refuses a stale answer. */
+  /**
+   * Passes a read barrier, or falls back to the local state if the barrier fails. Returns a problem if the barrier
+   * fails and the request refuses stale responses.
+   */
   async passBarrier(response: PendingResponse): Promise<Problem | null> {
     response.barrier = (await this.#parts.barriers.pass()) ? 'passed' : 'failed';
     if (response.barrier === 'passed' || !refusesStale(response.request)) return null;
@@ -77,9 +80,9 @@ export class GuestConsistency {
   }
 
   /**
-   * Waits until this node is as fresh as the request demands, and has each version that it names. Returns a problem, or
-   * null on success. A version that the cluster itself lacks is no problem, unless it is a `min_version`: its client
-   * comes from another cluster, and must get the current state.
+   * Waits until this node is as fresh as the request demands, and has each version that the request specifies. Returns
+   * a problem, or null on success. A version that does not exist in the cluster is accepted, unless it is a
+   * `min_version`. Such a client comes from another cluster, and must get the current state.
    */
   async ensure(response: PendingResponse, atMostMs?: number): Promise<Problem | null> {
     const { feed, freshness, barriers, catchUp } = this.#parts;
@@ -94,7 +97,7 @@ export class GuestConsistency {
       return null;
     };
     if (newest <= feed.version) return await reach();
-    // The barrier runs beside the wait, so that their time limits don't add up.
+    // The barrier runs concurrently with the wait, so that their time limits don't add up.
     const proof = barriers.pass().then((hasPassed) => {
       if (hasPassed) response.barrier = 'passed';
     });
@@ -114,7 +117,10 @@ function lacksBarrier({ barrier, query, path }: PendingResponse): boolean {
   return barrier === null && path !== FAVICON && query?.get('consistency') !== 'local';
 }
 
-/** A long poll must begin at once. During a barrier it could miss a change, or pass to the next owner of its address. */
+/**
+ * A long poll must begin immediately. While waiting for a barrier, it could miss a change, or be attributed to the next
+ * owner of its address.
+ */
 function isLongPoll({ request, query }: PendingResponse): boolean {
   return query !== null && isWait(query) && !prefersEvents(request.header('accept'));
 }

@@ -49,7 +49,7 @@ import { hasConditions, isLongPollOrStream, PREFLIGHT, type RouteResult } from '
 import { StreamOpener } from './stream-opener.ts';
 
 /**
- * Duration of a long poll with `prev_version=0`, which asks for the present state. It is not zero, so that a client
+ * Duration of a long poll with `prev_version=0`, which requests the current state. It is not zero, so that a client
  * that repeats the request forever does no harm.
  */
 const PRESENT_STATE_WAIT_MS = 1000;
@@ -79,7 +79,7 @@ interface Read extends MetadataQuery, WaitQuery {
   readonly etagVersion: ReturnType<typeof heldVersion>;
 }
 
-/** A long poll. This, its response and its waiter are all that is kept until it ends. */
+/** A long poll. While it is open, only this object, its `PendingResponse` and its `Waiter` are kept in memory. */
 interface HeldRead extends Read {
   /** The client's share of the budget `waits`, which this long poll is charged to. */
   readonly share: Share;
@@ -150,7 +150,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
     else response.send(this.#problem(caller.problem, PLAIN_TEXT));
   }
 
-  /** The promise gives null if a long poll or a stream responds later. */
+  /** The promise resolves to null if a long poll or a stream responds later. */
   #route(
     response: PendingResponse,
     caller: Caller,
@@ -217,7 +217,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
     return problem === null ? this.#read(read, response) : this.#problem(problem, form);
   }
 
-  /** Reads the present state. An unknown client gets its 404 only after a read barrier. */
+  /** Reads the current state. An unknown client gets its 404 only after a read barrier. */
   #read(question: MetadataQuery, response: PendingResponse): Answer | Promise<Answer> {
     const { consistency } = this.#parts;
     const answer = this.#reader.readForGuest(question, response.request);
@@ -238,7 +238,8 @@ export class MetadataApi implements WaitListener<HeldRead> {
   }
 
   async #answerWithOptions(read: Read, query: URLSearchParams | null): Promise<Answer | null> {
-    // A claim is a guest's statement that it has applied a version, or has failed to. The request log keeps it.
+    // A claim is a guest's statement that it has applied a version, or has failed to apply it. The request log stores
+    // the claim.
     const claim = this.#parts.recorder?.readClaim(query);
     if (claim?.type === 'problem') return this.#problem(claim.problem, read.form);
     read.response.claim = claim?.value ?? null;
@@ -249,7 +250,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
     return refusal === null ? this.#answerIfNew(read) : this.#problem(refusal, read.form);
   }
 
-  /** Answers with the present state, or with 304 when the client already has it. */
+  /** Responds with the current state, or with 304 when the client already has it. */
   #answerIfNew(read: Read): Answer | Promise<Answer> {
     const { form, etagVersion } = read;
     const { request } = read.response;
@@ -266,7 +267,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
     return isEtagOlder ? this.#untilPublished(request).then(answer) : answer();
   }
 
-  /** Holds the read until its answer may have changed. Returns an answer only when the read can't be held. */
+  /** Holds the read until its response may have changed. Returns a response only when the read can't be held. */
   async #wait(read: Read, query: URLSearchParams): Promise<Answer | null> {
     const { settings, feed, waits } = this.#parts;
     const { client, path, namedBy, form, hasEnvelope, response, etagVersion } = read;
@@ -325,14 +326,14 @@ export class MetadataApi implements WaitListener<HeldRead> {
       read.response.noteOpen('wait', new OpenWait(waiter, options.since));
       read.stopWatchingClient = read.response.request.onGone(drop);
       // End the long poll when this node is stale, but only for clients that then get 304 or 503. Other clients would
-      // get 200 with the old data, and take that for a change.
+      // get 200 with the old data, and mistake that for a change.
       if (read.etagVersion !== null || refusesStale(read.response.request))
         read.stopWatchingStaleness = this.#freshness.watchStaleness(() => waiters.end(waiter, 'timedOut'));
     } catch (error) {
       waits.giveBack(read.share);
       throw error;
     }
-    // Cache the answer now. One change may end thousands of long polls, and each then needs only the fragments that
+    // Cache the response now. One change may end thousands of long polls, and each then needs only the fragments that
     // changed.
     this.#reader.prepare(read);
   }
@@ -369,8 +370,8 @@ export class MetadataApi implements WaitListener<HeldRead> {
   }
 
   /**
-   * Returns the answer at the end of a long poll. A stopping node answers as after a time-out; the client then asks the
-   * next node.
+   * Returns the response at the end of a long poll. A stopping node responds as it does after a timeout, and the client
+   * then tries the next node.
    */
   #answerAfter(end: WaitEnd, read: Read): Answer | Promise<Answer> {
     const problem = end === 'gone' ? CLIENT_GONE : this.#freshness.findProblem();
@@ -393,7 +394,7 @@ export class MetadataApi implements WaitListener<HeldRead> {
     return errorAnswer({ ...unavailable(problem.message), headers: { Connection: 'close' } }, null);
   }
 
-  /** Waits a moment for the feed to catch up with the state. Only published changes prove that an answer is unchanged. */
+  /** Waits briefly for the feed to catch up with the state. Only published changes prove that a response is unchanged. */
   async #untilPublished(request: ApiRequest): Promise<void> {
     await this.#parts.feedCatchUp.reaches(this.#parts.feed.version, request);
   }

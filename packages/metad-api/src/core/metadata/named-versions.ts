@@ -8,11 +8,11 @@ import {
   wantsPresentState,
 } from '../http/query-options.ts';
 
-/** The versions in a request to the metadata port. The gateway reads them alike, in relay/versions.go. */
+/** The versions in a request to the metadata port. The gateway reads them in the same way, in relay/versions.go. */
 interface NamedVersions {
   /** The version from which the client follows the changes; null for none. */
   readonly seen: Version | null;
-  /** The highest version that the request names in any way; 0 for none. */
+  /** The highest version that the request specifies in any parameter or header; 0 for none. */
   readonly newest: Version;
 }
 

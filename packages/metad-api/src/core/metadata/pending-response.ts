@@ -44,7 +44,7 @@ export interface ResponseParts {
 }
 
 /**
- * The response to one request of the metadata port. It sends one answer or one stream, and reports the result to the
+ * The state of one request to the metadata port. It sends one `Answer` or one stream, and reports the result to the
  * observer and the request log.
  *
  * It checks the request's `ReadPermit` after the data are read and before they are sent. A permit ends when the request
@@ -58,9 +58,9 @@ export class PendingResponse implements ObservedRequest, EnvelopeNotes {
   query: URLSearchParams | null = null;
   /** The outcome of a read barrier that began after the request. After a failed one, the response is marked as stale. */
   barrier: 'passed' | 'failed' | null = null;
-  /** The guest's statement, in the query, that it has applied a version or has failed to. */
+  /** The guest's statement, in the query, that it has applied a version or has failed to apply it. */
   claim: ObservedRequest['claim'] = null;
-  /** Set by the request log. The answer cache sets the next two fields: see `CacheNotes`. */
+  /** Set by the request log. The response cache sets the next two fields: see `CacheNotes`. */
   entry: ObservedRequest['entry'];
   bookmark: ObservedRequest['bookmark'] = null;
   sameSince: ObservedRequest['sameSince'] = null;
@@ -79,7 +79,10 @@ export class PendingResponse implements ObservedRequest, EnvelopeNotes {
   /** Why the caller has no host: for the request log, and as header fields for its gateway. */
   notEnrolled: EnrollmentRefusal | null = null;
   reasonFields: readonly string[] | null = null;
-  /** The field `access` of the envelope. The code that makes the answer sets it, so that both are from one version. */
+  /**
+   * The field `access` of the envelope. The code that builds the response sets this field, so that the field and the
+   * body come from the same version.
+   */
   access: EnvelopeNotes['access'] = null;
   #form: Form = PLAIN_TEXT;
   #auditsDenial = false;
@@ -104,7 +107,7 @@ export class PendingResponse implements ObservedRequest, EnvelopeNotes {
     this.#parts = parts;
   }
 
-  /** Whether the response has begun. A withdrawn request is answered before its work ends. */
+  /** Whether the response has begun. A withdrawn request gets its response before its processing has finished. */
   get hasBegun(): boolean {
     return this.#hasBegun;
   }
@@ -168,7 +171,7 @@ export class PendingResponse implements ObservedRequest, EnvelopeNotes {
     if (end !== null) this.withdraw(end);
   }
 
-  /** Refuses the request now, whatever it waits for. */
+  /** Refuses the request immediately, even if it is still waiting for something. */
   withdraw(end: PermitEnd): void {
     this.#isWithdrawn = true;
     try {
@@ -179,7 +182,7 @@ export class PendingResponse implements ObservedRequest, EnvelopeNotes {
     this.onWithdrawn?.(end);
   }
 
-  /** Sends the response. A promise gives null if a long poll or a stream responds later. */
+  /** Sends the response. A promise resolves to null if a long poll or a stream responds later. */
   send(answer: Answer | Promise<Answer | null>): void {
     if (answer instanceof Promise) {
       answer.then((ready) => this.#send(ready)).catch((error) => this.fail(error));
@@ -233,8 +236,8 @@ export class PendingResponse implements ObservedRequest, EnvelopeNotes {
   }
 
   /**
-   * Returns the answer to a withdrawn request: 401 if it needs a session token. After a handover, a long poll gets 404,
-   * and any other read 404 or 503.
+   * Returns the response to a withdrawn request: 401 if it needs a session token. After a handover, a long poll gets
+   * 404, and any other read 404 or 503.
    */
   #refusal(end: PermitEnd): Answer {
     const { feed, sessions } = this.#parts;
@@ -289,8 +292,8 @@ export class PendingResponse implements ObservedRequest, EnvelopeNotes {
   }
 
   /**
-   * Makes sure that an error leaves the client at its version. With a newer one, its next long poll would skip changes.
-   * With an older one, it would accept old data.
+   * Ensures that an error response carries the version that the client already has. With a newer version, the client's
+   * next long poll would skip changes. With an older version, the client would accept old data.
    */
   #keepingVersion(error: Answer): Answer {
     const { request } = this;
@@ -300,7 +303,8 @@ export class PendingResponse implements ObservedRequest, EnvelopeNotes {
     if (error === CONNECTION_RESET || (seen === null && newest === 0)) return error;
     const isBehind = newest > this.#parts.feed.version;
     const isFromOtherCluster = isBehind && this.barrier === 'passed';
-    // These two show a state. It can be too old if the address has changed hands while this node was catching up.
+    // A 404 or a 413 describes the state at its version. That state can be too old if the address was reassigned while
+    // this node was catching up.
     if (error.status === STATUS_OF.notFound || error.status === STATUS_OF.tooLarge) {
       const isValid = (error.version ?? 0) >= newest || isFromOtherCluster || this.path === FAVICON;
       return isValid ? error : errorAnswer(isBehind ? notReached(newest) : REASSIGNED, seen ?? newest);
@@ -334,10 +338,10 @@ function isDenial({ status }: Answer): boolean {
   return status === STATUS_OF.unauthorized || status === STATUS_OF.forbidden;
 }
 
-/** The answer to a request that hit a bug or a fault. */
+/** The response to a request that hit a bug or a fault. */
 const FAILURE = errorAnswer(INTERNAL_ERROR, null);
 
-// Route names for metrics. They are constants because a concatenated string is hashed anew at each map lookup.
+// Route names for metrics. They are constants because a concatenated string is hashed again at each map lookup.
 const SELF_ROUTES = { read: '/self/*', wait: waitRoute('/self/*') };
 const ROUTES = { read: '/*', wait: waitRoute('/*') };
 

@@ -6,7 +6,7 @@ import type { Caller } from '../view/caller.ts';
 /** Why a permit has ended. `handover`: the guest has lost the address, or the request now identifies another client. */
 export type PermitEnd = 'tokenNeeded' | 'handover';
 
-/** The right of an admitted read to its response. It is checked again before each response or event. */
+/** The right of an admitted read to receive its response. The permit is checked again before each response or event. */
 export interface ReadPermit {
   /** The last version at which the permit is known to have been valid. */
   readonly validAt: Version;

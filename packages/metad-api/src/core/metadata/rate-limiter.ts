@@ -8,7 +8,7 @@ export class RateLimiter {
   readonly #clock: Clock;
   readonly #burst: number;
   readonly #intervalMs: number;
-  /** For each host, the time at which it has its whole burst again. */
+  /** For each host, the time at which its token bucket is full again. */
   readonly #refilledAt = new BoundedCache<number>({ maxWeight: MAX_TRACKED_HOSTS });
 
   constructor(clock: Clock, { burst, intervalMs }: { readonly burst: number; readonly intervalMs: number }) {

@@ -6,7 +6,7 @@ import { type Checked, ok } from '../http/problem.ts';
 import { isWait } from '../http/query-options.ts';
 import { PLAIN_TEXT } from '../render/error-answer.ts';
 
-// Tells the kinds of requests to the metadata port apart, and has the answers to those that need no state.
+// Classifies the requests to the metadata port, and provides the responses that do not depend on the state.
 
 export const PREFLIGHT = answerOf({
   form: PLAIN_TEXT,
@@ -15,13 +15,13 @@ export const PREFLIGHT = answerOf({
   headers: PREFLIGHT_HEADERS,
 });
 
-/** Whether the request is a long poll or asks for a stream. */
+/** Whether the request is a long poll or opens an event stream. */
 export function isLongPollOrStream(request: ApiRequest, query: URLSearchParams | null): boolean {
   if (request.method !== 'GET') return false;
   return prefersEvents(request.header('accept')) || (query !== null && isWait(query));
 }
 
-/** Whether a header names a state that the client has seen. */
+/** Whether a header specifies a version that the client has seen. */
 export function hasConditions(request: ApiRequest): boolean {
   return (
     request.header('x-metad-version') !== undefined ||

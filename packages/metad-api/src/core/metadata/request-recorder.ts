@@ -10,7 +10,7 @@ import type { Caller } from '../view/caller.ts';
 export interface OpenRequest {
   /** The client has been sent every change at the requested path up to this version. 0: unknown. */
   readonly sentVersion: number;
-  /** Whether none of the changes that were published after `sentVersion` shows at the requested path. */
+  /** Whether none of the changes that were published after `sentVersion` is visible at the requested path. */
   readonly isCurrent: boolean;
   /** The claim with which the request began. */
   readonly claim?: Claim | null;
@@ -23,10 +23,13 @@ export interface ObservedRequest extends OpenRequest, Readonly<CacheNotes> {
   readonly caller: Caller | null;
   /** The canonical path. Null if the target is invalid, or was not parsed. */
   readonly path: string | null;
-  /** The guest's statement in this request that it has applied an earlier answer, or has failed to. */
+  /** The guest's statement in this request that it has applied an earlier response, or has failed to apply it. */
   readonly claim: Claim | null;
   readonly hasEnvelope: boolean;
-  /** Why its VM has no host, in a network that enrolls. It is the reason for any error. */
+  /**
+   * Why the caller's VM has no host, in a network with enrollment. If set, this is recorded as the reason for any
+   * error.
+   */
   readonly notEnrolled?: EnrollmentRefusal | null;
   /** Belongs to the recorder. The core never reads it. */
   entry: object | null | undefined;

@@ -19,18 +19,18 @@ export const STOPPING = 'event: stopping\ndata: null\n\n';
 /**
  * The last event for a guest that has lost its address (a handover). A client that connects again from that address is
  * the next owner, and has seen nothing. So the empty `id` clears its `Last-Event-ID`. Some clients ignore an empty
- * `id`, and send `version` when they reconnect. So it must be from before the handover: they then get the new owner's
- * state as a change.
+ * `id`, and send `version` when they reconnect. `version` must therefore be from before the handover, so that these
+ * clients get the new owner's state as a change.
  */
 export function handoverEvent(version: number): string {
   return `event: missing\nid: ${version}\ndata: null\n\nid\n\n`;
 }
 
-/** Cached answers are shared between clients, and so are their events. */
+/** Cached responses are shared between clients, and so are their events. */
 const events = new WeakMap<Answer, Promise<StateEvent>>();
 
 /**
- * Returns the event for an answer, which must be compact JSON: a single line. Any status but 200 gives a `missing`
+ * Returns the event for a response, which must be compact JSON: a single line. Any status but 200 gives a `missing`
  * event.
  */
 export function stateEventOf(answer: Answer): Promise<StateEvent> {
@@ -57,7 +57,9 @@ async function makeEvent({ status, version, body }: Answer): Promise<StateEvent>
 
 const FRAME_END = '\n\n';
 
-/** Keeps the connection alive. With a version, it also tells the client that it has seen all changes up to there. */
+/**
+ * Keeps the connection alive. With a version, it also tells the client that it has seen all changes up to that version.
+ */
 export function heartbeat(version: number | null): string {
   // Browsers report no event without data, but they store the id and send it when they reconnect.
   return version === null ? ':\n\n' : `:\nid: ${version}\n\n`;

@@ -46,7 +46,7 @@ export class StreamOpener {
     this.#parts = parts;
   }
 
-  /** Starts a stream and returns null. A HEAD request gets an answer without events. */
+  /** Starts a stream and returns null. A HEAD request gets a response without events. */
   async open(
     { client, path, namedBy, guestAddress }: WaitQuery & Pick<MetadataQuery, 'guestAddress'>,
     response: PendingResponse,

@@ -6,8 +6,8 @@ import { withdrawalBetween } from '../routing/guard.ts';
 import { respond } from '../routing/respond.ts';
 
 /**
- * How often a running read checks that its sender still has its rights. Data are sent only after a check of their own,
- * so this interval only delays the end of a request that is waiting.
+ * How often a running read checks that its sender still has its rights. The rights are also checked before any data is
+ * sent, so this interval only delays the end of a request that is waiting.
  */
 const CHECK_INTERVAL_MS = 200;
 
@@ -32,8 +32,8 @@ export function authorize(c: PortContext): Problem | null {
 }
 
 /**
- * Refuses a read, or cuts its response, as soon as the sender loses a right. A write that has taken effect gets its response,
- * even if it revoked its own credential.
+ * Refuses a read, or aborts its response, as soon as the sender loses a right. A write that has taken effect gets its
+ * response, even if it revoked its own credential.
  */
 export async function endOnWithdrawal(c: PortContext, next: Next): Promise<void> {
   const { findWithdrawal, exchange, http } = c.var;

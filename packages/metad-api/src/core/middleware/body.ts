@@ -10,11 +10,11 @@ const JSON_TYPE = 'application/json';
 const NO_BODY = Promise.resolve('');
 
 /**
- * Reads the body, which must be UTF-8, within the limits and the client's budget. Then `c.req.text()` and
- * `c.req.json()` have it. A declared JSON body is parsed in steps; `x-max-body-values` lowers its limit. A number such
- * as `1.10` is a `SentNumber` in it, and an omitted optional body is null.
+ * Reads the body, which must be UTF-8, within the limits and the client's budget. The body is then available from
+ * `c.req.text()` and `c.req.json()`. A declared JSON body is parsed in steps; `x-max-body-values` lowers the maximum
+ * number of values. A number such as `1.10` becomes a `SentNumber`, and an omitted optional body is null.
  *
- * This replaces Hono's `bodyLimit` and JSON parser, which know nothing of budgets, `100 Continue`, exact numbers or
+ * This replaces Hono's `bodyLimit` and JSON parser, which do not support budgets, `100 Continue`, exact numbers or
  * parsing in steps. A body can take long to arrive, so the sender's rights are checked again at the end.
  */
 export async function takeBody(c: PortContext): Promise<Problem | null> {
@@ -44,7 +44,7 @@ export async function takeBody(c: PortContext): Promise<Problem | null> {
 
 /**
  * Gives the parsed body to Hono's own middleware and to the validator of `app.openapi`. It also sets the content type,
- * because the validator would refuse that of a form, which `curl -d` sends.
+ * because the validator would refuse the form content type, which `curl -d` sends.
  */
 function offerToHono(c: PortContext, document: JsonValue): void {
   c.req.json = async <T>() => document as T;

@@ -25,8 +25,8 @@ const AUDITED: ReadonlySet<Scope> = new Set<Scope>(['backup', 'membership', 'adm
 const REFUSALS: ReadonlySet<number> = new Set([STATUS_OF.unauthorized, STATUS_OF.forbidden]);
 
 /**
- * Sets the variables that every response needs, even a refusal. Gives the request an ID, and reports it to the metrics and
- * the audit log. The time of a stream includes its transfer.
+ * Sets the variables that every response needs, even a refusal. Gives the request an ID, and reports it to the metrics
+ * and the audit log. The duration of a stream includes its transfer.
  */
 export function observe(port: PortOptions, endpoints: Endpoints): MiddlewareHandler<PortEnv> {
   return async (c, next) => {
@@ -62,15 +62,15 @@ function setVariables(c: PortContext, http: ApiRequest, port: PortOptions, endpo
   c.set('form', { format: negotiate(http.header('accept')), pretty: isPretty(search) });
   c.set('endpoint', endpoint);
   c.set('exchange', exchange);
-  // A plain request meets no added middleware, so its response can bypass Hono's slow `Headers`. A HEAD request is
-  // never plain, because Hono copies its response.
+  // A plain request passes through no added middleware, so its response can bypass Hono's slow `Headers`. A HEAD
+  // request is never plain, because Hono copies its response.
   const meetsOnlyRoute = matched.length === OWN_MIDDLEWARES + 1 && c.req.method !== 'HEAD';
   c.set('isPlain', meetsOnlyRoute && endpoint.miss === undefined && isAdded(endpoint.declared));
 }
 
 /**
- * Adds the request id to a response that any handler or middleware may have made, and restores the case of its header
- * names.
+ * Adds the request id to a response that any handler or middleware may have created, and restores the case of its
+ * header names.
  */
 function completeHeaders(c: PortContext): void {
   const { requestId } = c.get('exchange');
@@ -78,7 +78,7 @@ function completeHeaders(c: PortContext): void {
     c.res.headers.set(REQUEST_ID_HEADER, requestId);
   } catch {
     // The headers of a fetched response are immutable. `c.header` copies the response, which is too slow to do for
-    // every one.
+    // every response.
     c.header(REQUEST_ID_HEADER, requestId);
   }
   if (c.env?.http !== undefined && c.env.outgoing !== undefined) spellHeaders(c.env.outgoing);

@@ -10,8 +10,8 @@ import { namesIn } from '../routing/schemas.ts';
 /** Every route accepts this parameter. */
 const PRETTY = 'pretty';
 /**
- * Only the routes of hosts refuse these parameters if they don't have them. Release 0.2.0 ignored them, so on the other
- * routes a refusal would break requests that used to work.
+ * Only the host routes refuse these parameters when they do not support them. Release 0.2.0 ignored the parameters, so
+ * a refusal on the other routes would break requests that used to work.
  */
 const HOST_PARAMETERS = ['prefix', 'address', 'id', 'instance_id', 'data', 'take_over', 'text'];
 /**
@@ -31,7 +31,7 @@ const LATER_PARAMETERS = [
 ];
 /**
  * These parameters must not be empty, or an unset shell variable would select the wrong hosts. Other empty parameters
- * count as absent.
+ * are treated as absent.
  */
 const SELECTORS = ['network', 'address', 'id', 'instance_id', 'host', 'profile'];
 
@@ -43,7 +43,8 @@ export function checkTarget(c: PortContext, endpoints: Endpoints): Problem | nul
   const { path, query } = target.value;
   // Hono would read a second "?" as a part of the first parameter's name, and a DELETE would miss its `subs`.
   if (query !== null && /^[^?]*\?\?/.test(c.req.url)) return badRequest('the query begins with "?"');
-  // Added middleware may answer a path that no route has. It declares no scope, so only an admin's request reaches it.
+  // Added middleware may serve a path that no route has. Such middleware declares no scope, so only an admin's request
+  // reaches it.
   if (endpoint.miss !== undefined) return allows(c.get('identity'), 'admin') ? null : endpoint.miss;
   const below = path.slice(endpoint.basePath.length) || ROOT;
   c.set('path', below);
@@ -87,7 +88,7 @@ function checkParameters(
   const tolerated = [...LATER_PARAMETERS, ...(declared.tags?.includes('hosts') ? [] : HOST_PARAMETERS)];
   const refused = unknown.find((one) => endpoints.hasParameter(one) && !tolerated.includes(one));
   if (refused !== undefined) return badRequest(`${route} has no parameter "${refused}"`);
-  // Up to release 0.7.0, only `/v1/roster` had `tenant`, and took an empty one.
+  // Up to release 0.7.0, only `/v1/roster` had `tenant`, and it accepted an empty value.
   const selectors = basePath === '/v1/roster' ? SELECTORS : [...SELECTORS, 'tenant'];
   const empty = selectors.find((one) => query.get(one) === '' && own.includes(one));
   if (empty !== undefined)

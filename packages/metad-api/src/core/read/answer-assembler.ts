@@ -5,14 +5,14 @@ import { CONTENT_TYPE, type Form, type Format } from '../http/negotiate.ts';
 import { frameOf } from '../render/render.ts';
 import type { Content } from './answer-cache.ts';
 
-/** The headers of all answers with one version and format. */
+/** The headers of all responses with one version and format. */
 interface VersionHeaders {
   readonly version: Version;
   readonly headers: Answer['headers'];
   readonly fields: readonly string[];
 }
 
-/** An answer, and the bodies of the fragments from which it was assembled. */
+/** A response, and the bodies of the fragments from which it was assembled. */
 interface Assembled {
   readonly bodies: readonly Body[];
   readonly tag: VersionHeaders;
@@ -20,20 +20,20 @@ interface Assembled {
 }
 
 /**
- * Turns cached fragments (pieces of rendered text that clients share) into an answer: joins their bodies, and adds the
- * headers of the newest version. This is in the path of every read.
+ * Turns cached fragments (pieces of rendered text that clients share) into a response: joins their bodies, and adds the
+ * headers of the newest version. This code runs for every read.
  */
 export class AnswerAssembler {
   readonly #tags: Partial<Record<Format, VersionHeaders>> = {};
   /**
-   * Recent large answers, by the body of a large fragment in them. Clients that get the same answer object share its
-   * charge in `Transfers`, and its event in a stream.
+   * Recent large responses, by the body of a large fragment in them. Clients that get the same response object share
+   * its charge in `Transfers`, and its event in a stream.
    */
   #byLargeBody = new WeakMap<object, Assembled>();
-  /** The last answer that `whole` has made from a small body, which is a string and can't be the key of a WeakMap. */
+  /** The last response that `whole` has built from a small body, which is a string and can't be the key of a WeakMap. */
   #lastSmall: Assembled | null = null;
 
-  /** Returns the answer that consists of one fragment. */
+  /** Returns the response that consists of one fragment. */
   whole(content: Content, { format }: Form, version: Version): Answer {
     const { status, contentType, body, length } = content;
     if (status !== 200)
@@ -48,7 +48,7 @@ export class AnswerAssembler {
     return assembled.answer;
   }
 
-  /** Returns the answer whose document has these rendered top-level fields. */
+  /** Returns the response whose document has these rendered top-level fields. */
   joined(contents: readonly Content[], form: Form, version: Version): Answer {
     const tag = this.#tagOf(version, form.format);
     const { start, between, end, empty } = frameOf(form);
@@ -84,7 +84,7 @@ export class AnswerAssembler {
     const headers = tagHeaders(version, format);
     const tag = { version, headers, fields: fieldsOf({ version, headers }) };
     this.#tags[format] = tag;
-    // Old answers would keep replaced fragments in memory.
+    // Old responses would keep replaced fragments in memory.
     if (known !== undefined) this.#byLargeBody = new WeakMap();
     return tag;
   }

@@ -10,20 +10,21 @@ import { isEmbedded, type RequestedResource } from './answer-keys.ts';
 import type { Bookmark } from './cache-notes.ts';
 import { type ChangeStamps, hashOf, type Slots, slotOf, slotsOfPaths } from './change-stamps.ts';
 
-/** Rendered content: a whole answer without its version, or the text of one top-level field of a document. */
+/** Rendered content: a whole response without its version, or the text of one top-level field of a document. */
 export type Content = Pick<Answer, 'status' | 'contentType' | 'body' | 'length'>;
 
-/** An entry of the cache. It is valid from version `readAt` until a change stamps one of its slots in `ChangeStamps`. */
+/** An entry of the cache. It is valid from version `readAt` until a change updates one of its slots in `ChangeStamps`. */
 interface Entry extends Cached {
   readonly readAt: Version;
   readonly slots: Slots;
 }
 
 /**
- * Rendered text that clients share: a whole answer, or one name in the top level of `/self`. Its key describes its
+ * Rendered text that clients share: a whole response, or one name in the top level of `/self`. Its key describes its
  * targets and the rules below them, so all clients that see the same data share one fragment.
  *
- * It is renewed in place. After a change, the first reader renews it for all cached answers that contain it.
+ * A fragment is refreshed in place. After a change, the first reader refreshes it for all cached responses that contain
+ * it.
  */
 export class Fragment implements Entry, Content {
   isUsed = false;
@@ -36,7 +37,9 @@ export class Fragment implements Entry, Content {
   contentType = '';
   body: Body = '';
   length = 0;
-  /** Whether the fragment was renewed, or found valid in a cached answer, since `AnswerCache.sweep` last checked it. */
+  /**
+   * Whether the fragment was refreshed, or found valid in a cached response, since `AnswerCache.sweep` last checked it.
+   */
   isNeeded = true;
 
   constructor(key: string, readAt: Version, slots: Slots) {
@@ -50,8 +53,8 @@ export class Fragment implements Entry, Content {
 const EVICTED = 0;
 
 /**
- * One client's answer to one question, as a list of shared fragments. Its own slots stand for the client's entitlement (its
- * rules and mapping), and the slots of the fragments for the data.
+ * The cached response to one query of one client, as a list of shared fragments. The slots of this entry track changes
+ * of the client's entitlement (its rules and mapping). The slots of the fragments track changes of the data.
  */
 export class CachedAnswer implements Entry, Bookmark {
   isUsed = false;
@@ -59,7 +62,7 @@ export class CachedAnswer implements Entry, Bookmark {
   entry: Bookmark['entry'] = null;
   readonly readAt: Version;
   readonly slots: Slots;
-  /** One fragment for a whole answer, or one fragment for each top-level field of a document. */
+  /** One fragment for a whole response, or one fragment for each top-level field of a document. */
   readonly fragments: Fragment | readonly Fragment[];
   readonly #formCode: number;
   /** One string, such as `10.0.0.5@red/self`. */
@@ -79,8 +82,8 @@ export class CachedAnswer implements Entry, Bookmark {
   }
 
   /**
-   * Whether this is the answer to that question. `#clientAndPath` is unambiguous: a path starts with a slash, and a
-   * client has none.
+   * Whether this is the response to that query. `#clientAndPath` is unambiguous: a path starts with a slash, and a
+   * client name contains no slash.
    */
   isFor(client: string, resource: RequestedResource): boolean {
     const text = this.#clientAndPath;
@@ -102,20 +105,21 @@ function formCodeOf(resource: RequestedResource): number {
 }
 
 /**
- * The seed of the hashes is random, so that no client can choose paths that evict the cached answers of another client.
+ * The seed of the hashes is random, so that no client can choose paths that evict the cached responses of another
+ * client.
  */
 const HASH_SEED = randomInt(2 ** 30);
 
 /**
- * The key of a cached answer in the cache. It is a hash, because V8 interns each new string that is used as the key of
- * a Map. That takes up to 2 µs, a tenth of a read. Answers with equal hashes only evict each other: `isFor` tells them
- * apart.
+ * The key of a cached response in the cache. It is a hash, because V8 interns each new string that is used as the key
+ * of a Map. That takes up to 2 µs, a tenth of a read. Answers with equal hashes only evict each other: `isFor` tells
+ * them apart.
  */
 export function cachedAnswerKey(client: string, resource: RequestedResource): number {
   return hashOf(resource.path, hashOf(client, HASH_SEED + formCodeOf(resource))) >>> 1;
 }
 
-/** The hash of a fragment's key. It is negative, so it never equals the key of a cached answer. */
+/** The hash of a fragment's key. It is negative, so it never equals the key of a cached response. */
 export function fragmentHash(key: string): number {
   return ~(hashOf(key, HASH_SEED) >>> 1);
 }
@@ -124,12 +128,12 @@ export function fragmentHash(key: string): number {
 const OVERHEAD_BYTES = 200;
 
 /**
- * The cache of rendered answers of the metadata API. It has two kinds of entries: a `Fragment` is rendered text that
- * many clients share, and a `CachedAnswer` lists the fragments of one client's answer. A hit needs neither SQLite nor
+ * The cache of rendered responses of the metadata API. It has two kinds of entries: a `Fragment` is rendered text that
+ * many clients share, and a `CachedAnswer` lists the fragments of one client's response. A hit needs neither SQLite nor
  * the client's entitlement.
  *
  * A write never searches the cache. It only updates `ChangeStamps`, and each use of an entry checks the stamps. So
- * entries outlive the writes that don't concern them. `answer-cache.test.ts` compares cached with uncached responses
+ * entries outlive the writes that don't affect them. `answer-cache.test.ts` compares cached with uncached responses
  * under random writes.
  *
  * The first read fills the cache, although a booting guest never repeats it. Waiting for a second read saves no
@@ -147,7 +151,7 @@ export class AnswerCache {
     this.#stamps = stamps;
     this.#entries = new SecondChanceCache(maxBytes, (entry) => {
       if (!(entry instanceof Fragment)) return;
-      // Cached answers may still refer to the evicted fragment.
+      // Cached responses may still refer to the evicted fragment.
       entry.key = '';
       fill(entry, NO_CONTENT);
     });
@@ -157,7 +161,7 @@ export class AnswerCache {
     return this.#entries.weight;
   }
 
-  /** Returns the fragments of a cached answer, if all are valid at `version`. This is in the path of every read. */
+  /** Returns the fragments of a cached response, if all are valid at `version`. This code runs for every read. */
   fragmentsOf(
     client: string,
     resource: RequestedResource,
@@ -181,8 +185,8 @@ export class AnswerCache {
   }
 
   /**
-   * Returns the version from which the answer has been unchanged. `readAt` can't tell this: any read of a state that is
-   * ahead of the change feed renews the shared fragments, even if their content is the same.
+   * Returns the version from which the response has been unchanged. `readAt` can't tell this: any read of a state that
+   * is ahead of the change feed refreshes the shared fragments, even if their content is the same.
    */
   #lastChange({ slots, fragments }: CachedAnswer, version: Version): number {
     if (version > this.#feed.publishedVersion) return version;
@@ -209,12 +213,14 @@ export class AnswerCache {
       : undefined;
   }
 
-  /** Stores or renews a fragment. `content` was read at `version`, and depends only on data at or below `interests`. */
+  /**
+   * Stores or refreshes a fragment. `content` was read at `version`, and depends only on data at or below `interests`.
+   */
   setFragment(key: string, content: Content, version: Version, interests: readonly string[]): Fragment {
     const storageKey = this.#storageKeyOf(key);
     const known = this.#entries.get(storageKey);
     const fragment = known instanceof Fragment ? known : new Fragment(key, version, slotsOfPaths(interests));
-    // A long read may end after a newer one.
+    // A slow read may finish after a read of a newer version, and must not overwrite the newer content.
     if (fragment.readAt > version) return fragment;
     fragment.readAt = version;
     fragment.isNeeded = true;
@@ -230,7 +236,7 @@ export class AnswerCache {
     return fragment;
   }
 
-  /** Stores the list of fragments that make a client's answer. The client had `entitlement` at `version`. */
+  /** Stores the list of fragments that make up a client's response. The client had `entitlement` at `version`. */
   setAnswer(
     resource: RequestedResource,
     fragments: CachedAnswer['fragments'],
@@ -259,14 +265,14 @@ export class AnswerCache {
     });
   }
 
-  /** Returns whether the answer is worth keeping. If it is, marks its valid fragments as needed. */
+  /** Returns whether the response is worth keeping. If it is, marks its valid fragments as needed. */
   #markFragmentsIfLive(cached: CachedAnswer): boolean {
     if (this.#isOutdated(cached)) return false;
     const fragments = cached.fragments instanceof Fragment ? [cached.fragments] : cached.fragments;
     // The last response to a removed host is a 404, which would stay valid forever.
     if (fragments[0]?.status === STATUS_OF.notFound && takeIsIdle(cached)) return false;
     if (fragments.some(({ status }) => status === EVICTED)) return false;
-    // An outdated fragment stays for one more round of the sweep, in which any reader can renew it for all clients.
+    // An outdated fragment stays for one more round of the sweep, in which any reader can refresh it for all clients.
     for (const fragment of fragments) fragment.isNeeded ||= !this.#isOutdated(fragment);
     return true;
   }
@@ -277,7 +283,7 @@ export class AnswerCache {
 
   /**
    * Returns the key under which a fragment is stored: the hash of `key`, or `key` itself if another fragment has that
-   * hash. The other fragment must not be evicted: the cached answers of all clients may contain it.
+   * hash. The other fragment must not be evicted: the cached responses of all clients may contain it.
    */
   #storageKeyOf(key: string): string | number {
     const hash = fragmentHash(key);

@@ -16,27 +16,30 @@ export interface MetadataQuery {
   readonly client: string | null;
   readonly path: string;
   readonly form: Form;
-  /** See `Caller.guestAddress`. An answer that shows it is not cached, so it is in no key. */
+  /**
+   * See `Caller.guestAddress`. A response that contains this address is not cached, so the address is not part of any
+   * cache key.
+   */
   readonly guestAddress?: string | undefined;
-  /** Whether the answer goes into an event of a stream. */
+  /** Whether the response goes into an event of a stream. */
   readonly isEvent?: boolean;
   /** The read writes its notes for the request log and the envelope into this object. */
   readonly response?: CacheNotes & EnvelopeNotes;
 }
 
-/** A question without its client: the path and the form of the answer. */
+/** A query without its client: the path and the form of the response. */
 export type RequestedResource = Pick<MetadataQuery, 'path' | 'form' | 'isEvent' | 'response'>;
 
-/** Whether the answer goes into an event or into an envelope. It is JSON then, even for a boot file. */
+/** Whether the response goes into an event or into an envelope. Such a response is always JSON, even for a boot file. */
 export function isEmbedded({ isEvent, response }: RequestedResource): boolean {
   return isEvent === true || response?.hasEnvelope === true;
 }
 
 /**
- * Returns the cache key of the fragment (the rendered text) that holds a whole answer. Two reads with equal keys have
- * the same answer at the same version, and depend on the same paths. Where it can, the key describes only the data
- * paths and the rules below them. So thousands of clients that map one branch at `/self/cluster` share its answer,
- * whatever their other rules are. Likewise, all hosts of a profile share the answer with its `user-data`.
+ * Returns the cache key of the fragment (the rendered text) that holds a whole response. Two reads with equal keys have
+ * the same response at the same version, and depend on the same paths. Where it can, the key describes only the data
+ * paths and the rules below them. So thousands of clients that map one branch at `/self/cluster` share its response,
+ * whatever their other rules are. Likewise, all hosts of a profile share the response with its `user-data`.
  */
 export function answerKey(
   entitlement: Entitlement,
@@ -56,7 +59,7 @@ export function answerKey(
 }
 
 /**
- * One top-level field of the answer for `/self`, or for a group of mapping keys in it. Each field is cached as a
+ * One top-level field of the response for `/self`, or for a group of mapping keys in it. Each field is cached as a
  * fragment of its own.
  */
 export interface TopLevelField {
@@ -69,8 +72,8 @@ export interface TopLevelField {
 export const MAX_TOP_LEVEL_FIELDS = 64;
 
 /**
- * Splits an answer into its top-level fields, in their order. Returns null if the answer must be read and cached as a
- * whole.
+ * Splits a response into its top-level fields, in their order. Returns null if the response must be read and cached as
+ * a whole.
  */
 export function topLevelFieldsOf(
   { id, access, mapping }: Entitlement,
@@ -85,7 +88,8 @@ export function topLevelFieldsOf(
   return names.map((name) => {
     const keys = byName.get(name) ?? [];
     const contents = keys.map(({ key, targets }) => [key, describe({ targets, below: ROOT }, access)]);
-    // With too many rules to describe, the key names the entitlement, so that only clients with this entitlement share it.
+    // If there are too many rules to describe, the key contains the entitlement's id, so that only clients with this
+    // entitlement share the fragment.
     const isUnshareable = contents.some(([, content]) => content === null);
     return { key: JSON.stringify([formKeyOf(form), isUnshareable ? [id, path, name] : contents]), keys };
   });
@@ -99,7 +103,10 @@ function mayComeFirst(name: string, before: string | undefined): boolean {
   return before !== undefined && name.startsWith(before) && name.charAt(before.length) < '/';
 }
 
-/** Returns texts that describe everything that decides what a source shows. Null if too many rules apply there. */
+/**
+ * Returns strings that describe everything that determines the visible content of a source. Returns null if too many
+ * rules apply to the source.
+ */
 function describe({ targets, below }: MappedSource, access: Access): string[] | null {
   const texts = [below];
   for (const target of targets) {

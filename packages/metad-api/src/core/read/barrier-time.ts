@@ -35,13 +35,14 @@ export class BarrierTime {
 
   get ms(): number {
     const now = this.#clock.now();
-    // If the newest probe is waiting, it may have only just begun. Older probes count with the time that they have waited.
+    // Ignore the newest probe if it is still waiting, because it may have only just begun. For older unfinished probes,
+    // use the time that they have waited so far.
     const samples = this.#samples.at(-1)?.passedAt === null ? this.#samples.slice(0, -1) : this.#samples;
     const times = samples.slice(-WINDOW).map((one) => one.pauseMs + (one.passedAt ?? now) - one.begunAt);
     return Math.round(times.sort((a, b) => b - a)[Math.floor(WINDOW / 2)] ?? 0);
   }
 
-  /** Notes the start of a probe. Call the returned function if its barrier succeeds. */
+  /** Records the start of a probe. Call the returned function if its barrier succeeds. */
   begin(): () => void {
     const begunAt = this.#noteRunning();
     const intervalMs = begunAt - (this.#samples.at(-1)?.begunAt ?? Number.NEGATIVE_INFINITY);

@@ -42,8 +42,8 @@ const TOO_LARGE: Problem = {
 };
 
 /**
- * The limits of one `TopLevelField` of an answer. These fields are read and cached separately, so each gets an equal
- * share of the limits. Any combination of them is then within the limits of one answer.
+ * The limits of one `TopLevelField` of a response. These fields are read and cached separately, so each gets an equal
+ * share of the limits. Any combination of them is then within the limits of one response.
  */
 const FIELD_LIMITS: ReadLimits = {
   maxLeaves: Math.floor(METADATA_LIMITS.maxLeaves / MAX_TOP_LEVEL_FIELDS),
@@ -51,8 +51,8 @@ const FIELD_LIMITS: ReadLimits = {
 };
 
 /**
- * The number of calls that `prepare` skips after it has met a large answer. Such an attempt wastes milliseconds, and
- * the next client probably has the same question.
+ * The number of calls that `prepare` skips after it has encountered a large response. Such an attempt wastes
+ * milliseconds, and the next client probably has the same query.
  */
 const SKIPPED_AFTER_LARGE = 100;
 
@@ -71,11 +71,11 @@ export interface CacheUse {
 }
 
 /**
- * Answers reads of the metadata API with the newest state of this node, from a cache where possible.
+ * Serves reads of the metadata API with the newest state of this node, from a cache where possible.
  *
- * It first looks for the client's answer in the `AnswerCache`. There an answer is a list of fragments: pieces of
- * rendered text that many clients share. On a miss it takes the client's entitlement (its rules and mapping), and reads and
- * renders only the fragments that are missing.
+ * It first looks for the client's response in the `AnswerCache`. There a response is a list of fragments: pieces of
+ * rendered text that many clients share. On a miss it takes the client's entitlement (its rules and mapping), and reads
+ * and renders only the fragments that are missing.
  */
 export class CachedReader {
   readonly #feed: ChangeFeed;
@@ -148,7 +148,7 @@ export class CachedReader {
     });
   }
 
-  /** The body shows the state at the version of the answer. Returns a promise only for a large answer. */
+  /** The body shows the state at the version of the response. Returns a promise only for a large response. */
   read(question: MetadataQuery, requester: Requester): Answer | Promise<Answer> {
     const own =
       question.guestAddress === undefined
@@ -175,8 +175,9 @@ export class CachedReader {
   }
 
   /**
-   * Answers for a host without an IPv4 address, whose `local-ipv4` is the address that the guest used. Null for any other
-   * question. That address changes without a new version, so the answer is not cached and has no ETag.
+   * Returns the response for a host without an IPv4 address, whose `local-ipv4` is the address that the guest used.
+   * Returns null for any other query. That address changes without a new version, so the response is not cached and has
+   * no ETag.
    */
   #answerWithGuestAddress(question: MetadataQuery, ipv4: string): Answer | null {
     const { client, path, form } = question;
@@ -198,7 +199,7 @@ export class CachedReader {
     });
   }
 
-  /** Caches a small answer that will be needed later, perhaps together with thousands of others. */
+  /** Caches a small response that will be needed later, perhaps together with thousands of others. */
   prepare(question: MetadataQuery): void {
     if (this.#cachedFragments(question, this.#feed.version) !== undefined) return;
     if (this.#preparesToSkip > 0) this.#preparesToSkip -= 1;
@@ -207,14 +208,15 @@ export class CachedReader {
   }
 
   #cachedFragments(question: MetadataQuery, version: Version): CachedAnswer['fragments'] | undefined {
-    // A stopped feed publishes no changes, so nothing would invalidate a cached answer.
+    // A stopped feed publishes no changes, so nothing would invalidate a cached response.
     if (!this.#feed.isLive || question.client === null) return undefined;
     return this.#cache.fragmentsOf(question.client, question, version);
   }
 
   /**
-   * Notes the access for the envelope of a cached answer. Returns false if the entitlement is not cached. Both must then be
-   * read in one transaction, because the state may already be newer than `version`.
+   * Records the access for the envelope of a cached response. Returns false if the entitlement is not cached. The
+   * entitlement and the data must then be read in one transaction, because the state may already be newer than
+   * `version`.
    */
   #noteKnownAccess(question: MetadataQuery, version: Version): boolean {
     const { client, path } = question;
@@ -251,7 +253,8 @@ export class CachedReader {
       client !== null && isAtOrBelow(path, SELF)
         ? this.#entitlements.forSelf(view, client, at)
         : entitlementAt(this.#entitlements, client, at);
-    // A read that restarts asks again, so the last note is the one of the answer's version.
+    // A read that restarts calls this method again, so the access that is recorded last matches the version of the
+    // response.
     noteAccess(question, entitlement);
     return new UncachedRead(question, {
       view,
@@ -266,8 +269,8 @@ export class CachedReader {
 }
 
 /**
- * One read of the metadata API that has missed the cache, within one read transaction. It is a class, because V8 makes
- * a prototype for each object literal with a generator.
+ * One read of the metadata API that has missed the cache, within one read transaction. It is a class, because V8
+ * creates a prototype for each object literal with a generator.
  */
 class UncachedRead implements ScheduledRead {
   readonly key: string;
@@ -278,14 +281,14 @@ class UncachedRead implements ScheduledRead {
   readonly version: Version;
   readonly entitlement: Entitlement;
   /**
-   * The cache when the read began. If the whole state is replaced meanwhile, the results go into a cache that nobody
-   * reads.
+   * The cache when the read began. If the whole state is replaced in the meantime, the results go into a cache that
+   * nobody reads.
    */
   readonly cache: AnswerCache;
   readonly bootViews: BootViews | null;
   readonly readBootFile: BootFileReader | undefined;
   readonly #assembler: AnswerAssembler;
-  /** The answer, if it was joined from fields. `readFields` has already cached it. */
+  /** The response, if it was joined from fields. `readFields` has already cached it. */
   #joined: Answer | null = null;
 
   constructor(

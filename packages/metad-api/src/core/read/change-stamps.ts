@@ -5,15 +5,15 @@ const SLOTS = 2 ** 20;
 
 const SLASH = 0x2f;
 const FNV_PRIME = 16_777_619;
-/** Where the hash of each kind of name starts. */
+/** The initial hash value for each kind of name. */
 const START = { path: 0x811c_9dc5 | 0, client: 0x1b87_3593, network: 0x2545_f491 } as const;
 
 /** The slots of the names on which a cache entry depends. Most entries have a single slot, which needs no list. */
 export type Slots = number | readonly number[];
 
 /**
- * Tells the answer cache whether an entry is still valid. It has the version of the last change that the `ChangeFeed`
- * has published at or below each path, and of each client and network.
+ * Tells the response cache whether an entry is still valid. It stores the version of the last change that the
+ * `ChangeFeed` has published at or below each path, and of each client and network.
  *
  * Names are hashed into the slots of a fixed table. So nothing is stored for a reader, and a write costs the same
  * however much is cached. Names that share a slot only cause an unnecessary read.
@@ -36,7 +36,7 @@ export class ChangeStamps {
     for (const name of change.hosts) this.#versions[slotOf(kind, name)] = change.version;
   }
 
-  /** The version of the last published change that may concern one of the slots. This is in the path of every read. */
+  /** The version of the last published change that may affect one of the slots. This code runs for every read. */
   lastChange(slots: Slots): number {
     if (typeof slots === 'number') return Math.max(this.#resetAt, this.#versions[slots] ?? 0);
     let last = this.#resetAt;

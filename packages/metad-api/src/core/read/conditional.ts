@@ -5,7 +5,7 @@ import { etagOf, readEtags } from '../http/etag.ts';
 import { CACHE_HEADERS, NO_STORE } from '../http/headers.ts';
 import type { Format } from '../http/negotiate.ts';
 
-/** The newest version that `If-None-Match` names for this format; `any` for `*`; null for none. */
+/** The newest version that `If-None-Match` specifies for this format; `any` for `*`; null for none. */
 export function heldVersion(request: ApiRequest, format: Format): Version | 'any' | null {
   const header = request.header('if-none-match');
   const list = header === undefined ? null : readEtags(header);
@@ -21,7 +21,8 @@ export function heldVersion(request: ApiRequest, format: Format): Version | 'any
 
 /**
  * Returns 304 instead of `answer` when the client already has it. `held` is from `heldVersion`. `mayDiffer` tells
- * whether the answer may have changed since an older version; it must say yes unless all changes since then are known.
+ * whether the response may have changed since an older version; it must return true unless all changes since then are
+ * known.
  */
 export function conditionalAnswer(
   answer: Answer,

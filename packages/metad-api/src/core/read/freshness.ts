@@ -28,11 +28,11 @@ const STALE_STREAM_MS = 30_000;
 
 /**
  * A long poll that began on a stale node ends after this time. It is shorter than for a stream, because the client of a
- * long poll can ask other nodes without giving up this node.
+ * long poll can try other nodes and still keep using this node.
  */
 const STALE_WAIT_MS = 5000;
 
-/** Whether the client would rather get 503 than a stale answer. */
+/** Whether the client would rather get 503 than a stale response. */
 export function refusesStale(request: ApiRequest): boolean {
   return request.header('x-metad-stale') === 'refuse';
 }
@@ -42,8 +42,8 @@ function notServing(message: string): Problem {
 }
 
 /**
- * Returns why this node can't answer reads now; null if it can. A node without the newest data must not answer "not found":
- * the data may still be on their way.
+ * Returns the reason why this node cannot serve reads now, or null if it can. A node that has not caught up must not
+ * return "not found", because the data may exist and not have arrived yet.
  */
 export function findServingProblem(status: ReplicaStatus): Problem | null {
   const { caughtUp, showsLastState, damage, quarantine, removal } = status;
@@ -54,7 +54,7 @@ export function findServingProblem(status: ReplicaStatus): Problem | null {
 }
 
 /**
- * Makes sure that the next read is as fresh as the request demands.
+ * Ensures that the next read is as fresh as the request demands.
  *
  * A read barrier proves that this node shows everything that was committed before the barrier began.
  * `consistency=linearizable` passes a new barrier. `max_lag=S`, and the `maxLag` of a network, accept a barrier that
@@ -96,7 +96,7 @@ export class Freshness {
     return showsLastState === true && !caughtUp;
   }
 
-  /** Whether this node is out of touch with the leader. */
+  /** Whether this node has not recently confirmed with the leader that it is up to date. */
   get isStale(): boolean {
     return this.#staleness.isStale;
   }
@@ -117,7 +117,7 @@ export class Freshness {
     return this.#replica.status().isStopping === true;
   }
 
-  /** Enforces the `maxLag` of the client's network, and `X-Metad-Stale: refuse`. This is in the path of every read. */
+  /** Enforces the `maxLag` of the client's network, and `X-Metad-Stale: refuse`. This code runs for every read. */
   admit(request: ApiRequest, client: string | null): FreshnessResult {
     if (this.isStale && refusesStale(request)) return this.findProblem() ?? STALE;
     const maxLagMs = this.#lagLimitMs(client, null);
@@ -164,9 +164,9 @@ export class Freshness {
   }
 
   /**
-   * Repeats the checks of `ensure` at the end of a long poll. A change that ends it is newer than the request, so the
-   * answer is linearizable. After a time-out a read barrier is needed: perhaps nothing arrived because this node is cut
-   * off.
+   * Repeats the checks of `ensure` at the end of a long poll. A change that ends the long poll is newer than the
+   * request, so the response is linearizable. After a timeout a read barrier is needed: perhaps nothing arrived because
+   * this node is partitioned from the leader.
    */
   ensureAfterWait(query: URLSearchParams, end: Extract<WaitEnd, 'changed' | 'timedOut'>): FreshnessResult {
     const consistency = readConsistency(query, 'local');
@@ -178,9 +178,9 @@ export class Freshness {
   }
 
   /**
-   * Makes sure that this node shows everything that was committed `maxLagMs` ago or earlier. With null, only checks that it
-   * can answer reads at all. The proof is a read barrier, shared by all requests within that time. It depends on no clock
-   * of another node.
+   * Ensures that this node shows everything that was committed `maxLagMs` ago or earlier. With null, only checks that
+   * the node can serve reads at all. The check uses a read barrier, which all requests within that time share. It does
+   * not depend on the clock of another node.
    */
   ensureLag(maxLagMs: number | null): FreshnessResult {
     const problem = this.findProblem();
@@ -194,7 +194,7 @@ export class Freshness {
   }
 
   /**
-   * Returns the check that a stream makes before each event and heartbeat. A stream's headers can't change, so a stream
+   * Returns the check that a stream runs before each event and heartbeat. A stream's headers can't change, so a stream
    * that opened without `X-Metad-Stale` ends when this node becomes stale.
    */
   streamCheck(client: string | null, maxLagMs: number | null): () => FreshnessResult {

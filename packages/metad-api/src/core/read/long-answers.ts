@@ -5,25 +5,25 @@ import { type Checked, CLIENT_GONE, ok, refuse, unavailable } from '../http/prob
 import type { Steps } from '../steps.ts';
 import type { Clock } from '../wait/deadlines.ts';
 
-/** Maximum number of long answers in progress. Each holds a read transaction and its result in memory. */
+/** Maximum number of large responses in progress. Each holds a read transaction and its result in memory. */
 const MAX_AT_ONCE = 8;
 
-/** A long answer is given up after this time. Its read transaction keeps the write-ahead log from being truncated. */
+/** A large response is canceled after this time. Its read transaction keeps the write-ahead log from being truncated. */
 const MAX_DURATION_MS = 60_000;
 
 /**
- * The long answers in progress: answers that are too large to read and render in one turn of the event loop. Each turn
- * runs one step of one of them, in rotation. So other requests are delayed by one step at most, whatever the number of
- * long answers.
+ * The large responses in progress: responses that are too large to read and render in one turn of the event loop. Each
+ * turn runs one step of one of them, in rotation. So other requests are delayed by one step at most, whatever the
+ * number of large responses.
  */
 export class LongAnswers {
   readonly #clock: Clock;
   readonly #onEnd: () => void;
   #running: LongAnswer[] = [];
-  /** Answers that began before the state was replaced. Later requests must not join them. */
+  /** Responses that began before the state was replaced. Later requests must not join them. */
   #outdated = new WeakSet<LongAnswer>();
 
-  /** `onEnd` is called when an answer is finished or given up, so that another one can begin. */
+  /** `onEnd` is called when a response is finished or canceled, so that another one can begin. */
   constructor(clock: Clock, onEnd: () => void) {
     this.#clock = clock;
     this.#onEnd = onEnd;
@@ -41,8 +41,8 @@ export class LongAnswers {
   }
 
   /**
-   * Starts a long answer. The caller must join it in the same turn, because an answer that nobody waits for is given
-   * up.
+   * Starts a large response. The caller must join it in the same turn, because a response that nobody waits for is
+   * canceled.
    */
   begin(work: Omit<LongWork, 'endsAt'>): LongAnswer {
     const answer = new LongAnswer({ ...work, endsAt: this.#clock.now() + MAX_DURATION_MS });
@@ -52,8 +52,8 @@ export class LongAnswers {
   }
 
   /**
-   * Keeps later requests from joining the running answers. Must be called when the whole state is replaced, because the
-   * same version may then have different content.
+   * Keeps later requests from joining the running responses. Must be called when the whole state is replaced, because
+   * the same version may then have different content.
    */
   forget(): void {
     for (const answer of this.#running) this.#outdated.add(answer);
@@ -69,18 +69,18 @@ export class LongAnswers {
   }
 }
 
-/** The work that makes a long answer. */
+/** The work that builds a large response. */
 interface LongWork {
   /** The version of the view that is read. */
   readonly version: Version;
-  /** Requests with equal keys at one version have the same answer. */
+  /** Requests with equal keys at one version have the same response. */
   readonly key: string;
   readonly steps: Steps<Answer>;
   /** Runs one step inside the read transaction. */
   run<T>(step: () => T): T;
   /** Called after the last step, maybe more than once. */
   close(): void;
-  /** When the work is given up, in milliseconds of the clock. */
+  /** The time of `Clock.now()` at which the work is canceled. */
   readonly endsAt: number;
 }
 
@@ -89,7 +89,7 @@ type Outcome =
   | { readonly type: 'late' }
   | { readonly type: 'failed'; readonly error: unknown };
 
-/** A request that waits for the answer. */
+/** A request that waits for the response. */
 interface WaitingRequest {
   resolve(answer: Checked<Answer>): void;
   reject(error: unknown): void;
@@ -97,13 +97,16 @@ interface WaitingRequest {
   leave(): void;
 }
 
-/** Requests answered in one turn. Each of them writes the first piece of the answer to a socket. */
+/**
+ * The maximum number of requests that get their response in one turn of the event loop. Each of them writes the first
+ * piece of the response to a socket.
+ */
 const MAX_RELEASED_PER_TURN = 16;
 
 const LATE = unavailable('the answer took too long; request less, or try again later');
 
 /**
- * An answer that takes many turns of the event loop. All requests for it share the work. It is sent only when it is
+ * A response that takes many turns of the event loop. All requests for it share the work. It is sent only when it is
  * complete. So it has a `Content-Length`, and a fault still gives a clean 500.
  */
 export class LongAnswer {
@@ -130,7 +133,7 @@ export class LongAnswer {
     });
   }
 
-  /** Takes one step. Returns false when there is nothing left to do, also because all clients are gone. */
+  /** Runs one step. Returns false when the work is complete, or when all clients have disconnected. */
   proceed(now: number): boolean {
     if (this.#outcome !== null) this.#release(this.#outcome);
     else if (this.#requests.size > 0) this.#outcome = this.#step(now);

@@ -13,48 +13,48 @@ import type { Clock } from '../wait/deadlines.ts';
 import { FairQueue } from './fair-queue.ts';
 import { LongAnswer, LongAnswers } from './long-answers.ts';
 
-/** The result of a read: data to render, a complete answer, or a problem. */
+/** The result of a read: data to render, a complete response, or a problem. */
 export type TreeReadOutcome =
   | Exclude<ReadResult, { type: 'missing' }>
   | { readonly type: 'made'; readonly answer: Answer }
-  /** The answer has this version. Default: the version of the question. */
+  /** The version of the error response. The default is the version of the `ScheduledRead`. */
   | (Refused & { readonly version?: Version });
 
 /** A read of the state at one version. */
 export interface ScheduledRead {
-  /** Questions with equal keys at one version have the same answer. */
+  /** Reads with equal keys at one version have the same response. */
   readonly key: string;
   readonly form: Form;
-  /** The version that the answer shows: that of the view, or an earlier one. */
+  /** The version that the response shows: that of the view, or an earlier one. */
   readonly version: Version;
-  /** The answer, if it is cached. */
+  /** The response, if it is cached. */
   readonly known?: Answer | undefined;
-  /** Reads through the view for which the question was made. */
+  /** Reads from the view for which this `ScheduledRead` was created. */
   read(): Steps<TreeReadOutcome>;
-  /** Called after the read. Returns an answer to send instead of the data, such as 304; null to send the data. */
+  /** Called after the read. Returns a response to send instead of the data, such as 304; null to send the data. */
   unchanged?(): Answer | null;
-  /** Called with a new answer, for example to cache it. Returns the answer to send. */
+  /** Called with a new response, for example to cache it. Returns the response to send. */
   keep?(answer: Answer): Answer;
 }
 
-/** Makes the question for a view of the state. It is called again if the read restarts as a long answer. */
+/** Creates the `ScheduledRead` for a view of the state. It is called again if the read restarts as a large response. */
 type Ask = (view: StateView, version: Version) => ScheduledRead;
 
-/** Maximum number of requests in the queue for large answers. Each costs no more than its connection. */
+/** Maximum number of requests in the queue for large responses. Each costs no more than its connection. */
 const MAX_QUEUED = 4096;
 
 /**
- * Answers reads of the state. Each answer shows a single version, and none blocks the event loop for long.
+ * Runs reads of the state. Each response shows a single version, and none blocks the event loop for long.
  *
- * Both APIs use it. Each read begins as a small one. If it needs more than `MAX_STEPS_AT_ONCE`, it is given up and
- * restarts as a `LongAnswer`. That reads through a cursor, a transaction that stays open over many turns of the event
- * loop. When too many long answers are running, further requests wait in a `FairQueue`.
+ * Both APIs use this class. Each read begins as a small one. If it needs more than `MAX_STEPS_AT_ONCE`, it is abandoned
+ * and restarts as a `LongAnswer`. A `LongAnswer` reads through a cursor, a transaction that stays open over many turns
+ * of the event loop. When too many large responses are running, further requests wait in a `FairQueue`.
  */
 export class ReadScheduler {
   readonly #state: StateSource;
   readonly #feed: ChangeFeed;
   readonly #longAnswers: LongAnswers;
-  /** Limits the queue for large answers. */
+  /** Limits the queue for large responses. */
   readonly budget = new Budget({ things: 'large answers to wait for', limit: MAX_QUEUED });
   readonly #queue = new FairQueue(this.budget);
 
@@ -67,7 +67,7 @@ export class ReadScheduler {
     });
   }
 
-  /** Answers in the same turn unless the answer is large. `form` is the format of a problem. */
+  /** Returns the response synchronously unless it is large. `form` is the format for errors. */
   run(ask: Ask, form: Form, requester: Requester): Answer | Promise<Answer> {
     const first = this.#feed.read((view, version) => this.#answerAtOnce(view, version, ask));
     if (first !== null && !(first instanceof LongAnswer)) return first;
@@ -76,8 +76,8 @@ export class ReadScheduler {
   }
 
   /**
-   * Reads a small answer without sending it, so that the question's `keep` can cache it. Returns false for a large
-   * answer.
+   * Reads a small response without sending it, so that `ScheduledRead.keep` can cache it. Returns false for a large
+   * response.
    */
   tryAtOnce(ask: Ask): boolean {
     return this.#feed.read((view, version) => this.#answerAtOnce(view, version, ask)) !== null;
@@ -86,15 +86,15 @@ export class ReadScheduler {
   async #answerQueued(ask: Ask, form: Form, requester: Requester): Promise<Answer> {
     const turn = await this.#queue.join(requester);
     if (turn.type !== 'ok') return problemAnswer(turn.problem, form, this.#feed.version);
-    // By now another request may have made the same answer, or may be making it.
+    // By now another request may have built the same response, or may be building it.
     const answer = this.run(ask, form, requester);
     if (!this.#longAnswers.isFull) this.#queue.next();
     return answer;
   }
 
   /**
-   * Returns a small answer, or the long answer with the same key if one is in progress. Null if a long answer must
-   * begin.
+   * Returns a small response, or the large response with the same key if one is in progress. Null if a large response
+   * must begin.
    */
   #answerAtOnce(view: StateView, version: Version, ask: Ask): Answer | LongAnswer | null {
     const question = ask(view, version);

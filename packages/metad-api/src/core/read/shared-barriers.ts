@@ -7,8 +7,9 @@ const CHECK_INTERVAL_MS = 100;
 const FAILED = Promise.resolve(false);
 
 /**
- * A barrier costs the cluster as much as several boot files. So the pause between two grows from 10 to 50 ms once a node
- * gets more than 200 of these requests a second. A single boot stays quick, and a storm stays cheap.
+ * A barrier costs the cluster as much as serving several boot files. So the pause between two barriers grows from 10 to
+ * 50 ms once a node gets more than 200 requests per second that need a barrier. A single boot stays quick, and a boot
+ * storm stays cheap.
  */
 function spacingAfter(callers: number): number {
   return Math.min(Math.max(5 * callers, 10), 50);
@@ -22,8 +23,9 @@ interface BarrierParts {
 }
 
 /**
- * The read barriers of requests that have not asked for one, such as those of a boot. Any guest can cause them, so they
- * are shared and spaced. Guests must be served in an outage too, so nobody waits long for them.
+ * Runs the read barriers that clients have not explicitly requested, such as those for boot files. Any guest can
+ * trigger these barriers, so they are shared and rate-limited. Guests must also be served during an outage, so the wait
+ * for a barrier is short.
  */
 export class SharedBarriers {
   readonly #parts: BarrierParts;
@@ -54,9 +56,10 @@ export class SharedBarriers {
     const { freshness, staleness, clock } = this.#parts;
     const begunAt = clock.now();
     const { promise, resolve, reject } = Promise.withResolvers<boolean>();
-    // Without a quorum, all nodes become stale together. So a proxy that asks them in turn does not wait anew at each.
+    // Without a quorum, all nodes become stale at the same time. Failing as soon as this node is stale means that a
+    // proxy that tries the nodes in turn does not wait again at each node.
     const stopTimer = clock.every(CHECK_INTERVAL_MS, () => {
-      // After a pause of this thread, timers run before messages. The barrier may have passed meanwhile.
+      // After a pause of this thread, timers run before messages. The barrier may have passed in the meantime.
       if (staleness.isStale || clock.now() - begunAt >= BARRIER_PATIENCE_MS) setImmediate(resolve, false);
     });
     freshness.passBarrier().then((problem) => resolve(problem === null), reject);

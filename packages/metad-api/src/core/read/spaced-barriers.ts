@@ -7,8 +7,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 const SPACING_MS = 10;
 
 /**
- * Wraps `passBarrier`, so that calls share read barriers. Each caller gets the outcome of a barrier that began after its
- * call. `spacingAfter` gives the time from a barrier with so many callers to the next one.
+ * Wraps `passBarrier`, so that calls share read barriers. Each caller gets the outcome of a barrier that began after
+ * its call. `spacingAfter` returns the delay before the next barrier, given the number of callers that shared the
+ * previous barrier.
  */
 export function spacedBarriers<Outcome>(
   passBarrier: () => Promise<Outcome>,

@@ -10,21 +10,25 @@ const PROBES_PER_ELECTION = 3;
 
 /**
  * Limits the probes in progress. They overlap, so that a slow probe does not delay the next. With a stuck consensus
- * thread none of them ends.
+ * thread no probe ever finishes.
  */
 const MAX_OPEN_PROBES = 32;
 
-/** A guest that has not asked for a read barrier waits this long for one. A slower barrier counts as failed. */
+/**
+ * How long a guest waits for a read barrier that it has not explicitly requested. A slower barrier is considered
+ * failed.
+ */
 export const BARRIER_PATIENCE_MS = 4000;
 
 /**
- * Knows how old the state of this node may be. It passes a read barrier (Raft's ReadIndex) at regular intervals, which
- * is called a probe, and each barrier that succeeds is a proof of freshness. A plain read only compares two times.
+ * Tracks how old the state of this node may be. It passes a read barrier (Raft's ReadIndex) at regular intervals. These
+ * barriers are called probes. Each successful barrier confirms that the state was up to date when the barrier began. A
+ * plain read only compares two timestamps.
  *
- * A barrier needs a leader with a quorum, a link to it, and all committed entries applied here. So any cause of lag
- * makes the barrier fail, and none needs a check of its own. Heartbeats would prove less: they also reach a node that
- * applies nothing, and a deposed leader still sends them. The probes run in the HTTP thread, so they also notice a
- * stuck consensus thread.
+ * A barrier needs a leader with a quorum, a connection to that leader, and all committed entries applied here. So any
+ * cause of lag makes the barrier fail, and no cause needs a check of its own. Heartbeats would prove less: they also
+ * reach a node that applies nothing, and a deposed leader still sends them. The probes run in the HTTP thread, so they
+ * also notice a stuck consensus thread.
  */
 export class Staleness {
   readonly #replica: Replica;
@@ -60,36 +64,45 @@ export class Staleness {
     return this.#barrierTime?.ms;
   }
 
-  /** The age of the last proof. Catching up after the start is the first one. */
+  /**
+   * The time since the last successful barrier began. Before the first successful barrier, it is the time since
+   * startup.
+   */
   get ageMs(): number {
     return this.#clock.now() - Math.max(this.#provenAt, this.#startedAt);
   }
 
   /**
-   * Whether the node has not caught up, or its last proof is too old. This is in the path of every read. It reads the
-   * clock, because a process that was paused may get a request before its timers run.
+   * Whether the node has not caught up, or its last successful barrier is too old. This code runs for every read. It
+   * reads the clock, because a process that was paused may get a request before its timers run.
    */
   get isStale(): boolean {
     return this.ageMs > this.#staleAfterMs || !this.#replica.status().caughtUp;
   }
 
-  /** Whether the last proof is so recent that a lost leader may have a successor soon. False without probes. */
+  /**
+   * Whether the last successful barrier is so recent that an election may still be in progress, and may soon produce a
+   * new leader. Always false if probes are disabled.
+   */
   get mayBeElecting(): boolean {
     const electionMs = (PROBES_PER_ELECTION * this.#staleAfterMs) / PROBES_PER_BOUND;
     return Number.isFinite(electionMs) && this.#clock.now() - this.#provenAt < electionMs;
   }
 
-  /** Whether the latest barrier that has ended was too slow or has failed. False without probes, which alone could end that. */
+  /**
+   * Whether the most recently finished barrier failed or was too slow. Always false if probes are disabled, because
+   * only a probe could clear this condition.
+   */
   get hasLastBarrierFailed(): boolean {
     return this.#stopTimer !== undefined && this.#failedAt > this.#timelyProofAt;
   }
 
-  /** Notes that a read barrier which began at this time has failed. */
+  /** Records that a read barrier which began at this time has failed. */
   noteFailure(begunAt: number): void {
     this.#failedAt = Math.max(this.#failedAt, begunAt);
   }
 
-  /** Notes that a read barrier which began at this time has succeeded. */
+  /** Records that a read barrier which began at this time has succeeded. */
   noteProof(begunAt: number): void {
     this.#provenAt = Math.max(this.#provenAt, begunAt);
     if (this.#clock.now() - begunAt < BARRIER_PATIENCE_MS) this.#timelyProofAt = this.#provenAt;

@@ -17,7 +17,7 @@ function isObject(
   return document instanceof Map;
 }
 
-/** Makes an object with these fields in this order. */
+/** Creates an object with these fields in this order. */
 export function record(fields: Readonly<Record<string, Document>>): Document {
   return new Map(Object.entries(fields));
 }

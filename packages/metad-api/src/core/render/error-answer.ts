@@ -8,8 +8,8 @@ import { problemAnswer } from './render.ts';
 export const PLAIN_TEXT: Form = { format: 'text', pretty: false };
 
 /**
- * Makes the answer for any error of the metadata API except 404, which has a format of its own. It is plain text,
- * because clients that ignore the status would take JSON for data.
+ * Creates the response for any error of the metadata API except 404, which has a format of its own. The body is plain
+ * text, because clients that ignore the status would mistake JSON for data.
  */
 export function errorAnswer(problem: Problem, version: Version | null): Answer {
   const headers = { ...problem.headers, [ERROR_HEADER]: problem.reason };

@@ -15,7 +15,7 @@ export interface Tree {
 
 export const MISSING: ReadResult = { type: 'missing' };
 
-/** Makes a result from the sorted leaves at or below a path. `path` is the name of that path in `leaves`. */
+/** Creates a result from the sorted leaves at or below a path. `path` is the name of that path in `leaves`. */
 export function resultOfLeaves(leaves: readonly Leaf[], path: string): ReadResult {
   const [first] = leaves;
   if (first === undefined) return MISSING;

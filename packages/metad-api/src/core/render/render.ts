@@ -58,7 +58,7 @@ function writerOf(form: Form): DocumentWriter {
   return form.format === 'yaml' ? new YamlWriter() : new JsonWriter(form);
 }
 
-/** Renders the answer to a successful write. */
+/** Renders the response to a successful write. */
 export function renderConfirmation(form: Form, message?: string): string {
   if (form.format === 'text') return message === undefined ? 'OK' : `OK: ${message}`;
   return renderDocument(record(message === undefined ? CONFIRMATION : { ...CONFIRMATION, message }), form);
@@ -107,7 +107,8 @@ export function renderDocument(document: Document, form: Form): string {
 
 /**
  * Returns the rules of one client as leaves, sorted by path. Clients that are sorted by address then give sorted lines,
- * too. Only a dot sorts before the slash after an address, and no address continues another one with a dot.
+ * too. Only a dot sorts before the slash after an address, and no address consists of another address followed by a
+ * dot.
  */
 function ruleLeaves(client: string, rules: readonly AccessRule[]): Leaf[] {
   const leaves = rules.flatMap(({ path, mode }, i): Leaf[] => [

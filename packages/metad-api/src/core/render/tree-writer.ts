@@ -84,8 +84,9 @@ class ObjectPath {
 }
 
 /**
- * Sorts the entries as a depth-first walk meets them, with the names in each object in order. This is nearly the order of
- * the leaves, so sorting is cheap. Only one case differs: `/a/b` comes before `/a-b` here, and after it in the database.
+ * Sorts the entries in the order of a depth-first traversal, with the names in each object in order. This is nearly the
+ * order of the leaves, so sorting is cheap. Only one case differs: `/a/b` comes before `/a-b` here, and after it in the
+ * database.
  */
 function inNameOrder(entries: readonly Entry[]): Steps<readonly Entry[]> {
   return sorted(entries, ([a], [b]) => compareNames(a, b));

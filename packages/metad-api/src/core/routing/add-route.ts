@@ -19,7 +19,7 @@ const addedRoutes = new WeakSet<RouteConfig>();
 /**
  * Adds a route to the app and to its OpenAPI document. Unlike `app.openapi`, it validates the request against the
  * route's schemas in one synchronous step. The validators of `app.openapi` are four more middlewares, which cost as
- * much as the rest of a small write. The handler must answer with `respond` alone.
+ * much as the rest of a small write. The handler must create its response only with `respond`.
  *
  * @example
  * addRoute(app, createRoute({ method: 'get', path: '/v1/me', ...needs(['read']), responses }), handler);

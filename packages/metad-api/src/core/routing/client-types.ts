@@ -14,20 +14,21 @@ export type WideShapeOf<Document> = ShapeFor<WidenedParts<Document>>;
 export type WideSchemaOf<Document> = z.ZodType<Widened<Document>>;
 
 /**
- * Add this to the tie of a schema that is declared elsewhere: `ISSUER.shape satisfies ShapeOf<T> & NoExtras<typeof ISSUER, T>`.
- * Without it, the compiler finds an extra field only if the checked object literal itself names it.
+ * Add this to the `satisfies` clause of a schema that is declared elsewhere:
+ * `ISSUER.shape satisfies ShapeOf<T> & NoExtras<typeof ISSUER, T>`. Without it, the compiler finds an extra field only
+ * if the checked object literal itself contains that field.
  */
 export type NoExtras<Schema extends z.ZodObject, Document> = Record<
   Exclude<keyof Schema['shape'], keyof Document>,
   never
 >;
 
-/** For `WideShapeOf`: ties only the names of these fields, because other code checks their values. */
+/** For `WideShapeOf`: checks only the names of these fields, because other code checks their values. */
 export type Untyped<Document, Names extends keyof Document> = {
   [Name in keyof Document]: Name extends Names ? unknown : Document[Name];
 };
 
-/** One object with the fields of all variants of a union. A field that some variants lack is optional. */
+/** One object with the fields of all variants of a union. A field that is missing from some variants is optional. */
 export type Merged<Union> = Pick<Union, keyof Union> & {
   readonly [Name in Exclude<NamesIn<Union>, keyof Union>]?: FieldOf<Union, Name>;
 };
@@ -38,9 +39,11 @@ type FieldOf<Union, Name> = Union extends unknown ? Union[Name & keyof Union] : 
 type ShapeFor<Document> = { readonly [Name in keyof Document]-?: z.ZodType<Document[Name]> };
 
 /**
- * A type of the client, widened to what the OpenAPI document says. The document is less exact in these ways, at any depth:
+ * A type of the client, widened to what the OpenAPI document says. The document is less exact in these ways, at any
+ * depth:
  *
- * - Trees (data, mappings, old values) are any JSON value, because generators make unusable code of recursive schemas.
+ * - Trees (data, mappings, old values) are any JSON value, because generators produce unusable code for recursive
+ *   schemas.
  * - The names of boot files, of remedies and of the causes of refusals are any string.
  * - A `Change` is one object for all kinds, with any value before and after.
  * - The `mode` of a rule may be null or absent, because requests and responses share one schema.

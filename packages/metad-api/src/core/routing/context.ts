@@ -15,7 +15,7 @@ import type { Guard } from './guard.ts';
 
 // The types that the routes and the middleware of the manage and the cluster port share. Each port is a Hono app.
 
-/** The result of a request, which can cross threads and be shared by clients. `respond` makes a Response of it. */
+/** The result of a request, which can cross threads and be shared by clients. `respond` converts it into a Response. */
 export type Result = Answer | StreamedAnswer | Problem;
 
 /** Schemas of a body, by media type. */
@@ -54,7 +54,10 @@ export interface Endpoint {
 export interface RequestVariables {
   /** The request with its connection, in the form that the code shared with the metadata port expects. */
   http: ApiRequest;
-  /** The sender. It may use the route, but not every path if the route is declared `byPath`. */
+  /**
+   * The sender, who is allowed to use the route. If the route is declared `byPath`, the handler must still check each
+   * path.
+   */
   identity: Identity;
   /** The part after the route's base path, decoded and canonical: `/a` for `/v1/data/a`, `/` for `/v1/data`. */
   path: string;
@@ -66,8 +69,8 @@ export interface RequestVariables {
   exchange: Exchange;
   /**
    * Checks the sender again. Returns a problem if its credential was revoked, has expired or has lost a scope since the
-   * request began. Rights count when a request takes effect, so a handler that has waited calls this before it changes
-   * something.
+   * request began. The sender must have its rights at the moment when a request takes effect, so a handler that has
+   * waited calls this before it changes something.
    */
   findWithdrawal: () => Problem | null;
 }
@@ -79,11 +82,11 @@ export interface PortEnv {
     port: PortOptions;
     endpoint: Endpoint;
     /**
-     * Whether the request meets only a route of `addRoute`, and no added middleware. Nothing then reads or sets headers
-     * through Hono, so the response needs no slow `Headers` object.
+     * Whether the request is handled only by a route from `addRoute`, without any added middleware. Nothing then reads
+     * or sets headers through Hono, so the response needs no slow `Headers` object.
      */
     isPlain: boolean;
-    /** Names the parameters that the route ignores. `respond` adds it to the warnings. */
+    /** A warning that lists the parameters that the route ignores. `respond` adds it to the warnings. */
     queryWarning?: string | undefined;
     /** Resolves when a streamed response has ended, to the status for the metrics. */
     streamed?: Promise<number> | undefined;

@@ -28,8 +28,8 @@ export function basePathOf(path: string): string {
  * Finds the OpenAPI declaration of the route that Hono has matched. The middleware reads the needed scopes from the
  * declaration's `security`, so the document and the checks can't differ.
  *
- * A route without a declaration needs `admin`. So does one that is declared with `hide` or under Hono's `basePath` (use
- * `app.route`), and middleware that answers by itself.
+ * A route without a declaration needs `admin`. The same applies to a route that is declared with `hide` or under Hono's
+ * `basePath` (use `app.route`), and to middleware that responds by itself.
  */
 export class Endpoints {
   readonly #app: PortApp;
@@ -72,8 +72,8 @@ export class Endpoints {
   }
 
   /**
-   * Returns the endpoint of the route that will answer. Like Hono, it regards a handler with a `next` parameter as
-   * middleware.
+   * Returns the endpoint of the route that will handle the request. Like Hono, it regards a handler with a `next`
+   * parameter as middleware.
    */
   #among(routes: readonly RouterRoute[]): Endpoint | null {
     let lastMiddleware: Endpoint | null = null;
@@ -82,7 +82,7 @@ export class Endpoints {
       if (isMiddleware && route.method === 'ALL') continue;
       const endpoint = this.#byRoute.get(route) ?? this.#describe(route);
       // A declared route whose handler can pass the request on to another route needs `admin`. Otherwise the first
-      // route's scope would open the second.
+      // route's scope would give access to the second route.
       if (lastMiddleware?.declared && lastMiddleware.declared !== endpoint.declared)
         return { ...lastMiddleware, need: UNDECLARED };
       if (!isMiddleware) return endpoint;

@@ -19,8 +19,8 @@ export type Guard = (request: GuardedRequest) => Identity | Problem;
 export interface GuardOptions {
   readonly port: 'manage' | 'cluster';
   /**
-   * Returns the port's own tokens. Each allows everything, without a leader and without the state. There are two while one
-   * replaces the other, and none on an open port.
+   * Returns the port's own tokens. Each allows everything, without a leader and without the state. There are two tokens
+   * during a rotation, and none on an open port.
    */
   readonly tokens: () => readonly string[];
   /** Whether the name in a `Host` header, in lower case, is accepted. Not called for IP addresses and `localhost`. */
@@ -36,15 +36,16 @@ export interface GuardOptions {
 }
 
 /**
- * Identifies the sender of each request: by the port's own token, by the token of a credential, or by a client certificate.
- * Without a token and without credentials, a port is open.
+ * Identifies the sender of each request: by the port's own token, by the token of a credential, or by a client
+ * certificate. Without a token and without credentials, a port is open.
  *
  * It also protects a port against Web pages in an operator's browser, which can reach ports that outsiders can't:
  *
  * - The browser sends the origin of the page. A foreign origin is refused.
- * - With DNS rebinding, an attacker's host name resolves to this node. Then the origin matches, or is missing for a GET. But
- *   the `Host` header contains the attacker's name, which is refused.
- * - A valid token proves that no such page sent the request. A certificate doesn't: the browser shows it for every page.
+ * - With DNS rebinding, an attacker's host name resolves to this node. Then the origin matches, or is missing for a
+ *   GET. But the `Host` header contains the attacker's name, which is refused.
+ * - A valid token proves that no such page sent the request. A certificate doesn't: the browser presents it for every
+ *   page.
  */
 export function createGuard({
   port,
@@ -83,7 +84,8 @@ export function createGuard({
     const certificate = certificateOf(request);
     const certificateOwner = certificate === null ? null : findCredential(settingOfCertificate(certificate));
     if (certificateOwner !== null) return certificateOwner;
-    // A node replaces a damaged state by an empty one. That has no credentials, but the port must not become open.
+    // A node replaces a damaged state by an empty one. The empty state has no credentials, but the port must not become
+    // open.
     const outage = findOutage();
     if (outage !== null) return outage;
     return portTokens.length === 0 && !hasCredentials() ? ADMIN : unauthorized;
@@ -138,7 +140,7 @@ const NARROWED: Problem = {
 
 /**
  * Returns a problem if the sender has lost a right during a request. `first` is the identity that the guard found at
- * the start, and `now` is the guard's present result.
+ * the start, and `now` is the guard's current result.
  */
 export function withdrawalBetween(first: Identity, now: Identity | Problem): Problem | null {
   if ('reason' in now) return now;

@@ -70,7 +70,7 @@ function stepsOf(path: readonly PropertyKey[]): string {
 }
 
 /**
- * Returns a problem if the body names another record than the path does, because the client has then mixed up two
+ * Returns a problem if the body and the path specify different records, because the client has then mixed up two
  * records. An equal name is allowed, so that a record that was read can be written back.
  */
 export function findOtherName(field: string, inBody: string | undefined, inPath: string): Problem | null {

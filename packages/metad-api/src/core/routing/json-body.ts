@@ -26,7 +26,7 @@ export interface JsonObject {
 /** A parsed JSON document. */
 export type JsonValue = JsonScalar | readonly JsonValue[] | JsonObject;
 
-/** Parses a body as JSON. If a key occurs twice, the last value counts. */
+/** Parses a body as JSON. If a key occurs twice, the last value is used. */
 export function parseJson(text: string): Checked<JsonValue> {
   const excess = finish(findShapeExcess(text, ANY_SIZE));
   return excess === null ? parseAtOnce(text) : refuse(excess);

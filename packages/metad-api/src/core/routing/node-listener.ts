@@ -40,8 +40,8 @@ export function nodeListener(app: PortApp): RequestListener {
 const ACCEPTED_TARGET = /^\/[\w/.,:-]*(?:\?[\w/.,:&=-]*)?$/;
 
 /**
- * Returns a valid URL for any request. The adapter would answer a bare 400 to a backslash, an escaped dot or an odd
- * `Host`. Some of these are valid here, and the others must get an error with an explanation.
+ * Returns a valid URL for any request. The adapter would return a bare 400 for a backslash, an escaped dot or an odd
+ * `Host`. Some of these requests are valid here, and the others must get an error with an explanation.
  */
 export function urlOf(http: Pick<ApiRequest, 'target' | 'header' | 'socket'>): string {
   const scheme = http.socket !== null && 'encrypted' in http.socket ? 'https' : 'http';

@@ -17,7 +17,7 @@ import { descriptionOf, jsonBody, namesIn, needs, response } from './schemas.ts'
 
 const PATH = '/openapi.json';
 
-/** `GET /openapi.json`. The document is made from the declarations of the routes, when it is first asked for. */
+/** `GET /openapi.json`. The document is generated from the declarations of the routes, when it is first requested. */
 export function openApiRoute(app: PortApp, port: PortOptions): void {
   let text: string | null = null;
   const route = createRoute({

@@ -11,7 +11,7 @@ import type { PortContext, Result } from './context.ts';
 const WITHOUT_BODY = [204, 205, 304];
 
 /**
- * Makes the Response for a result. A problem gets the error format of the port, and a large body counts against the
+ * Creates the Response for a result. A problem gets the error format of the port, and a large body counts against the
  * client's budget. Return a problem for a bad request, and don't throw: an exception is a bug or a fault, and gives
  * 500.
  *
@@ -32,8 +32,8 @@ export function respond(c: PortContext, result: Result): Response {
 }
 
 /**
- * Bypasses Hono for a plain request: one that meets only a route of `addRoute`, and no added middleware. Hono would
- * turn the headers into `Headers`, which is slow and loses the case of their names.
+ * Bypasses Hono for a plain request: one that is handled only by a route from `addRoute`, without any added middleware.
+ * Hono would turn the headers into `Headers`, which is slow and loses the case of their names.
  */
 function responseOf(
   c: PortContext,
@@ -62,7 +62,10 @@ async function* inPieces(pieces: readonly Buffer[]): AsyncGenerator<Buffer> {
   }
 }
 
-/** Passes a stream on while its receiver keeps its rights. Otherwise, or if the stream fails, the connection is closed. */
+/**
+ * Forwards a stream for as long as the client keeps its rights. If the client loses a right or the stream fails, the
+ * connection is closed.
+ */
 function streamOf(c: PortContext, { stream }: StreamedAnswer): ReadableStream<Uint8Array> {
   const { exchange, http, findWithdrawal } = c.var;
   const outgoing = c.env?.outgoing;
@@ -75,7 +78,7 @@ function streamOf(c: PortContext, { stream }: StreamedAnswer): ReadableStream<Ui
   };
   reader.closed.then(() => end(200), fail);
   const cancel = async (): Promise<void> => void (await Promise.allSettled([reader.cancel()]));
-  // A response to HEAD, or to a client that is gone, is never read.
+  // A response to HEAD, or to a client that has disconnected, is never read.
   if (outgoing !== undefined || c.req.method === 'HEAD') http.onDone(() => void cancel());
   return new ReadableStream({
     cancel,

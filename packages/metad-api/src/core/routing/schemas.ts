@@ -10,8 +10,8 @@ import type { JsonValue } from './json-body.ts';
 export const REST = ':path{[^]+}';
 
 /**
- * The `security` of a route: each of the scopes is enough. With `byPath`, a credential that is limited to some paths may use
- * the route, and the handler must check each path that it reads or writes. An open route has `security: []`.
+ * The `security` of a route: any one of the scopes is enough. With `byPath`, a credential that is limited to some paths
+ * may use the route, and the handler must check each path that it reads or writes. An open route has `security: []`.
  *
  * @example
  * createRoute({ method: 'get', path: '/v1/things', ...needs(['read']), responses })
@@ -38,7 +38,10 @@ export function response(description: string, content?: Content): { description:
   return described;
 }
 
-/** The schema of a query. An empty parameter counts as absent, unless it is an enum or a list. A list may be repeated. */
+/**
+ * The schema of a query. An empty parameter is treated as absent, unless it is an enum or a list. A list may be
+ * repeated.
+ */
 export function queryOf<Query>(shape: z.ZodType<Query>): z.ZodPipe<z.core.$ZodType, z.ZodType<Query>> {
   const names = namesIn(shape);
   let described: z.core.JSONSchema.JSONSchema['properties'];
@@ -81,12 +84,13 @@ export function descriptionOf(schema: z.ZodType): z.ZodType {
 }
 
 /**
- * Ties a schema to a type of the client, which must not depend on zod: `z.object({ … } satisfies ShapeOf<Reader>)`. Both
- * have the same fields. The client's fields may be wider or optional, because it also reads the answers of older nodes.
+ * Ties a schema to a type of the client, which must not depend on zod: `z.object({ … } satisfies ShapeOf<Reader>)`.
+ * Both have the same fields. The client's fields may be wider or optional, because it also reads the responses of older
+ * nodes.
  */
 export type ShapeOf<Document> = { readonly [Name in keyof Document]-?: SchemaOf<Document[Name]> };
 
-/** A schema whose values are all of this type of the client. */
+/** A schema that produces only values of the given type of the typed client. */
 export type SchemaOf<Document> = z.ZodType<WithUndefined<Document>>;
 
 /** The type of zod's optional fields includes `undefined`, which JSON does not have. */

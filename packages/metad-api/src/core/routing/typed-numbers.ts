@@ -2,10 +2,11 @@ import type { z } from 'zod';
 import { SentNumber } from './json-body.ts';
 
 /**
- * Parses a JSON document like `schema.safeParse`, but accepts each spelling of a number: Python writes 5 as `5.0`.
+ * Parses a JSON document like `schema.safeParse`, but accepts every spelling of a number: Python writes 5 as `5.0`.
  *
- * Such a number is a `SentNumber`, because data keep their digits. Only the schema knows which members are data. So this
- * replaces the `SentNumber`s that the schema refuses, in the document itself, and tries again.
+ * Such a number is a `SentNumber`, because numbers in the data tree must keep their exact digits. Only the schema knows
+ * which members are data. So this replaces the `SentNumber`s that the schema refuses, in the document itself, and tries
+ * again.
  */
 export function parseTyped<Schema extends z.ZodType>(
   schema: Schema,

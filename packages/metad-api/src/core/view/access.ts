@@ -21,8 +21,8 @@ interface RuleNode {
   /** Empty for the root and for a wildcard. */
   readonly name: string;
   /**
-   * The children with exact names. They are a list while they are few: a Map takes more memory than the rest of a rule,
-   * and more time to look up a new string.
+   * The children with exact names. A small number of children is stored in a list, because a Map takes more memory than
+   * the rest of a rule, and more time to look up a new string.
    */
   exact: readonly RuleNode[] | Map<string, RuleNode>;
   wildcard: RuleNode | null;
@@ -37,7 +37,7 @@ const MAX_LISTED_CHILDREN = 8;
 const MAX_SEARCH_PATHS = 32;
 /** Wildcards at several levels have more combinations than there are rules. The search gives up after this many. */
 const MAX_VISITED = 1000;
-/** Limits the result of `describeBelow`. Each name in a rule takes three words. */
+/** Limits the number of tokens ("words") in the result of `describeBelow`. Each name in a rule takes three tokens. */
 const MAX_WORDS = 200;
 
 /**
@@ -49,7 +49,7 @@ const MAX_WORDS = 200;
  */
 export class Access {
   readonly #root: RuleNode = createNode();
-  /** Allows the data of profiles. Every matching rule beats it. */
+  /** Allows the data of profiles. Every matching rule takes precedence over this fallback. */
   #fallback: RuleNode | null = null;
   #allowsAnything = false;
 
@@ -84,7 +84,10 @@ export class Access {
     return this.decidingRule(path)?.allows ?? false;
   }
 
-  /** The rule that decides about a canonical path; null without one, which means forbidden. */
+  /**
+   * Returns the rule that applies to a canonical path. Returns null if no rule matches, in which case the path is
+   * forbidden.
+   */
   decidingRule(path: string): MatchedRule | null {
     return this.#match(path).rule;
   }
@@ -183,7 +186,7 @@ function hasNoChildren({ exact, wildcard }: RuleNode): boolean {
   return exact === NO_NODES && wildcard === null;
 }
 
-/** Adds the node and all below it to `words`. Returns false when these become too many. */
+/** Adds the node and its descendants to `words`. Returns false if `words` exceeds `MAX_WORDS`. */
 function describe({ exact, wildcard, rule }: RuleNode, words: string[]): boolean {
   words.push(rule === null ? '(' : rule.allows ? '(+' : '(-');
   for (const child of exact.values()) {
@@ -209,9 +212,9 @@ function addChild(node: RuleNode, name: string): RuleNode {
 
 /** The rules that matter at one path. */
 interface Match {
-  /** The nodes that match the path, strongest first. Their children may decide about paths below it. */
+  /** The nodes that match the path, highest precedence first. Their children may apply to paths below it. */
   readonly nodes: readonly RuleNode[];
-  /** The rule that decides about the path itself; null if no rule matches. */
+  /** The rule that applies to the path itself; null if no rule matches. */
   readonly rule: MatchedRule | null;
 }
 
@@ -222,7 +225,7 @@ function matchBelow({ nodes, rule }: Match, name: string | null): Match {
     for (const node of [name === null ? undefined : findChild(parent, name), parent.wildcard]) {
       if (node == null) continue;
       below.push(node);
-      // This rule beats all weaker nodes, including their children.
+      // This rule takes precedence over all remaining nodes, including their children.
       if (node.rule !== null) return { nodes: below, rule: node.rule };
     }
   }
@@ -241,7 +244,7 @@ class PathSearch {
 
   /**
    * Adds `path` if it is allowed, or if a wildcard may allow something below any of its children. Otherwise searches
-   * the children that rules name.
+   * the children that the rules mention.
    */
   collect(match: Match, path: string): void {
     if (this.hasGivenUp) return;

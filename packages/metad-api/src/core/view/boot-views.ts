@@ -32,8 +32,8 @@ export type BootFileReader = (
 
 /**
  * Everything that decides which documents a guest agent, such as cloud-init, gets: the versions of its boot files
- * (`user-data` and the like), and facts from its host, the record of the VM. A `Boot` is part of the `Entitlement`,
- * and decides the cache keys of these answers: see `answerKey`.
+ * (`user-data` and the like), and facts from its host, the record of the VM. A `Boot` is part of the `Entitlement`, and
+ * decides the cache keys of these responses: see `answerKey`.
  */
 export interface Boot extends HostFacts {
   /** See `winningFiles`. */
@@ -51,6 +51,9 @@ export interface HostFacts {
   readonly tenant: string;
   readonly ipv4: string;
   readonly ipv6: string;
-  /** Only for a client that is a MAC address: that one, then the host's others, separated by spaces. */
+  /**
+   * Set only if the client is a MAC address. Lists that address and then the host's other MAC addresses, separated by
+   * spaces.
+   */
   readonly macs?: string;
 }

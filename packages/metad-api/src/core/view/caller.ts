@@ -20,25 +20,28 @@ export interface Caller {
    * - `forwarded`: by `X-Forwarded-For` from one of the `trusted_proxies`.
    * - `proxy`: by the headers of one of a network's `proxies`.
    * - `neutron`: by the instance id that OpenStack's metadata proxy has signed.
-   * - `gateway`: by the NIC that a gateway names.
+   * - `gateway`: by the NIC that a gateway reports.
    */
   readonly via: 'connection' | 'forwarded' | 'proxy' | 'neutron' | 'gateway';
-  /** Only behind a gateway: its name. */
+  /** Only behind a gateway: the gateway's name. */
   readonly gateway?: string;
-  /** Only behind a gateway: the IP address that the guest used. The guest chooses it, so it must decide nothing. */
+  /**
+   * Only behind a gateway: the IP address that the guest used. The guest chooses it, so it must not be trusted for any
+   * decision.
+   */
   readonly guestAddress?: string;
   /** Only behind a gateway: the hypervisor's name for the VM. Users choose it, so it can be any text. */
   readonly vm?: string;
   /** Only behind a gateway: the UUID of the VM. */
   readonly uuid?: string;
   /**
-   * Set if a write can make the same request identify another client. `networks`: a write to the settings of a network
-   * can do that. `instance`: so can a write that changes a host's instance id.
+   * Set if a write can cause the same request to be attributed to another client. With `networks`, a change of a
+   * network's settings can have that effect. With `instance`, a change of a host's instance id can also have it.
    */
   readonly namedBy?: 'networks' | 'instance';
   /** Set with `namedBy`: the client was identified in the state of this version, or of a later one. */
   readonly namedAt?: Version;
-  /** The owner of the address. Set only if the request names an instance, and read in the same transaction. */
+  /** The owner of the address. Set only if the request specifies an instance, and read in the same transaction. */
   readonly owner?: Owner | null;
   /** Set if the request must be refused at once. Only an unknown instance may instead wait for its registration. */
   readonly refusal?: Problem;

@@ -6,26 +6,30 @@ import { belowSelf, findMapped, SELF } from './mapping.ts';
 // cloud-init's data sources requests, such as `/latest/meta-data/`. A "seed" is the input of these documents: the boot
 // files of a host, or the branch of the data that a client maps as `cloud-init`. `BootViews` creates the documents.
 
-/** A client with a seed at this path gets the documents of cloud-init. The others read ordinary data at source paths. */
+/**
+ * A client with a seed at this path gets the documents of cloud-init. Other clients read ordinary data at source paths.
+ */
 const SEED = `${SELF}/cloud-init`;
 
-/** A branch without this path is no seed: without instance ids, cloud-init could not tell one instance from another. */
+/**
+ * A branch without this path is not a seed: without instance ids, cloud-init could not tell one instance from another.
+ */
 export const INSTANCE_ID = `${SEED}/meta-data/instance-id`;
 
-/** NixOS asks for EC2's version `1.0`. Other paths below `/1.0` are ordinary data, as in earlier releases. */
+/** NixOS requests EC2's version `1.0`. Other paths below `/1.0` are ordinary data, as in earlier releases. */
 const SOURCES = /^\/(?:latest|\d{4}-\d\d-\d\d|openstack|nocloud|1\.0\/(?:meta|user)-data)(?:\/|$)/;
 
-/** Whether a data source of cloud-init may ask for this path. */
+/** Whether a data source of cloud-init may request this path. */
 export function isSourcePath(path: string): boolean {
   return SOURCES.test(path);
 }
 
-/** Returns the client's boot files if the answer at `path` is made from them. They replace a seed in the data. */
+/** Returns the client's boot files if the response at `path` is generated from them. They replace a seed in the data. */
 export function bootAt({ boot }: Entitlement, path: string): Boot | null {
   return boot !== undefined && isSourcePath(path) ? boot : null;
 }
 
-/** Returns the path of the seed if the answer at `path` may be made from one. Otherwise returns `path`. */
+/** Returns the path of the seed if the response at `path` may be generated from a seed. Otherwise returns `path`. */
 export function seedPath({ mapping, range }: Entitlement, path: string): string {
   // A guest that boots before its registration must not set itself up from the seed of a range.
   if (!isSourcePath(path) || range !== undefined) return path;

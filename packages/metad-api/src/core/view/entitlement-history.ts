@@ -11,8 +11,8 @@ interface Period<Entitlement> {
 const MAX_PERIODS_PER_CLIENT = 8;
 
 /**
- * The recent entitlements (rules, mapping and boot files) of each client that are no longer valid. With them, a client that
- * comes back with an old version is not told of a rule change that makes no difference to it.
+ * The recent entitlements (rules, mapping and boot files) of each client that are no longer valid. This history avoids
+ * waking a client that reconnects with an old version if a rule change does not affect what the client sees.
  */
 export class EntitlementHistory<Entitlement> {
   readonly #byClient: BoundedCache<readonly Period<Entitlement>[]>;

@@ -20,7 +20,7 @@ export interface Entitlement {
   readonly mapping: Mapping | null;
   /** False: the client has no rules, so it may read the targets of its mapping. */
   readonly hasRules: boolean;
-  /** The address range, such as `10.0.8.0/24`, that gave the rules and the mapping. */
+  /** The address range, such as `10.0.8.0/24`, that provided the rules and the mapping. */
   readonly range?: string;
   /** Set if the client's host has boot files. */
   readonly boot?: Boot;
@@ -34,9 +34,9 @@ export function followsRanges({ access, range }: Entitlement): boolean {
 }
 
 /**
- * Some changes concern many clients, and don't list them. They have the type `network`, and list a shared source
- * instead: a network whose settings or ranges have changed, or `PROFILES` if the boot files of any profile have.
- * Returns the source on which this entitlement depends; null for none.
+ * Some changes affect many clients, and don't list them. They have the type `network`, and list a shared source
+ * instead: a network whose settings or ranges have changed, or `PROFILES` if the boot files of any profile have
+ * changed. Returns the source on which this entitlement depends; null for none.
  */
 export function sharedSourceOf(client: string, entitlement: Entitlement): string | null {
   if (followsRanges(entitlement)) return networkNameOf(client);
@@ -66,7 +66,7 @@ interface OwnGrant {
  * of all clients that depend on them.
  */
 interface Period {
-  /** Its last version; infinite while it lasts. */
+  /** The last version of the period. It is infinite until the period ends. */
   until: number;
 }
 
@@ -90,22 +90,22 @@ const MAX_SHORT_LIVED = 256;
  * other paths.
  */
 const SELF_READS_FRACTION = 1 / 8;
-/** From this fill on, the cache counts as full: new entries would soon evict others. */
+/** At or above this fill level, the cache is considered full, because new entries would soon evict others. */
 const FULL_FRACTION = 0.95;
 
 /** `sweep` visits every entry, so it runs only after this fraction of the cache's capacity was replaced. */
 const SWEEP_FRACTION = 1 / 32;
 
-/** Limits `#periods`, as a request may name any network. Beyond this number, the cache is cleared. */
+/** Limits `#periods`, as a request may specify any network. Beyond this number, the cache is cleared. */
 const MAX_NETWORKS = 100_000;
 
 /**
- * Reads, compiles and caches the entitlements of clients. An entitlement comes from the client's own mapping and rules. A client
- * without these and without a host gets those of the longest range that contains its address.
+ * Reads, compiles and caches the entitlements of clients. An entitlement comes from the client's own mapping and rules.
+ * A client without these and without a host gets those of the longest range that contains its address.
  *
- * A cached entitlement is valid for the version at which it was read, and for later versions up to `changesKnownTo`. This
- * relies on a call of `follow` for every change. Each change names the clients or networks that it concerns, so a write
- * invalidates nothing of other clients.
+ * A cached entitlement is valid for the version at which it was read, and for later versions up to `changesKnownTo`.
+ * This relies on a call of `follow` for every change. Each change lists the clients or networks that it affects, so a
+ * write does not invalidate the entitlements of other clients.
  */
 export class Entitlements {
   /** Null if this node serves no boot files. */
@@ -148,10 +148,10 @@ export class Entitlements {
   }
 
   /**
-   * Returns an entitlement for a connection, or for a read below `/self`, whose answer is then cached. In a large
+   * Returns an entitlement for a connection, or for a read below `/self`, whose response is then cached. In a large
    * fleet, caching each such entitlement would cost a third of that read, and evict the entitlements of waiting
-   * clients. So once the cache is well filled, the result is a short-lived entitlement, which is not shared and lacks
-   * `boot`. A heavy entitlement, or one without a mapping of its own, is cached all the same.
+   * clients. So once the cache is well filled, the result is a short-lived entitlement, which is not shared and does
+   * not include `boot`. A heavy entitlement, or one without a mapping of its own, is always cached.
    */
   forSelf(view: StateView, client: string, at: VersionBounds): Entitlement {
     const known = this.knownForSelf(client, at);
@@ -172,7 +172,10 @@ export class Entitlements {
     return entitlement;
   }
 
-  /** Finding a client's host costs a twelfth of a first read. It is needless while no host has a profile. */
+  /**
+   * Looking up a client's host takes a twelfth of the time of a first read, so the lookup is skipped while no host has
+   * a profile.
+   */
   #profilesOf(view: StateView, client: string): Profiles {
     const [registry, at] = [view.registry(), view.version()];
     if (this.#profileUse?.at !== at)
@@ -188,7 +191,8 @@ export class Entitlements {
   /** Reads the entitlement from the view and caches it. */
   load(view: StateView, client: string, at: VersionBounds): Entitlement {
     this.#addToHistory(client, at.changesKnownTo);
-    // A guest's connection has often just read them, and its request for a boot file then needs the whole entitlement.
+    // The rules and the mapping were often just read when the guest connected. Reuse them when the guest then requests
+    // a boot file, which needs the complete entitlement.
     const recent = this.#shortLived.get(client);
     const { rules, mapping } = recent && validEntitlement(recent, at) ? recent : readOwnGrant(view, client);
     this.#shortLived.delete(client);

@@ -6,11 +6,11 @@ import type { Entitlement } from './entitlements.ts';
 import { SELF } from './mapping.ts';
 
 /**
- * Where a guest's grant (its mapping and rules) comes from, and whether it allows anything. With it, a guest can tell
- * the loss of its access from a change of the data.
+ * Where a guest's grant (its mapping and rules) comes from, and whether it allows anything. This lets a guest
+ * distinguish the loss of its access from a change of the data.
  * - `own`: the grant is that of the guest's host, or of its address.
  * - `range`: the guest has no host, and the grant is that of a range.
- * - `forbidden`: there is a grant, but its rules allow nothing of its mapping.
+ * - `forbidden`: there is a grant, but its rules allow no target of its mapping.
  * - `none`: no grant applies.
  */
 export type GuestAccess = 'own' | 'range' | 'forbidden' | 'none';
@@ -22,7 +22,7 @@ export type GuestAccess = 'own' | 'range' | 'forbidden' | 'none';
 const checkedEntitlements = new WeakMap<Entitlement, boolean | null>();
 
 /**
- * Returns the access of a guest that asks for a canonical path. It reads no data, and does not ask whether the rules
+ * Returns the access of a guest that requests a canonical path. It reads no data, and does not check whether the rules
  * allow this one path. So a forbidden path still looks like a missing one.
  */
 export function guestAccessOf(entitlement: Entitlement, path: string): GuestAccess {
@@ -35,9 +35,9 @@ export function guestAccessOf(entitlement: Entitlement, path: string): GuestAcce
 }
 
 /**
- * Returns false if the guest's rules lock it out. The data of profiles are readable without a rule. So they count only
- * for a request at or below `/self/profile` or `/profiles`, or for a host without other keys. Otherwise they would hide
- * that a mistake in the rules has locked the guest out of its own data.
+ * Returns false if the guest's rules lock it out. The data of profiles are readable without a rule. So they are
+ * considered only for a request at or below `/self/profile` or `/profiles`, or for a host without other keys. Otherwise
+ * they would hide that a mistake in the rules has locked the guest out of its own data.
  */
 function allowsSomething(entitlement: Entitlement, access: Access, path: string): boolean {
   const { mapping, hasRules, profiles } = entitlement;

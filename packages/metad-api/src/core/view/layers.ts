@@ -10,7 +10,7 @@ type Shape = 'missing' | 'value' | 'list' | 'branch';
 
 /** How the layers combine at one path. Both numbers are indexes of layers. */
 export interface Overlay {
-  /** The first layer that counts. Earlier layers are shadowed at and below the path. */
+  /** The first layer that contributes to the result. Earlier layers are shadowed at and below the path. */
   readonly first: number;
   /** The last layer with something at the path; -1 for none. */
   readonly winner: number;
@@ -32,7 +32,7 @@ function overlayOf(shapes: readonly Shape[]): Overlay {
  * key.
  *
  * A read below the key first finds what each layer has above the requested path: a value, a list or a branch. These
- * shapes tell which layers count, so no layer must be read whole.
+ * shapes tell which layers contribute to the result, so no layer has to be read completely.
  */
 export class Layers {
   readonly #reader: LeafReader;
@@ -122,7 +122,7 @@ export class Layers {
   }
 }
 
-/** Merges layers that were read whole. */
+/** Merges layers that were read completely. */
 class Merge {
   readonly leaves: Leaf[] = [];
   readonly #meter = new StepMeter();

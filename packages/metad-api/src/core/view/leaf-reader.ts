@@ -1,14 +1,14 @@
 import { isAtOrBelow, type Leaf, ROOT, type StateView, type TreeName } from '@metad/kv-store';
 import { MAX_STEP_CHARACTERS, QUERY_COST, StepMeter, type Steps } from '../steps.ts';
 
-/** The maximum size of one answer, or of one page of it. */
+/** The maximum size of one response, or of one page of it. */
 export interface ReadLimits {
   readonly maxLeaves: number;
   /** Maximum total size of the values. The last value may exceed it. */
   readonly maxBytes: number;
 }
 
-/** The limits of an answer of the metadata API. */
+/** The limits of a response of the metadata API. */
 export const METADATA_LIMITS: ReadLimits = { maxLeaves: 500_000, maxBytes: 64 * 1024 * 1024 };
 
 export type LeafPages = Pick<StateView, 'leavesPage'>;
@@ -19,7 +19,7 @@ export type LeafPages = Pick<StateView, 'leavesPage'>;
  */
 export const NO_VALUE = '\udc00';
 
-/** Which leaves to read, and their names in the answer. */
+/** Which leaves to read, and their names in the response. */
 interface Source {
   readonly tree: TreeName;
   readonly path: string;
@@ -27,7 +27,10 @@ interface Source {
   readonly as: string | null;
   /** Selects leaves; null for all. */
   readonly takes: ((path: string) => boolean) | null;
-  /** Given a leaf that is not taken, returns a branch around it with no leaf to take. The reader skips this branch. */
+  /**
+   * Given a leaf that is not selected, returns an enclosing branch that contains no selected leaf. The reader skips
+   * that branch.
+   */
   readonly closedBranch?: (path: string) => string | null;
   /** Makes the read a search, which returns no leaves. It ends at the first selected leaf for which this is true. */
   readonly until?: ((path: string) => boolean) | undefined;
@@ -37,12 +40,12 @@ interface Source {
 
 /** Maximum number of leaves in one database query. */
 const MAX_PAGE_LEAVES = 64;
-/** The first query is small, because the size of the values is still unknown. A value may have 1 MiB. */
+/** The first query is small, because the size of the values is still unknown. A value may be as large as 1 MiB. */
 const FIRST_PAGE_LEAVES = 16;
 
 const LAST_CHARACTER = '\u{10ffff}';
 
-/** Reads the leaves of one answer from one view, in steps. The limits apply to all `read` calls together. */
+/** Reads the leaves of one response from one view, in steps. The limits apply to all `read` calls together. */
 export class LeafReader {
   readonly #view: LeafPages;
   readonly #limits: ReadLimits;

@@ -14,8 +14,8 @@ import { concatenated, type DataSource, readableLeaves } from './readable-leaves
 /**
  * Reads what a client sees at a canonical path of the metadata API. It does not read boot files: see `bootAt`.
  *
- * Missing, forbidden and unmapped paths all give `missing`, and a forbidden path reads no data. So neither the answer
- * nor its time shows what exists.
+ * Missing, forbidden and unmapped paths all give `missing`, and a forbidden path reads no data. So neither the response
+ * nor its timing reveals what exists.
  *
  * `scope.ts` decides for long polls and streams which changes alter this result. The two files must agree.
  */
@@ -34,8 +34,8 @@ export function readMetadata(
 }
 
 /**
- * Reads a path that cloud-init requests, such as `/latest/meta-data/`. The answer is made from the branch at `seed` if
- * that has an instance id. Otherwise the path shows ordinary data.
+ * Reads a path that cloud-init requests, such as `/latest/meta-data/`. The response is generated from the branch at
+ * `seed` if that branch has an instance id. Otherwise the path shows ordinary data.
  */
 function* readSourceFile(
   reader: LeafReader,

@@ -3,8 +3,8 @@ import type { Binding, SessionMode } from '@metad/kv-store/internal';
 import { type Feed, RecordCache } from './record-cache.ts';
 
 /**
- * The owner of an address: the host (the record of a VM) that has it, as far as session tokens and open requests are
- * tied to that host.
+ * The owner of an address, which is a host (the record of a VM). It contains only the fields that session tokens and
+ * open requests depend on.
  */
 export interface Owner extends Pick<Binding, 'bindsTokens'> {
   /** The id of the address lease. It is new each time that a host gets the address, and never repeats. */
@@ -36,11 +36,11 @@ export function readOwner(view: StateView, client: string): Owner | null {
 
 /**
  * Whether the address still belongs to the same machine (the same guest) as when its owner was `before`, so that its
- * open requests may go on.
+ * open requests may continue.
  *
  * In the original Metad API, adding or removing the mapping key `node` is an ordinary change. Here it also binds the
- * address to a host, with `bindsTokens` false, or releases it. Neither that binding nor its release counts as another
- * machine, and nor does the removal of a mapping without that key.
+ * address to a host, with `bindsTokens` false, or releases it. Neither that binding nor its release is considered a
+ * change of the machine, and neither is the removal of a mapping without that key.
  */
 export function isSameMachine(before: Owner, now: Owner | null): boolean {
   if (before === WITHOUT_HOST) return !now?.bindsTokens;

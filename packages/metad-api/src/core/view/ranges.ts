@@ -15,8 +15,9 @@ interface RangeRows extends Pick<RegistryView, 'names'> {
 }
 
 /**
- * Returns the longest range around a client in its network. It looks up the names that such a range can have, so the cost
- * does not grow with the number of ranges, and there is no index to keep current.
+ * Returns the range with the longest prefix that contains the client's address in its network. It looks up the names
+ * that such a range can have, so the cost does not grow with the number of ranges, and there is no index to keep
+ * current.
  */
 export function findRange(registry: RangeRows, client: string): StoredRange | null {
   const someStartsWith = (prefix: string): boolean =>

@@ -7,7 +7,7 @@ import type { LeafReader } from './leaf-reader.ts';
 /** A branch of the data tree. */
 export interface DataSource {
   readonly path: string;
-  /** Replaces `path` at the start of each leaf path in the answer. */
+  /** Replaces `path` at the start of each leaf path in the response. */
   readonly as: string;
   /** Everything at or below this path is left out. */
   readonly except?: string;

@@ -14,18 +14,22 @@ interface CacheOptions<V> {
   readonly maxEntries: number;
   /**
    * The types of changes that invalidate entries. The names in their field `hosts` (clients or networks) must be the
-   * names by which this cache is asked.
+   * keys of this cache.
    */
   readonly changedBy: readonly Change['type'][];
   readonly load: (view: StateView, name: string) => V;
 }
 
-/** A sweep visits every entry, so it waits for this many invalidations, and for one per four entries. */
+/**
+ * A sweep visits every entry, so it runs only after at least this many invalidations, and at least one invalidation per
+ * four entries.
+ */
 const MIN_INVALIDATIONS_PER_SWEEP = 1024;
 
 /**
- * Caches values that are read from the state, by name. They are never older than `feed.version`, and a write drops only
- * the entries that it names. Create it before any feed listener that uses it, so that it is updated first.
+ * Caches values that are read from the state, by name. The values are never older than `feed.version`, and a write
+ * drops only the entries that its changes list. Create the cache before any feed listener that uses it, so that it is
+ * updated first.
  */
 export class RecordCache<V> {
   readonly #options: CacheOptions<V>;

@@ -5,19 +5,19 @@ import { type Entitlement, followsRanges, sharedSourceOf } from './entitlements.
 import { belowSelf, findMapped, type MappedSource, SELF } from './mapping.ts';
 
 /**
- * Decides which changes of the data can change what one client sees at one path. Long polls, streams and the answer
+ * Decides which changes of the data can change what one client sees at one path. Long polls, streams and the response
  * cache use it. It must agree with `metadata-read.ts`, which does the read.
  */
 export interface QueryScope {
   /** Only changes at or below these paths matter. */
   readonly interests: readonly string[];
   /**
-   * The parts of the answer that are merged from layers: several targets of one mapping key, of which later ones win.
+   * The parts of the response that are merged from layers: several targets of one mapping key, of which later ones win.
    */
   readonly layered: readonly MappedSource[];
-  /** Whether the answer would show a leaf at `path`, apart from the parts that are merged from layers. */
+  /** Whether the response would show a leaf at `path`, apart from the parts that are merged from layers. */
   shows(path: string): boolean;
-  /** Whether the leaf is readable and in a layer. Then the other layers decide whether its change shows. */
+  /** Whether the leaf is readable and in a layer. Then the other layers decide whether its change is visible. */
   merges(path: string): boolean;
 }
 
@@ -33,7 +33,10 @@ export function scopeOf(entitlement: Entitlement, path: string): QueryScope {
   return new DataScope(access, entitlement, path);
 }
 
-/** A class, because most waiting clients have a scope of their own, and closures would double its size. */
+/**
+ * This is a class because most waiting clients have a scope of their own, and closures would double the size of each
+ * scope.
+ */
 class DataScope implements QueryScope {
   readonly interests: readonly string[];
   readonly #access: Access;
@@ -45,7 +48,7 @@ class DataScope implements QueryScope {
     this.#access = access;
     this.#isMappedRoot = path === ROOT && entitlement.mapping !== null;
     this.#sources = sourcesOf(entitlement, this.#isMappedRoot ? SELF : path);
-    // Watch the whole layers: a leaf beside the requested path can turn a branch above that path into a list.
+    // Watch the entire layers, because a leaf outside the requested path can turn a branch above that path into a list.
     const readPaths = this.#isMappedRoot ? [ROOT] : this.#sources.flatMap(({ targets }) => targets);
     this.interests = [...new Set(readPaths.flatMap((source) => access.searchPaths(source)))];
   }
@@ -77,9 +80,9 @@ function isIn(leaf: string, { targets }: MappedSource): boolean {
 }
 
 /**
- * Returns a key that is equal only for equal scopes at one path, so that clients with different entitlements can share a
- * scope. The key is the least that decides the scope: a data path that the client sees completely, else its rules, or
- * its whole entitlement if the mapping matters too.
+ * Returns a key that is equal only for equal scopes at one path, so that clients with different entitlements can share
+ * a scope. If the client sees all data at one data path, the key is that path. Otherwise the key is the client's rules,
+ * or its entire entitlement if the mapping also affects the scope.
  */
 export function scopeKey(entitlement: Entitlement, path: string): object | string {
   const shared = sharedPath(entitlement, path);
@@ -90,12 +93,12 @@ export function scopeKey(entitlement: Entitlement, path: string): object | strin
   return isMapped ? entitlement : (entitlement.access ?? NOTHING);
 }
 
-/** The parts of the data tree from which the answer is made. */
+/** The parts of the data tree from which the response is built. */
 export function sourcesOf(entitlement: Entitlement, path: string): readonly MappedSource[] {
   const directSource = { targets: [path], below: ROOT };
   const seed = seedPath(entitlement, path);
-  // A path of cloud-init shows either ordinary data or a file made from `/self/cloud-init` (the seed). Any write can
-  // create or remove the seed, so both are sources.
+  // A path of cloud-init shows either ordinary data or a file generated from `/self/cloud-init` (the seed). Any write
+  // can create or remove the seed, so both are sources.
   if (seed !== path) return [directSource, ...sourcesOf(entitlement, seed)];
   if (!isAtOrBelow(path, SELF)) return [directSource];
   const mapped = findMapped(entitlement.mapping, belowSelf(path));
@@ -125,7 +128,7 @@ export function dependsOn(
   return change === 'mapping' && (!entitlement.hasRules || path === ROOT || isAtOrBelow(path, SELF));
 }
 
-/** Like `sharedSourceOf`, for the answer at one path. */
+/** Like `sharedSourceOf`, for the response at one path. */
 export function sharedSourceAt(client: string, entitlement: Entitlement, path: string): string | null {
   return dependsOn('network', entitlement, path) ? sharedSourceOf(client, entitlement) : null;
 }
@@ -138,8 +141,8 @@ export function mappingPart(entitlement: Entitlement, requested: string): string
 }
 
 /**
- * Returns the single source of an answer that shows it unchanged. Null if the answer combines several mapping keys, is
- * not mapped, or is a file for cloud-init.
+ * Returns the source of a response that consists of exactly one unmodified source. Returns null if the response
+ * combines several mapping keys, is not mapped, or is a file for cloud-init.
  */
 export function onlySourceOf(entitlement: Entitlement, path: string): MappedSource | null {
   // The root also shows `/self`.
@@ -150,7 +153,10 @@ export function onlySourceOf(entitlement: Entitlement, path: string): MappedSour
   return mapped.type === 'key' ? mapped : null;
 }
 
-/** The data path that the client sees completely when it requests `path`. Null if the answer merges or hides something. */
+/**
+ * The data path that the client sees completely when it requests `path`. Null if the response merges or hides
+ * something.
+ */
 function sharedPath(entitlement: Entitlement, path: string): string | null {
   const [target, layer] = onlySourceOf(entitlement, path)?.targets ?? [];
   return target !== undefined && layer === undefined && entitlement.access?.allowsAllBelow(target)

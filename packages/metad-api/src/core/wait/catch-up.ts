@@ -9,7 +9,9 @@ interface Pending extends Timed {
   readonly settle: (outcome: CatchUpOutcome) => void;
 }
 
-/** `behind`: the version was not reached in time, too many requests wait already, or the client is gone. */
+/**
+ * `behind`: the version was not reached in time, too many requests are already waiting, or the client has disconnected.
+ */
 type CatchUpOutcome = 'reached' | 'behind' | 'stopped';
 
 /**
@@ -47,7 +49,10 @@ export class CatchUp {
     return this.#budget.used;
   }
 
-  /** Waits until this node reaches `version`, for at most `atMostMs` and the configured time-out. */
+  /**
+   * Waits until this node reaches `version`. The wait is limited to `atMostMs` or the configured timeout, whichever is
+   * shorter.
+   */
   reaches(
     version: Version,
     requester: Requester,

@@ -42,9 +42,9 @@ export class ChangeFeed {
   }
 
   /**
-   * The version of the state, or null while some of its changes are unpublished. Only at this version does a waiter
-   * that is still waiting prove that its client has missed nothing. Before, it may have checked published changes
-   * against newer rules, and ends only when the change of those rules is published.
+   * The version of the state, or null while some of its changes are unpublished. A waiter that is still waiting proves
+   * that its client has missed nothing only once all changes are published. Until then, the waiter may have checked
+   * published changes against newer rules, and is woken only when the change of those rules is published.
    */
   get settledVersion(): Version | null {
     const { version } = this;
@@ -89,7 +89,7 @@ export class ChangeFeed {
     return this.#window.some(since, matches);
   }
 
-  /** The newest change of each path and client. Only valid for questions about a version for which `covers` is true. */
+  /** The newest change of each path and client. Only valid for queries about a version for which `covers` is true. */
   get latest(): LatestChanges {
     return this.#window.latest;
   }
@@ -104,7 +104,7 @@ export class ChangeFeed {
     if (batch.version > this.#published) this.#published = batch.version;
     this.noteVersion(batch.version);
     if (batch.changes.length === 0) return;
-    // A damaged row can make a listener throw. Caches and long polls must learn of the changes all the same.
+    // A damaged row can make a listener throw. Caches and long polls must learn of the changes regardless.
     const errors: unknown[] = [];
     for (const listener of this.#listeners) {
       try {

@@ -8,14 +8,17 @@ export interface WindowLimits {
 }
 
 /**
- * A change that names its paths, clients or networks. The last two are both in its field `hosts`. A reset names
- * nothing: everything may have changed.
+ * A change that lists the affected paths, clients or networks. Both clients and networks are listed in the field
+ * `hosts`. A reset has no such list, because anything may have changed.
  */
 export type NamedChange = Exclude<Change, { type: 'reset' }>;
 
 /** Estimated memory of one change, without its names. */
 const CHANGE_OVERHEAD_BYTES = 64;
-/** Estimated memory of one name besides its text. It is in the list of its change and, with some parents, in `latest`. */
+/**
+ * Estimated memory of one name besides its text. The name is stored in the list of its change and, with some parents,
+ * in `latest`.
+ */
 const NAME_OVERHEAD_BYTES = 128;
 
 /** The most recent changes. They tell whether a client that comes back with an old version has missed something. */
@@ -138,7 +141,7 @@ export class LatestChanges {
     }
   }
 
-  /** Removes the change that leaves the window. Its version is no longer covered, so nobody asks for it. */
+  /** Removes the change that leaves the window. Its version is no longer covered, so it is never looked up. */
   delete(change: NamedChange): void {
     const { version } = change;
     if (change.type !== 'data') {
@@ -180,7 +183,7 @@ export class LatestChanges {
 
   /**
    * Whether there was any change of this type after `since`. This also finds the change of a host without addresses,
-   * which names no client. A change of only the boot files of profiles has the type `network` too, but is ignored here.
+   * which lists no client. A change of only the boot files of profiles has the type `network` too, but is ignored here.
    */
   hasAny(type: 'owner' | 'network', since: Version): boolean {
     return (this.#ofType.get(type) ?? 0) > since;

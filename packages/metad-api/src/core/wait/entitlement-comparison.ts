@@ -61,17 +61,17 @@ export function publishedChanges(feed: ChangeFeed, version: Version): DataChange
 /**
  * Decides whether a change of rules, mapping or layers makes a difference to a client. It compares what the client saw
  * with what it sees now, in one read transaction, and measures the cost. Long polls, streams and rollouts use it. An
- * entitlement is a client's rules, mapping and boot files. Layers are several targets of one mapping key, of which later
- * ones win.
+ * entitlement is a client's rules, mapping and boot files. Layers are several targets of one mapping key, of which
+ * later ones win.
  *
- * Changes carry no values, but they say which leaves are new. So the old data are the present data without the new
+ * Changes carry no values, but they say which leaves are new. So the old data are the current data without the new
  * leaves, and with an unknown value at each other changed path.
  */
 export class EntitlementComparison {
   readonly #view: LeafPages;
   readonly #changes: DataChanges;
   readonly #bootViews: BootViews | null;
-  /** Results by entitlements, version and path. Many clients may wait for one path and get the same new rules. */
+  /** Cached results, by entitlements, version and path. Many clients may wait for one path and get the same new rules. */
   readonly #results = new Map<string, ComparisonResult>();
   #steps = 0;
 
@@ -92,7 +92,7 @@ export class EntitlementComparison {
     this.#steps += leaves / MAX_STEP_LEAVES;
   }
 
-  /** Compares the two views. Returns `same` only when the client certainly sees what it saw. */
+  /** Compares the two views. Returns `same` only when the client certainly sees the same content as before. */
   compare(views: ViewPair): ComparisonResult {
     const key = `${views.before.id} ${views.after.id} ${views.since} ${views.path}`;
     const result = this.#results.get(key) ?? this.#compareViews(views);
@@ -101,8 +101,8 @@ export class EntitlementComparison {
   }
 
   /**
-   * Tries the cheap checks first: the boot files, then the paths of the changed leaves. It reads both answers only if
-   * the entitlements differ, or if the paths can't tell whether a change in a layer shows.
+   * Tries the cheap checks first: the boot files, then the paths of the changed leaves. It reads both responses only if
+   * the entitlements differ, or if the paths can't tell whether a change in a layer is visible.
    */
   #compareViews(views: ViewPair): ComparisonResult {
     const { path, before, after } = views;
@@ -119,8 +119,9 @@ export class EntitlementComparison {
   }
 
   /**
-   * Returns null when a leaf changed that the client saw or would still see. Otherwise returns the changed leaves of layers,
-   * and the new leaves that only the old entitlement shows. With them, the old view can be read from the present data.
+   * Returns null when a leaf changed that the client saw or would still see. Otherwise returns the changed leaves of
+   * layers, and the new leaves that only the old entitlement shows. With them, the old view can be read from the
+   * current data.
    */
   #changedLeaves({ path, since, before, after }: ViewPair, scope: QueryScope): ChangedLeaves | null {
     const existed = new Map<string, boolean>();
@@ -136,8 +137,8 @@ export class EntitlementComparison {
   }
 
   /**
-   * Decides by the paths of the changed leaves whether changes in layers show. Null if the whole answers must be
-   * compared.
+   * Decides by the paths of the changed leaves whether changes in layers are visible. Returns null if the whole
+   * responses must be compared.
    */
   #checkLayers(
     { before: { access } }: ViewPair,
@@ -158,7 +159,7 @@ export class EntitlementComparison {
     if (mappingPart(before, path) !== mappingPart(after, path)) return 'changed';
     const oldResult = this.#read(this.#readerBefore(existed), before, path);
     const newResult = oldResult && this.#read(new LeafReader(this.#view, METADATA_LIMITS), after, path);
-    // A result too large for one turn counts as different. An unnecessary answer is harmless.
+    // A result too large for one turn is considered different. An unnecessary response is harmless.
     return oldResult !== null && newResult !== null && isSameResult(oldResult, newResult)
       ? 'same'
       : 'changed';

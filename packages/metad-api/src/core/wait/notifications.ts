@@ -1,16 +1,18 @@
 import type { WaitEnd, Waiter } from './waiter.ts';
 
-/** Maximum number of waiters that are notified in one turn of the event loop. Each of them reads and renders an answer. */
+/**
+ * Maximum number of waiters that are notified in one turn of the event loop. Each of them reads and renders a response.
+ */
 const MAX_PER_TURN = 64;
 
 type Ended = readonly [waiter: Waiter, end: WaitEnd];
 
 /**
- * Notifies the listeners of waits that have ended, some in each turn. Those of one gateway go together, so that their
- * answers share packets, and so do their next requests.
+ * Notifies the listeners of finished waits, a limited number in each turn of the event loop. The waits of one gateway
+ * are notified together, so that their responses share network packets, as do their next requests.
  */
 export class Notifications {
-  /** The round in progress, from the last to the next. */
+  /** The notifications of the current round, in reverse order: the next one is at the end. */
   #round: Ended[] = [];
   /** The next round. */
   #pending: Ended[] = [];

@@ -17,13 +17,13 @@ export interface LayerChanges {
 /** This many comparisons of paths take as long as reading a leaf. */
 const PATH_CHECKS_PER_LEAF = 32;
 
-/** `unclear`: only a comparison of the whole answers can tell. */
+/** `unclear`: only a comparison of the whole responses can tell. */
 type Effect = 'shadowed' | 'seen' | 'unclear';
 
 /**
  * Classifies changes in the layers of a mapping key, which are several targets of which later ones win: `seen` if the
- * client sees one of them, `shadowed` if later layers hide them all. It looks only at the paths that lead to the
- * changed leaves, so the size of the answer does not matter.
+ * client sees one of the changes, `shadowed` if later layers hide them all. It looks only at the paths that lead to the
+ * changed leaves, so the size of the response does not matter.
  */
 export function* classifyLayerChanges(
   sources: readonly MappedSource[],
@@ -37,7 +37,7 @@ export function* classifyLayerChanges(
       new Layers(present, access, targets),
     ];
     for (const { leaf, layer, path } of layerPositionsOf([...existed.keys()], targets)) {
-      // A leaf beside the requested path matters only if it changes how the layers combine above that path.
+      // A leaf outside the requested path matters only if it changes how the layers combine above that path.
       const isInAnswer = isAtOrBelow(path, below);
       const before = yield* layersBefore.overlaysTo(isInAnswer ? path : below);
       // `first <= layer` all along the path: no later layer shadows the leaf. So the client saw its old value.
@@ -45,7 +45,7 @@ export function* classifyLayerChanges(
         return { effect: 'seen' };
       const after = yield* layersNow.overlaysTo(isInAnswer ? path : below);
       const isShown = isInAnswer && after.every(({ first }) => first <= layer);
-      // The leaf is not shadowed now, or the layers combine in another way. The answer may still be the same.
+      // The leaf is not shadowed now, or the layers combine in another way. The response may still be the same.
       if (isShown || after.some(({ first }, i) => first !== before[i]?.first)) return { effect: 'unclear' };
     }
   }

@@ -6,7 +6,7 @@ import type { Clock } from './deadlines.ts';
 
 /** A group without waiters is kept until the next sweep, because a client that was woken soon waits again. */
 const SWEEP_AFTER_MS = 30_000;
-/** Together, these limit the memory of such groups. */
+/** These three constants limit the memory of groups without waiters. */
 const MAX_EMPTY_GROUPS = 20_000;
 const MAX_KEPT_PATH = 128;
 const MAX_KEPT_INTERESTS = 16;
@@ -21,7 +21,7 @@ export interface Indexed<W extends object> {
   group: WaiterGroup<W> | null;
 }
 
-/** Waiters that see the same data, so that a change concerns all of them or none. */
+/** Waiters that see the same data, so that a change affects all of them or none. */
 export interface WaiterGroup<W extends object> {
   readonly path: string;
   /** See `scopeKey`. */
@@ -31,13 +31,13 @@ export interface WaiterGroup<W extends object> {
 }
 
 /**
- * Finds the waiters that a change concerns. The cost of a lookup depends on the depth of the path and on the number of
+ * Finds the waiters that a change affects. The cost of a lookup depends on the depth of the path and on the number of
  * waiters found, not on the number of all waiters.
  */
 export class WaiterIndex<W extends Indexed<W>> {
   /** By path, then by scope key. */
   readonly #groups = new Map<string, Map<object | string, WaiterGroup<W>>>();
-  /** By each of the data paths at or below which a change may concern the group: see `QueryScope.interests`. */
+  /** By each of the data paths at or below which a change may affect the group: see `QueryScope.interests`. */
   readonly #byInterest = new Groups<string, WaiterGroup<W>>();
   readonly #byClient = new Groups<string, W>();
   /** By the network whose ranges may apply to the waiter, or by `PROFILES`: see `sharedSourceAt`. */
@@ -77,9 +77,9 @@ export class WaiterIndex<W extends Indexed<W>> {
   }
 
   /**
-   * Calls `visit` for each waiter whose answer would show a leaf at `path`, or has that leaf in one of its layers (the
-   * merged targets of a mapping key). In a layer, the leaf may be shadowed by a later layer. `visit` may delete the
-   * waiter.
+   * Calls `visit` for each waiter whose response would show a leaf at `path`, or has that leaf in one of its layers
+   * (the merged targets of a mapping key). In a layer, the leaf may be shadowed by a later layer. `visit` may delete
+   * the waiter.
    */
   eachShown(path: string, visit: (waiter: W, mayBeShadowed: boolean) => void): void {
     if (this.#byInterest.isEmpty) return;
@@ -92,7 +92,7 @@ export class WaiterIndex<W extends Indexed<W>> {
     }
   }
 
-  /** Returns all waiters. The list is a copy, so that the caller may change the index meanwhile. */
+  /** Returns all waiters. The list is a copy, so that the caller may change the index in the meantime. */
   all(): readonly W[] {
     return [...this.#groups.values()].flatMap((atPath) =>
       [...atPath.values()].flatMap(({ waiters }) => [...itemsOf(waiters)]),
@@ -104,7 +104,7 @@ export class WaiterIndex<W extends Indexed<W>> {
     return [...this.#byClient.get(client)];
   }
 
-  /** The waiters that a change of the network's ranges, or of the boot files of profiles, may concern. Returns a copy. */
+  /** The waiters that a change of the network's ranges, or of the boot files of profiles, may affect. Returns a copy. */
   ofNetwork(network: string): readonly W[] {
     return [...this.#byNetwork.get(network)];
   }

@@ -19,20 +19,24 @@ export interface WaitQuery {
   readonly path: string;
   /** Set if a write can make the same request identify another client. See `Caller.namedBy`. */
   readonly namedBy?: Caller['namedBy'];
-  /** An envelope shows the client's access (see `guestAccessOf`), so a change of the access is a change of the answer. */
+  /**
+   * An envelope shows the client's access (see `guestAccessOf`), so a change of the access is a change of the response.
+   */
   readonly hasEnvelope?: boolean;
   /** Set for a long poll behind a gateway: see `Notifications`. */
   readonly gatewayKey?: string | undefined;
 }
 
 export interface WaitOptions {
-  /** The version that the client has seen; null for the present one. Not newer than the version of the feed. */
+  /**
+   * The version that the client has seen; null for the current one. It must not be newer than the version of the feed.
+   */
   readonly since: Version | null;
-  /** `Infinity` for no time-out. */
+  /** `Infinity` for no timeout. */
   readonly timeoutMs: number;
   /**
-   * The answer to a change is delayed by a random part of this time, so that many waiting clients spread out. That
-   * holds only for a change during the wait: an answer that is due when the request arrives is not delayed.
+   * The response to a change is delayed by a random fraction of this time, so that many waiting clients spread out. The
+   * delay applies only to a change during the wait: a response that is due when the request arrives is not delayed.
    */
   readonly jitterMs: number;
 }
@@ -50,16 +54,17 @@ export class Waiter implements Indexed<Waiter>, Timed {
   /** The client has seen every change up to this version. */
   readonly since: Version;
   /**
-   * The client's entitlement (its rules and mapping) was first read at this version, so it already includes their changes
-   * between `since` and this version. There is no older entitlement to compare it with.
+   * The client's entitlement (its rules and mapping) was first read at this version, so it already includes the changes
+   * of the rules and the mapping between `since` and this version. There is no older entitlement to compare it with.
    */
   readonly entitlementFirstReadAt: Version;
   /** When the wait times out, in milliseconds of the clock. */
   readonly expiresAt: number;
   /**
    * - `waiting`: in the index, and notified of changes.
-   * - `undecided`: the client's entitlement or one of its layers changed, and its old and new views are yet to be compared.
-   * - `delayed`: something changed, and the answer follows after a random delay.
+   * - `undecided`: the client's entitlement or one of its layers changed, and its old and new views are yet to be
+   *   compared.
+   * - `delayed`: something changed, and the response follows after a random delay.
    */
   state: 'waiting' | 'undecided' | 'delayed' | 'ended' = 'waiting';
   /** Must not change while the waiter is in the index. */

@@ -39,15 +39,18 @@ interface QueryInView extends QueryWithEntitlement {
   readonly since: Version;
 }
 
-/** The cost of one comparison besides the compared leaves, in leaves. Most of it is reading the rules and the mapping. */
+/**
+ * The fixed cost of one comparison, expressed as a number of leaves. Most of it comes from reading the rules and the
+ * mapping.
+ */
 const LEAVES_PER_COMPARISON = 4 * QUERY_COST;
 
 /** Under steady writes the state may stay ahead of the feed. Undecided waits end after this time without a comparison. */
 const MAX_UNDECIDED_MS = 1000;
 
 /**
- * Holds long polls and streams until their answer may have changed. A "wait" is one long poll, or the time between two
- * events of a stream. A client's "entitlement" is its rules, its mapping and its boot files.
+ * Holds long polls and streams until their response may have changed. A "wait" is one long poll, or the time between
+ * two events of a stream. A client's "entitlement" is its rules, its mapping and its boot files.
  *
  * No change is missed: in one synchronous turn, `hold` compares a request with all published changes and registers it
  * for the later ones. Never put an `await` between the two.
@@ -56,7 +59,7 @@ const MAX_UNDECIDED_MS = 1000;
  * rules, of a mapping or in a layer (one of several merged targets of a mapping key) makes its waiters `undecided`,
  * until an `EntitlementComparison` tells whether they see a difference.
  *
- * When it is unknown what changed, the wait ends. An unnecessary answer is harmless; a missing one is not.
+ * When it is unknown what changed, the wait ends. An unnecessary response is harmless; a missing one is not.
  * `waiters.model.test.ts` checks both directions with random commands, against `naive-view.ts`.
  */
 export class Waiters {
@@ -99,7 +102,7 @@ export class Waiters {
     return this.#isStopped;
   }
 
-  /** Holds a request. If it has to be answered at once, this notifies the listener and returns null. */
+  /** Holds a request. If the response is due immediately, this notifies the listener and returns null. */
   hold<Q extends WaitQuery>(query: Q, options: WaitOptions, listener: WaitListener<Q>): Waiter | null {
     const check = this.#isStopped ? null : this.#check(query, options.since);
     if (check === null || check.result === 'changed') {
@@ -125,10 +128,13 @@ export class Waiters {
     return waiter;
   }
 
-  /** Whether the client may see something else than at version `since`. False only when this is certain. */
+  /**
+   * Whether the content that the client sees may have changed since version `since`. Returns false only if the content
+   * is certainly unchanged.
+   */
   mayHaveChanged(query: WaitQuery, since: Version): boolean {
     const { version, result } = this.#check(query, since);
-    // A change that is not published yet may concern the client.
+    // A change that is not published yet may affect the client.
     return result !== 'same' || (version > this.#feed.publishedVersion && version > since);
   }
 
@@ -172,7 +178,7 @@ export class Waiters {
     return { entitlement, version, since, result };
   }
 
-  /** Whether a change published after `since` concerns the client. */
+  /** Whether a change published after `since` affects the client. */
   #compareSince(query: QueryInView): ComparisonResult {
     const { since, path, entitlement, view, version } = query;
     if (mayFollowHandover(query, since, { view, feed: this.#feed })) return 'changed';
@@ -206,7 +212,7 @@ export class Waiters {
     );
   }
 
-  /** The client's entitlement at `since`; null when it is unknown or can't be compared with the present one. */
+  /** The client's entitlement at `since`; null when it is unknown or can't be compared with the current one. */
   #entitlementBefore({ since, client, version }: QueryInView): Entitlement | null {
     // The view may show data whose changes are not published yet. The old entitlement would be compared with the wrong data.
     if (client === null || version > this.#feed.publishedVersion) return null;
@@ -270,16 +276,17 @@ export class Waiters {
   }
 
   /**
-   * Compares what undecided clients saw under their old entitlements with what they see now. It takes about one step in each
-   * turn, because one write may change the rules of all clients. No change is missed meanwhile: the comparison looks up
-   * all changes since the one that made the waiter undecided, including other changes of that version.
+   * Compares what undecided clients saw under their old entitlements with what they see now. It takes about one step in
+   * each turn, because one write may change the rules of all clients. No change is missed in the meantime: the
+   * comparison looks up all changes since the one that made the waiter undecided, including other changes of that
+   * version.
    */
   #decide(): void {
     this.#isDeciding = false;
     // After `stop`, the state may be closed.
     if (this.#undecided.size === 0) return;
     this.#feed.read((view, version) => {
-      // A change that is not published yet can't be told from a difference between the entitlements.
+      // The effect of an unpublished change cannot be distinguished from a difference between the entitlements.
       if (version > this.#feed.publishedVersion) return this.#giveUpIfLate();
       const comparison = new EntitlementComparison(
         view,
@@ -325,7 +332,7 @@ export class Waiters {
     this.#index.add(waiter);
   }
 
-  /** Ends the wait with `changed`, now or after a random part of its jitter. */
+  /** Ends the wait with `changed`, now or after a random fraction of its jitter. */
   #endAsChanged(waiter: Waiter): void {
     if (waiter.state === 'delayed' || waiter.state === 'ended') return;
     if (waiter.jitterMs === 0) {
@@ -357,7 +364,7 @@ export class Waiters {
   }
 }
 
-/** Whether a change of this type, to the client or to its network, can alter the answer. */
+/** Whether a change of this type, to the client or to its network, can alter the response. */
 function mayAlterAnswer(
   change: Exclude<NamedChange['type'], 'data'>,
   { entitlement, path, hasEnvelope }: QueryWithEntitlement,
@@ -366,7 +373,7 @@ function mayAlterAnswer(
   return (hasEnvelope === true && change === 'mapping') || dependsOn(change, entitlement, path);
 }
 
-/** Whether the answer has an envelope, and the two entitlements give it different access. */
+/** Whether the response has an envelope, and the two entitlements give it different access. */
 function hasOtherAccess(
   { path, hasEnvelope }: WaitQuery,
   { before, after }: { readonly before: Entitlement; readonly after: Entitlement },

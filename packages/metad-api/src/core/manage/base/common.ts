@@ -27,8 +27,8 @@ import { DETAILS } from './details-schema.ts';
 import { findLevelProblem } from './feature-level.ts';
 import type { CheckedWrite, ReviewedWrite, WriteToReview } from './write-plan.ts';
 
-// What most routes of the manage API use: the parts of the node, common query parameters, and ways to answer with a
-// document.
+// Helpers that most routes of the manage API use: the parts of the node, common query parameters, and functions that
+// respond with a document.
 
 /** The parts of a node that the routes of the manage port use. */
 export interface ManageParts {
@@ -39,9 +39,9 @@ export interface ManageParts {
   readonly catchUp: CatchUp;
   /** The compiled mapping and rules of each client of the metadata port. */
   readonly entitlements: Entitlements;
-  /** Answers reads like the metadata API does. */
+  /** Serves reads in the same way as the metadata API. */
   readonly reader: CachedReader;
-  /** Answers all other reads of the state. */
+  /** Serves all other reads of the state. */
   readonly scheduler: ReadScheduler;
   readonly settings: MetadSettings;
   readonly clock: Clock;
@@ -89,8 +89,8 @@ export function pageSize(limit: number = PAGE.standard): number {
 }
 
 /**
- * Makes the cursor of a page from its last name or path. It holds no state of the node, so it stays valid on every node
- * and after every change.
+ * Creates the cursor of a page from its last name or path. The cursor contains no state of the node, so it stays valid
+ * on every node and after every change.
  */
 export function cursorOf(name: string): string {
   return Buffer.from(name).toString('base64url');
@@ -155,9 +155,9 @@ export function documentForm(form: Form): Form {
 }
 
 /**
- * Answers with a document that `read` makes from the state. It is read in steps and rendered in one. Concurrent
- * requests with equal keys share the answer, so the key must contain everything besides the state that `read` depends
- * on.
+ * Responds with a document that `read` builds from the state. The document is read in several steps, and rendered in a
+ * single step. Concurrent requests with equal keys share the response, so the key must contain everything besides the
+ * state that `read` depends on.
  */
 export async function answerDocument(
   c: PortContext,
@@ -186,7 +186,7 @@ export async function answerDocument(
   return respond(c, await scheduler.run(ask, form, http));
 }
 
-/** Returns a problem unless this node may answer a read of hosts, ranges or networks. */
+/** Returns a problem unless this node may serve a read of hosts, ranges or networks. */
 export async function ensureReadable(
   { http, search }: RequestVariables,
   { freshness, feed }: ManageParts,

@@ -19,8 +19,8 @@ const TOO_LOW: Problem = {
 
 /**
  * Returns a problem if the cluster's feature level (which says which commands all members understand) is too low for
- * hosts, ranges and networks. Without this check, a read would say that there are none. The leader refuses such writes
- * in any case.
+ * hosts, ranges and networks. Without this check, a read would report that no such records exist. The leader refuses
+ * such writes in any case.
  */
 export function findLevelProblem(view: Pick<StateView, 'featureLevel'>): Problem | null {
   return view.featureLevel() < HOSTS_LEVEL ? TOO_LOW : null;
@@ -43,13 +43,17 @@ const MACS_TOO_LOW: Problem = {
 };
 
 /**
- * Returns the feature level that a member of `HOST_MEMBERS` needs, and its name in messages, if that is above `level`.
+ * If a field of `HOST_MEMBERS` requires a feature level above `level`, returns the required level and the feature's
+ * name for messages.
  */
 function sinceAbove(level: number, member: string) {
   return HOST_MEMBERS.find(([name, { since }]) => name === member && since && since.level > level)?.[1].since;
 }
 
-/** Returns a problem if the operations use MAC addresses, profiles or a member of hosts that need more than `level`. */
+/**
+ * Returns a problem if the operations use MAC addresses, profiles or a host field that requires a feature level above
+ * `level`.
+ */
 export function findLaterPart(operations: readonly ContentCommand[], level: number): Problem | null {
   if (level < MACS_LEVEL && operations.some(namesMac)) return MACS_TOO_LOW;
   if (level < PROFILES_LEVEL && operations.some(namesProfile))
@@ -64,8 +68,8 @@ export function findLaterPart(operations: readonly ContentCommand[], level: numb
 }
 
 /**
- * Leaves out empty `macs`, `profiles`, `merge` and texts if they need more than `level`. No host has them yet, so an empty value
- * changes nothing, and the write must not be refused for it.
+ * Leaves out empty `macs`, `profiles`, `merge` and texts if they require a feature level above `level`. No host has
+ * them yet, so an empty value changes nothing, and the write must not be refused because of that value.
  */
 export function withoutEmptyLaterParts(
   operations: readonly ContentCommand[],

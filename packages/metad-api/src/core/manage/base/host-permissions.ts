@@ -16,8 +16,8 @@ import { HOST_MEMBERS } from '../../../client/host-members.ts';
 import type { Need } from '../../credentials/permission.ts';
 
 // The scopes that writes of hosts, ranges and the other records need. Each part of a host needs the scope that the same
-// change needs outside of /v1/hosts. A host that may ask for identity tokens needs `admin` as well, which the state
-// machine checks.
+// change needs outside of /v1/hosts. Changing a host that may request identity tokens needs `admin` as well, which the
+// state machine checks.
 
 const RULES: Need = { scopes: ['rules'], path: ROOT };
 const ADMIN: Need = { scopes: ['admin'], path: ROOT };
@@ -90,8 +90,8 @@ function needsOfMembers(host: string, isWritten: (member: string) => boolean): N
 }
 
 /**
- * Leaves out each session mode (whether a host needs session tokens) that its host has already. Setting a mode needs
- * `admin`, so without this, other senders could not write back a host that they have read.
+ * Leaves out each session mode (whether a host needs session tokens) that the host already has. Setting a mode needs
+ * `admin`, so without this, senders without that scope could not write back a host that they have read.
  */
 export function withoutPresentModes(
   view: StateView,
@@ -101,7 +101,7 @@ export function withoutPresentModes(
   return operations.map((one) => {
     if (one.type !== 'putHost' || one.session === undefined || removed.has(one.name)) return one;
     if (one.session !== (view.registry().session(one.name) ?? null)) return one;
-    // If the host is removed meanwhile, this write must not create a new one that lacks the mode.
+    // If the host is removed in the meantime, this write must not create a new host without the session mode.
     return { ...one, session: undefined, creates: one.creates && one.session === null };
   });
 }
@@ -148,9 +148,9 @@ function needsToRestore(name: string, present: HostRecord, restored: HostRecord)
   const keepsAccess = (
     ['id', 'addresses', 'networks', 'parked', 'next', 'tenant', 'profiles'] as const
   ).every((part) => JSON.stringify(present[part]) === JSON.stringify(restored[part]));
-  // With `followsSeed`, the instance id comes from the branch that the host maps as `cloud-init`, if that has one.
-  // Restoring a fixed instance id needs the same scopes as setting it. Switching `followsSeed` may change the id that
-  // the guest boots with, so it needs the scope for the boot files.
+  // With `followsSeed`, the instance id comes from the branch that the host maps as `cloud-init`, if that branch
+  // contains an instance id. Restoring a fixed instance id needs the same scopes as setting it. Switching `followsSeed`
+  // may change the id that the guest boots with, so it needs the scope for the boot files.
   if (present.instanceId !== restored.instanceId && !restored.followsSeed) return [RULES, bootNeed(name)];
   // Giving a host profiles also switches `followsSeed` off. That needs only the scope `rules`, and so does its undo.
   if (present.followsSeed !== restored.followsSeed && present.profiles === undefined)

@@ -15,8 +15,8 @@ import { findLack, type Need } from '../../credentials/permission.ts';
 import { advised, atItem, type Problem } from '../../http/problem.ts';
 import { needsOfCommand, needsOfUndo } from './host-permissions.ts';
 
-// Checks the scopes of a credential for reads and writes whose paths the route's declaration can't name. A "lack" is
-// the problem that names a missing scope.
+// Checks the scopes of a credential for reads and writes whose paths cannot be listed in the route's declaration. In
+// function names, a "lack" is a `Problem` that reports a missing scope.
 
 /**
  * A grant (a client's mapping with its rules) can open any part of the data to the client. So reading or changing
@@ -46,7 +46,7 @@ interface SentWrite {
 
 /**
  * Returns a problem if the identity may not send a write. Every operation of every write is checked here, right before
- * it is proposed. So an operation of a batch needs the same scopes as its single request.
+ * it is proposed. So an operation of a batch needs the same scopes as the equivalent separate request.
  */
 export function findWriteLack(
   view: StateView,
@@ -122,7 +122,7 @@ function pathsOf(
   }
 }
 
-/** The message does not name the path, because the client may not be allowed to know of it. */
+/** The message omits the path, because the client may not be allowed to know that the path exists. */
 const CHANGED_MORE: Problem = {
   reason: 'forbidden',
   message: 'this version changed more than the credential may write',
@@ -141,11 +141,11 @@ const CHANGED_SETTINGS: Problem = {
 
 /**
  * Returns a problem if the identity may not undo a version. An undo changes the same paths and records as the version
- * did, so it needs the scopes for those changes. They are found in one of three ways:
+ * did, so it needs the scopes for those changes. The changes are found in one of three ways:
  *
  * - The history lists the changes. An empty list means that the version can't be undone; see `CHANGED_SETTINGS`.
- * - They were too many to list (`changes` is null). The old values that are kept for undo (`view.kept()`) tell where
- *   they were.
+ * - The changes were too many to list (`changes` is null). The old values that are kept for undo (`view.kept()`) show
+ *   which paths changed.
  * - The version has no entry. It may have changed everything, so the undo needs `write` and `rules` for all paths.
  */
 function findUndoLack(view: StateView, identity: Identity, version: Version): Problem | null {
@@ -155,7 +155,7 @@ function findUndoLack(view: StateView, identity: Identity, version: Version): Pr
   );
   if (entry?.changes?.length === 0) return CHANGED_SETTINGS;
   if (identity.scopes.admin !== undefined) return null;
-  // This version does not exist yet, but an admin could make it before the undo is applied.
+  // This version does not exist yet, but an admin could create it before the undo is applied.
   if (version > view.version())
     return findLack(identity, WRITE_EVERYTHING) ?? findLack(identity, CHANGE_GRANTS) ?? NOT_YET;
   for (const { kind, path: name, before } of entry?.changes ?? view.kept().records(version)) {
@@ -164,8 +164,8 @@ function findUndoLack(view: StateView, identity: Identity, version: Version): Pr
   }
   const lack = findLack(identity, WRITE_EVERYTHING) ?? findLack(identity, CHANGE_GRANTS);
   if (lack === null || entry === undefined) return lack;
-  // The version can't be undone any more, so the undo has no effect. But it may be a retry, which must get its first
-  // result.
+  // The version can't be undone any more, so the undo has no effect. However, the request may be a retry, which must
+  // get the result of its first attempt.
   if (entry.changes === null && !entry.isUndoable) return null;
   const mayChangeGrants = allows(identity, 'rules');
   const changedOnlyWithin = (kind: HistoryChange['kind'], paths: readonly string[] = []) =>
@@ -179,7 +179,7 @@ function findUndoLack(view: StateView, identity: Identity, version: Version): Pr
   return isAllowed ? null : CHANGED_MORE;
 }
 
-/** Whether a write changes more than data, and belongs into the audit log. */
+/** Whether a write changes more than data, and therefore belongs in the audit log. */
 export function isAdministrative(operations: Operations): boolean {
   return operations.some((operation) => !('tree' in operation) || operation.tree !== 'data');
 }

@@ -9,11 +9,14 @@ import type { RequestVariables } from '../../routing/context.ts';
 export interface WritePlan {
   readonly operations: Operations;
   readonly preconditions?: readonly Precondition[];
-  /** Replaces the key in the header. */
+  /** Overrides the `Idempotency-Key` header. */
   readonly idempotencyKey?: string;
-  /** The field of the body that lists the preconditions, for error messages. Absent: they are in the headers. */
+  /**
+   * The field of the body that lists the preconditions, for error messages. If absent, the preconditions come from the
+   * headers.
+   */
   readonly listedAs?: 'if';
-  /** For each operation, the index of the item of a batch that made it. */
+  /** For each operation, the index of the batch item that produced it. */
   readonly items?: readonly number[];
   /** The body of the response, in place of the usual confirmation. */
   readonly document?: Document;
@@ -21,7 +24,7 @@ export interface WritePlan {
   readonly note?: string;
   /** Warnings about input that is valid, but probably a mistake. */
   readonly warnings?: readonly string[];
-  /** Answers with what the write would do, and writes nothing. */
+  /** If true, the response describes what the write would do, and nothing is written. */
   readonly isPreview?: boolean;
 }
 
@@ -49,7 +52,7 @@ export interface ReviewedWrite {
 /** The remarks in the response to a write or its preview. */
 export interface WriteReview {
   readonly warnings: readonly Warning[];
-  /** Whether an address has got another owner, which an undo can't reverse at the cluster's feature level. */
+  /** Whether an address was reassigned to another host, and the cluster's feature level is too low to undo that. */
   readonly isUndoBlocked: boolean;
 }
 

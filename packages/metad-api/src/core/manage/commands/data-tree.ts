@@ -60,7 +60,7 @@ export function* flatten(
 }
 
 class Flattener {
-  /** Values by path. If a path occurs twice, the last value counts. */
+  /** Values by path. If a path occurs twice, the last value is used. */
   readonly leaves = new Map<string, string>();
   readonly #base: string;
   readonly #document: JsonValue;

@@ -20,7 +20,10 @@ export const GRANT = {
 /** `GRANT` as a component of the OpenAPI document, which other schemas refer to by name. */
 export const NAMED_GRANT = z.object(GRANT).meta({ id: 'Grant' });
 
-/** Describes the field `next` of a host: for each network, the grant that limits the host's next address there. */
+/**
+ * Describes the field `next` of a host: for each network, the grant that limits what the host's next address in that
+ * network may read.
+ */
 export const NEXT_GRANTS = z
   .record(z.string(), NAMED_GRANT)
   .describe('By network: what a released address saw, if that differs. The next address there gets no more');

@@ -20,8 +20,8 @@ const MAX_LAYERS = 16;
 /** A mapping key is one name. */
 const KEY = z.string().regex(/^(?!\.{1,2}$)[^/]+$/);
 /**
- * The value of a mapping key. The schema is neither recursive nor a union of types, because client generators make
- * unusable code of such schemas.
+ * The value of a mapping key. The schema is neither recursive nor a union of types, because client generators produce
+ * unusable code for such schemas.
  */
 const KEY_VALUE = z
   .unknown()
@@ -75,7 +75,7 @@ export function* mappingLeaves(
   return reader.problem === null ? ok([...reader.leaves]) : refuse(reader.problem);
 }
 
-/** Converts a document into leaves, up to the first problem. */
+/** Converts a document into leaves, and stops at the first problem. */
 class MappingReader {
   readonly leaves = new Map<string, string>();
   problem: Problem | null = null;
@@ -121,7 +121,7 @@ class MappingReader {
     }
   }
 
-  /** Refuses two spellings of one address, as it would be unclear which mapping counts. */
+  /** Refuses two spellings of one address, as it would be unclear which mapping applies. */
   #readClient(spelling: string, seenClients: Set<string>): string | null {
     const address = clientIn(this.#network, spelling);
     if (address === null) this.problem = notAClient(this.#network, spelling);

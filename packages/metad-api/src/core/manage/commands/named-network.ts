@@ -27,7 +27,9 @@ export function readNetwork(c: PortContext, names: readonly string[] = []): Chec
   return problem === null ? ok(network) : refuse(problem);
 }
 
-/** Returns the stored name of a client; null if the text is not an address, or names one outside the network. */
+/**
+ * Returns the stored name of a client; null if the text is not an address, or specifies an address outside the network.
+ */
 export function clientIn(network: NamedNetwork, text: string): string | null {
   const client = clientInAnySpelling(text);
   if (client === null || network === null) return client;
@@ -42,7 +44,10 @@ export function notAClient(network: NamedNetwork, text: string): Problem {
   return badRequest(`${JSON.stringify(text)} is not an IP address with a network, such as 10.0.0.5@red`);
 }
 
-/** Finds a client outside the named network. Ignoring it like an unknown name would confirm a deletion that did not happen. */
+/**
+ * Returns a problem if a client is outside the specified network. If such a client were ignored like an unknown name,
+ * the response would confirm a deletion that did not happen.
+ */
 function findClientOfOtherNetwork(network: NamedNetwork, names: readonly string[]): Problem | null {
   if (network === null) return null;
   const foreign = names
@@ -52,7 +57,7 @@ function findClientOfOtherNetwork(network: NamedNetwork, names: readonly string[
   return badRequest(`${foreign} is not in the network ${network}, which the parameter "network" names`);
 }
 
-/** The problem of a mapping's path whose first name is not a client's address. */
+/** Returns the problem for a mapping path whose first segment is not a client's address. */
 export function notAnAddress(name = ''): Problem {
   return badRequest(`${JSON.stringify(name)} is not an IP address`);
 }

@@ -64,8 +64,8 @@ export function* deleteRules(
 }
 
 /**
- * Checks one list of rules. A rule without a mode forbids. `client` names the owner of the list in messages; it is null
- * if the request has only one list.
+ * Checks one list of rules. A rule without a mode denies access. `client` identifies the owner of the list in messages;
+ * it is null if the request has only one list.
  */
 export function* readRules(
   client: string | null,

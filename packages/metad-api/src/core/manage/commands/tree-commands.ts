@@ -30,7 +30,7 @@ export interface TreeKinds {
 
 export interface LeafLimits extends PathLimits {
   readonly maxValueBytes: number;
-  /** Maximum number of leaves in one write. Every node applies a write in one step, which blocks it. */
+  /** Maximum number of leaves in one write. Every node applies a write in one step, which blocks the node. */
   readonly maxLeaves: number;
 }
 

@@ -5,7 +5,7 @@ import { StepMeter } from '../../steps.ts';
 /** A command can be larger than its request: many short names below a long path repeat that path. */
 const ENTRY_BYTES_PER_BODY_BYTE = 2;
 
-/** Measures a write while it is built, so that one that is too large is refused before it takes time and memory. */
+/** Measures a write while it is built, so that an oversized write is refused before it takes time and memory. */
 export class WriteSize {
   /** Tells the code that builds the write when to yield to other requests. */
   readonly steps = new StepMeter();
@@ -19,7 +19,7 @@ export class WriteSize {
     this.#maxCharacters = maxBodyBytes * ENTRY_BYTES_PER_BODY_BYTE;
   }
 
-  /** Sets a leaf. Returns a problem if the write is too large with it. */
+  /** Sets a leaf. Returns a problem if the write then exceeds a size limit. */
   addLeaf(leaves: Map<string, string>, path: string, value: string): Problem | null {
     const before = leaves.size;
     this.#leaves += leaves.set(path, value).size - before;
@@ -27,7 +27,7 @@ export class WriteSize {
     return tooLarge(`a write can have at most ${this.#maxLeaves} values; send several writes`);
   }
 
-  /** Counts a path of this length. Returns a problem if the write is too large with it. */
+  /** Adds a path of this length to the size of the write. Returns a problem if the write then exceeds the limit. */
   addName(characters: number): Problem | null {
     this.#characters += characters;
     if (this.#characters <= this.#maxCharacters) return null;

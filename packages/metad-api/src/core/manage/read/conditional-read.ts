@@ -11,19 +11,19 @@ import type { ChangeFeed } from '../../wait/change-feed.ts';
 import type { NamedChange } from '../../wait/change-window.ts';
 import type { ManageParts } from '../base/common.ts';
 
-// `If-None-Match` and `wait=true` for the reads of the manage API. An ETag contains the version of its answer.
+// `If-None-Match` and `wait=true` for the reads of the manage API. An ETag contains the version of its response.
 
 /** A read that found content. */
 interface Read {
   readonly version: Version;
   readonly format: Format;
-  /** Whether a change may affect the answer to this read. */
+  /** Whether a change may affect the response to this read. */
   readonly concerns: (change: NamedChange) => boolean;
 }
 
 /**
- * Returns 304 if the client already has the current answer, as its `If-None-Match` says. Returns null if it has not, or if
- * the changes since then are no longer known.
+ * Returns 304 if `If-None-Match` shows that the client already has the current response. Returns null if the client's
+ * copy is outdated, or if the changes since its version are no longer known.
  */
 export function findUnchanged(http: ApiRequest, feed: ChangeFeed, read: Read): Answer | null {
   const { version, format } = read;
@@ -37,15 +37,15 @@ export function findUnchanged(http: ApiRequest, feed: ChangeFeed, read: Read): A
 
 function isUnchangedSince(since: Version, feed: ChangeFeed, { version, concerns }: Read): boolean {
   if (since === version) return true;
-  // The state may be ahead of the changes that the feed has published. The answer then counts as changed.
+  // The state may be ahead of the changes that the feed has published. The response is then considered changed.
   if (since > version || version > feed.publishedVersion || !feed.covers(since)) return false;
   return !feed.someChangeAfter(since, concerns);
 }
 
 /**
- * Waits, for a bounded time, until this node has the version in `If-None-Match`, which the client may have got from
- * another node. A linearizable read need not wait, as it includes every acknowledged version. Returns a problem
- * if this node stays behind, unless a read barrier proves that the cluster has no such version.
+ * Waits, for a bounded time, until this node has the version in `If-None-Match`, which the client may have received
+ * from another node. A linearizable read need not wait, as it includes every acknowledged version. Returns a problem if
+ * this node stays behind, unless a read barrier proves that the cluster has no such version.
  */
 export async function catchUpWithTags(
   http: ApiRequest,
@@ -61,9 +61,9 @@ export async function catchUpWithTags(
 }
 
 /**
- * The long poll of `wait=true`: waits, for a bounded time, until a change concerns the answer that `If-None-Match`
- * names. Returns at once without that header. Each new version wakes all these long polls. That is cheap enough,
- * because the manage port has few.
+ * The long poll of `wait=true`: waits, for a bounded time, until a change affects the response whose ETag is in
+ * `If-None-Match`. Returns at once without that header. Each new version wakes all these long polls. That is cheap
+ * enough, because the manage port has few long polls.
  */
 export async function waitForChange(
   http: ApiRequest,

@@ -83,8 +83,8 @@ interface ReadOptions {
 }
 
 /**
- * Answers GET requests for `/v1/data` and `/v1/mapping`: with a whole branch, a page of its leaves, or the branch at an
- * earlier version. Each page shows one version, but two pages may show different ones.
+ * Responds to GET requests for `/v1/data` and `/v1/mapping`: with a whole branch, a page of its leaves, or the branch
+ * at an earlier version. Each page shows one version, but two pages may show different versions.
  */
 export class TreeReads {
   readonly #kind: TreeKind;
@@ -134,7 +134,7 @@ export class TreeReads {
     return unlessUnchanged(await scheduler.run(ask, form, http), unchanged);
   }
 
-  /** Answers with the content at an earlier version. */
+  /** Responds with the content at an earlier version. */
   async #past(selection: Selection, version: Version, { http, query, form }: ReadRequest): Promise<Result> {
     const { feed, freshness, settings, scheduler, readPastTree } = this.#parts;
     if (readPastTree === undefined) return badRequest('this node does not serve earlier versions');
@@ -156,16 +156,16 @@ export class TreeReads {
 }
 
 /**
- * Replaces a successful answer by 304 if the client already has it. This is checked after the read: only a path with
- * content can be unchanged, and clients that share the answer may have sent different ETags.
+ * Replaces a successful response by 304 if the client already has it. This is checked after the read: only a path with
+ * content can be unchanged, and clients that share the response may have sent different ETags.
  */
 function unlessUnchanged(answer: Answer, unchanged: (version: Version) => Answer | null): Answer {
   return (answer.status === 200 && answer.version !== null ? unchanged(answer.version) : null) ?? answer;
 }
 
-/** The leaves that a request asks for. */
+/** The leaves that a request selects. */
 interface Selection extends Branch {
-  /** Identifies the selection, so that equal requests can share one answer. */
+  /** Identifies the selection, so that equal requests can share one response. */
   readonly key: string;
   /** Whether a change may affect these leaves. */
   readonly concerns: (change: NamedChange) => boolean;
@@ -269,7 +269,7 @@ export function readCursor(cursor: string, path: string): Checked<string> {
 
 const MAX_TREE_BYTES = 64 * 1024 * 1024;
 
-/** The limits of an answer with a whole branch: as many leaves as one write may have, and 64 MiB. */
+/** The limits of a response with a whole branch: as many leaves as one write may have, and 64 MiB. */
 export function wholeTreeLimits({ maxLeaves }: { readonly maxLeaves: number }): ReadLimits {
   return { maxLeaves, maxBytes: MAX_TREE_BYTES };
 }

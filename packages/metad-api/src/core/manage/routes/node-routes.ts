@@ -11,7 +11,7 @@ import type { ManageParts } from '../base/common.ts';
 /** Renders the metrics of the node. */
 export type MetricsPage = () => Promise<{ readonly contentType: string; readonly body: string }>;
 
-/** Makes a JSON answer. Unlike `c.json`, it has a length in the response to HEAD, too. */
+/** Creates a JSON response. Unlike `c.json`, it also sets `Content-Length` in the response to a HEAD request. */
 const jsonAnswer = (document: object, status = 200): Answer =>
   answerOf({
     status,
@@ -107,7 +107,7 @@ export const HEALTH = createRoute({
   },
 });
 
-/** Returns the reasons why the node is not ready; none if it is. */
+/** Returns the reasons why the node is not ready. The list is empty if the node is ready. */
 function reasonsAgainst(replica: Replica): string[] {
   const { hasLeader, caughtUp, isStopping, isStuck, damage, quarantine, removal, waitsFor, lackOfRoom } =
     replica.status();

@@ -26,7 +26,9 @@ import { wholeTreeLimits } from '../read/tree-reads.ts';
 import { CONDITIONAL_HEADERS, conditionsAt } from '../write/conditions.ts';
 import { WRITE_RESPONSES, write } from '../write/write.ts';
 
-/** A conditional write has one condition for each client. The limit is that of the conditions of a batch. */
+/**
+ * A conditional write has one condition for each client. The limit equals the maximum number of conditions in a batch.
+ */
 const MAX_CONDITIONAL_CLIENTS = 1000;
 
 const RULE_QUERY = z.object({ hosts: NAMES.optional(), ...NETWORK_QUERY, ...READ_QUERY });
@@ -99,7 +101,7 @@ export function ruleRoutes(app: PortApp, parts: ManageParts): void {
   });
 }
 
-/** Adds the conditions in the headers to an operation. They must hold for each client that the write names. */
+/** Adds the conditions in the headers to an operation. They must hold for each client that the write lists. */
 function planOf(operation: RuleCommand, headers: Headers): Checked<WritePlan> {
   const operations = [operation];
   const conditions = conditionsAt(headers, { tree: 'rules', path: ROOT });
@@ -160,7 +162,7 @@ async function readRules(
 }
 
 /**
- * Returns the clients that the parameter `hosts` names; null means all. Names that are not IP addresses are ignored, as
+ * Returns the clients that the parameter `hosts` lists; null means all. Names that are not IP addresses are ignored, as
  * they have no rules.
  */
 function namedClients(network: NamedNetwork, names: readonly string[] = ['']): ReadonlySet<string> | null {
@@ -170,7 +172,7 @@ function namedClients(network: NamedNetwork, names: readonly string[] = ['']): R
 
 type RuleSet = RuleSets[number];
 
-/** Clients per page. Most clients have at most some tens of rules. */
+/** Clients per page. Most clients have at most a few dozen rules. */
 const PAGE_CLIENTS = 32;
 
 /** Collects the rules of the selected clients. An empty list counts as one rule. */

@@ -26,13 +26,13 @@ const READ_CONTENT = contentOf(z.unknown());
 
 type Headers = z.output<typeof CONDITIONAL_HEADERS>;
 
-/** Describe the documents of a tree in the OpenAPI document. `TreeKind` checks them. */
+/** Schemas that only describe the bodies of a tree in the OpenAPI document. `TreeKind` validates the bodies. */
 interface TreeDocuments {
   readonly root: z.ZodType;
   readonly below: z.ZodType;
 }
 
-/** A mapping opens data to a client. So changing it takes more than writing data. */
+/** A mapping gives a client access to data, so changing a mapping requires the scope `rules` instead of `write`. */
 const NEEDED = {
   data: { reading: needs(['read'], { byPath: true }), writing: needs(['write'], { byPath: true }) },
   mapping: { reading: needs(['read', 'rules']), writing: needs(['rules']) },
@@ -47,7 +47,7 @@ const WRITES = [
 interface TreeRoute {
   readonly kind: TreeKind;
   readonly path: string;
-  /** The end of the operation ids. */
+  /** The suffix of the operation ids. */
   readonly name: string;
   readonly document: z.ZodType;
 }
@@ -92,7 +92,7 @@ function readRoute(app: PortApp, { kind, path, name }: TreeRoute, parts: ManageP
   });
 }
 
-/** The tree as a request sees it: the mappings depend on the network that it names. */
+/** Returns the tree for this request. The tree of mappings depends on the network that the request specifies. */
 function kindFor(c: PortContext, kind: TreeKind, { settings }: ManageParts): Checked<TreeKind> {
   if (kind.tree === 'data') return ok(kind);
   const { path, search } = c.var;

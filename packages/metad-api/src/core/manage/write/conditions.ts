@@ -44,8 +44,8 @@ export function conditionsAt(
 }
 
 /**
- * Like `conditionsAt`, for a host or a profile. If the write changes its data, `If-Match` must hold for the data too.
- * Otherwise one of two parallel edits of the data would be lost, although both had the record's ETag.
+ * Like `conditionsAt`, for a host or a profile. If the write changes the record's data, `If-Match` must hold for the
+ * data too. Otherwise one of two parallel edits of the data would be lost, although both had the record's ETag.
  */
 export function conditionsOfRecord(
   headers: z.output<typeof CONDITIONAL_HEADERS>,

@@ -28,7 +28,7 @@ export function describeConflict(
   const name = JSON.stringify(host);
   switch (cause) {
     case 'taken': {
-      // `host` is the present owner of the address. It is empty if no host has the address.
+      // `host` is the current owner of the address. It is empty if no host has the address.
       const owner =
         host === ''
           ? 'has a mapping or rules of its own'

@@ -28,8 +28,8 @@ import type { CheckedWrite, WritePlan, WriteRequest } from '../base/write-plan.t
 import { readAccessChanges } from './access-changes.ts';
 import { problemOf } from './write-problems.ts';
 
-// Every write of the manage API ends here. A route turns its request into a `WritePlan`. `propose` checks the sender's
-// scopes, makes one command of the plan, and replicates or previews it.
+// Every write of the manage API passes through this file. A route turns its request into a `WritePlan`. `propose`
+// checks the sender's scopes, builds one command from the plan, and replicates or previews it.
 //
 // The checks come before the proposal. The state machine decides only what depends on the order of writes, such as
 // preconditions, repeated requests, undo and conflicts between hosts.
@@ -78,8 +78,8 @@ export async function write(c: PortContext, plan: WritePlan, parts: ManageParts)
 }
 
 /**
- * Like `write`, but returns the result, so that the route can change it. A preview goes through the same checks, and
- * ends at `Replica.preview` instead of the log.
+ * Like `write`, but returns the result, so that the route can change it. A preview goes through the same checks, and is
+ * then passed to `Replica.preview` instead of being appended to the log.
  */
 export async function propose(c: PortContext, plan: WritePlan, parts: ManageParts): Promise<Result> {
   const { operations } = plan;
@@ -95,7 +95,8 @@ export async function propose(c: PortContext, plan: WritePlan, parts: ManagePart
   const refusal = level() < HOST_TEXTS_LEVEL ? null : findLaterPart(sent, level());
   if (refusal !== null) return refusal;
   // Below that level the leader decides: a new cluster raises its level right after its first election, and the leader
-  // lets the write wait for that. Its refusal names no feature, so the problem of `findLaterPart` replaces it.
+  // lets the write wait for that. The leader's refusal does not say which feature is affected, so the problem of
+  // `findLaterPart` replaces it.
   const result = await checkAndPropose(c, { ...plan, operations: sent }, parts);
   const isConflict = 'reason' in result && result.reason === 'conflict';
   return (isConflict && findLaterPart(sent, level())) || result;
@@ -158,8 +159,8 @@ async function replicate(
       version,
       headers: { ...SECRET, ...(repeated && REPLAYED) },
     });
-  // A write that changed nothing returns the version of an earlier write, whose changes are not its own. A repeated
-  // request returns an earlier version too, but must get the warnings of its first attempt.
+  // A write that changed nothing returns the version of an earlier write, whose changes must not be reviewed as part of
+  // this write. A repeated request returns an earlier version too, but must get the warnings of its first attempt.
   const mayChangeAccess = isAdministrative(command.operations) && (repeated || version > versionBefore);
   const { warnings, isUndoBlocked } = await review(
     mayChangeAccess ? await readAccessChanges({ ...command, version }, parts) : [],
@@ -179,7 +180,7 @@ async function replicate(
 }
 
 /**
- * Marks the write of an admin, so that the state machine lets it change hosts that may ask for identity tokens. Below
+ * Marks the write of an admin, so that the state machine lets it change hosts that may request identity tokens. Below
  * the feature level `HOSTS_LEVEL` there are no such hosts, and older nodes can't read the mark.
  */
 function adminMark(
