@@ -50,9 +50,7 @@ export function networkFlows(stage: Stage): void {
     await tab.button('Edit lime').click();
     await tab.page.getByText('required', { exact: true }).click();
     await tab.button('Review changes').click();
-    await tab.dialog
-      .getByText(/1 guest that asked .* would be refused: a session token is required/i)
-      .waitFor();
+    await tab.dialog.getByText(/1 guest seen .* would be refused: a session token is required/i).waitFor();
     await tab.shows(tab.region('Size of the change'), [
       'Changes 1 network This change affects 1 host. 1 guest would be refused.',
     ]);

@@ -75,7 +75,7 @@ test('a host that never says what it applies is named, and does not pass', async
   const { code, output } = await run(`rollout ${version} --applied --timeout 1s`);
   expect(code).toBe(1);
   expect(output).toMatch(
-    /^delivered +web-2 .* never said .*\nA host in the state delivered .*applied=VERSION/m,
+    /^delivered +web-2 .* never reported .*\nA host in the state delivered .*applied=VERSION/m,
   );
   expect(output).toContain('is not applied after 1s: 1 only delivered, 0 behind and 0 unknown');
   expect((await run(`rollout ${version} --wait`)).code).toBe(0);
@@ -172,5 +172,7 @@ test('a lock-out is named as the cause', async () => {
   const { code, output } = await run(`rollout ${version} --wait --applied`);
   expect(code).toBe(1);
   expect(output).toContain(`run metadctl undo ${version}`);
-  expect(output).toContain('has failed on web-2 (it is locked out: its rules allow nothing of its mapping)');
+  expect(output).toContain(
+    'has failed on web-2 (it is locked out: its rules hide every target of its mapping)',
+  );
 });

@@ -155,7 +155,7 @@ test('a member that is down is named, and its restart leaves its hosts unknown',
   await cluster.start(LEARNER);
   await readAt(LEARNER, HOSTS['web-1']);
   const restarted = new RegExp(
-    `^unknown +web-3 .*node ${id} has restarted\n.*--active.*\n.*2 delivered`,
+    `^unknown +web-3 .*node ${id} has restarted and lost its request log\n.*--active.*\n.*2 delivered`,
     'm',
   );
   await waitUntil(async () => restarted.test(await ok(`rollout ${version}`)), 'the link to the learner');

@@ -149,7 +149,10 @@ describe('gateways with managed bridges', skipFor(whyNoHypervisor()), () => {
     await platform.on('hv2').untilPort('blue-6', { state: 'served', network: 'red' });
     expect(await platform.ask('hv2', 'blue-6', 30)).toBe(REFUSED);
     await eventually(async () => (await platform.manage.gateways.show('hv2')).nics).toContainEqual(
-      expect.objectContaining({ state: 'unserved', reason: expect.stringContaining('may not ask') }),
+      expect.objectContaining({
+        state: 'unserved',
+        reason: expect.stringContaining('is not allowed to serve'),
+      }),
     );
     await platform.untilServed('hv2', 'blue-3');
     await platform.setDiskBroken('hv2', false);

@@ -31,7 +31,7 @@ test('a cluster is founded without a missing machine, which is added later', asy
   for (const id of [1, 2])
     await waits(
       id,
-      id === 1 ? /waits for node 3 .*metadctl found --without 3/ : /waiting for node 1 to propose/,
+      id === 1 ? /is waiting for node 3 .*metadctl found --without 3/ : /waiting for node 1 to propose/,
     );
   const endpoint = cluster.endpoints(2);
   expect(await metadctlFailure('found', ...endpoint, '--without', '1,3')).toMatch(/needs a majority/);
@@ -64,7 +64,7 @@ test('members with lost disks never found a second cluster, even as a majority',
   // The same holds while the node that has the data is down.
   await cluster.stop(1);
   for (const id of [2, 3])
-    await waits(id, id === 2 ? /node 1 has yet to propose|waits for node 1/ : /waits for node 1/);
+    await waits(id, id === 2 ? /node 1 has yet to propose|is waiting for node 1/ : /is waiting for node 1/);
   const { code } = await metadctl('found', ...cluster.endpoints(2));
   expect(code).toBe(1);
 

@@ -11,7 +11,7 @@ import { waitUntil } from '../../harness/wait-until.ts';
 const NODES = [1, 2, 3];
 const LOCK_OUT = 'network set red --session required';
 const REFUSED =
-  '3 guests that asked in the last 24 hours would be refused: a session token is required, and the request has none';
+  '3 guests seen in the last 24 hours would be refused: a session token is required, and the request has none';
 
 const cluster = useCluster();
 
@@ -90,6 +90,6 @@ test('the write itself counts nobody, and refuses the guests that its dry run ha
 test('the warning names a member that does not answer', async () => {
   await cluster.stop(3);
   const output = await ok(`${LOCK_OUT} --dry-run`);
-  expect(output).toContain('warning: 2 guests that asked');
-  expect(output).toContain('(2) may be too low: node 3 has not answered');
+  expect(output).toContain('warning: 2 guests seen');
+  expect(output).toContain('(2) may be too low: node 3 did not respond');
 });

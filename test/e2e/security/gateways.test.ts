@@ -136,7 +136,7 @@ test("a gateway gets neither another network, nor its own address's data, nor th
   expect(await hv1.ask(port(), { nic: `${MAC}@default`, path: SECRET })).toMatchObject({
     ...refused,
     status: 403,
-    text: expect.stringContaining('hv1 may not ask for the network default'),
+    text: expect.stringContaining('hv1 is not allowed to serve the network default'),
   });
   for (const nic of [undefined, MAC, '127.0.0.1@red', `${RED}, ${BLUE}`])
     expect(await hv1.ask(port(), { ...(nic && { nic }), path: SECRET })).toMatchObject({

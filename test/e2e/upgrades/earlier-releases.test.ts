@@ -145,7 +145,7 @@ async function followRollouts(release: Release): Promise<void> {
   if (release === '0.4.0') {
     // That release does not know what it has sent before its last response, and counts no guests.
     expect(await countsAt(1, missed)).toMatchObject({ delivered: 0, behind: 1, unknown: 1 });
-    const silent = [2, 3].map((node) => ({ node, reason: 'its release does not count guests' }));
+    const silent = [2, 3].map((node) => ({ node, reason: 'its release is too old to count guests' }));
     expect(await guestsAt(1)).toMatchObject({ networks: [{ served: 1 }], silent });
     return;
   }

@@ -68,7 +68,7 @@ const FIELDS: World = {
 function uncached(replica: InProcessReplica, host: string, path: string, form: Form) {
   return replica.state.read((view) => {
     const at = { version: view.version(), changesKnownTo: view.version() };
-    const entitlement = new Entitlements({ maxCachedClients: 2 }, null).load(view, host, at);
+    const entitlement = new Entitlements({ maxCachedClients: 2 }, BOOT_VIEWS).load(view, host, at);
     if (bootAt(entitlement, path) !== null) return [200, at.version, naiveView(view, host).at(path)];
     const found = readWhole(view, entitlement, path);
     return found.type === 'missing'

@@ -243,9 +243,8 @@ export class KnownCluster {
         ? conflict(
             `a restart of node ${id} would cost the cluster its quorum; start or add another voter. To accept some seconds without writes, pass --force`,
           )
-        : new CommandError(
+        : conflict(
             `cannot check whether node ${id} can be restarted safely: ${obstacle}. To see more, run metadctl check health; then run this command again`,
-            EXIT.unavailable,
           );
     const findObstacle = (view: ClusterView | string) => {
       if (typeof view === 'string') return view;

@@ -103,19 +103,23 @@ describe('an empty node', () => {
     [
       'a member is missing',
       [seen(2), unreachable(3)],
-      /waits for node 3 \(refused\)\. If there never was a cluster.*metadctl found --without 3/,
+      /is waiting for node 3 \(refused\)\. If there never was a cluster.*metadctl found --without 3/,
     ],
     [
       'a majority is missing',
       [unreachable(2), unreachable(3)],
-      /waits for node 2 \(refused\), node 3 \(refused\)$/,
+      /is waiting for node 2 \(refused\), node 3 \(refused\)$/,
     ],
     [
       'the lists differ',
       [seen(2, { founding: view({ members: new Map([...MEMBERS].slice(1)) }) }), seen(3)],
       /a different --initial_cluster: 2=/,
     ],
-    ['another node answers', [seen(2, { node: nodeId(7) }), seen(3)], /node 7 answers for node 2 at/],
+    [
+      'another node answers',
+      [seen(2, { node: nodeId(7) }), seen(3)],
+      /expected node 2 at \S+, but node 7 responded/,
+    ],
     [
       'a member was started without the list',
       [seen(2, { founding: null }), seen(3)],

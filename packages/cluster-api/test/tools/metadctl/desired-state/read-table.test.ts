@@ -105,7 +105,7 @@ test.each<[string, string, RegExp]>([
 
 test('counts the rows that it does not list', () => {
   const { warnings } = read(`name,ip\napp,10.2.0.5\n${',10.2.0.1\n'.repeat(14)}`);
-  expect(warnings.slice(10)).toEqual(['t.csv: … and 4 more rows that are no hosts']);
+  expect(warnings.slice(10)).toEqual(['t.csv: … and 4 more rows that do not describe a host']);
 });
 
 const WORKBOOK = Buffer.from('PK\x03\x04\x00\xffxl/workbook.xml', 'latin1');
@@ -201,7 +201,7 @@ test.each<[string, RegExp]>([
     'name,ip\napp,10.2.0.5\napp,10.3.0.5',
     /:3: 2 rows starting at line 2 are merged into the host app; if they are/,
   ],
-  ['name,ip,site,site\napp,10.2.0.5,n,North\napp,10.3.0.5,n,North', /one host app; if/],
+  ['name,ip,site,site\napp,10.2.0.5,n,North\napp,10.3.0.5,n,North', /merged into the host app; if/],
   ['name,ip,kunde\napp,10.2.0.5,rot\napp,10.3.0.5,blau', /although they differ in "kunde";/],
   ['name,ip,id,tenant\napp,10.2.0.5,1,red\napp,10.3.0.5,2,', /differ in "tenant", "id";/],
   ['name,ip,vrf,interface\napp,10.2.0.5,prod,eth0\napp,10.3.0.5,oob,bmc', /differ in "vrf", "interface";/],

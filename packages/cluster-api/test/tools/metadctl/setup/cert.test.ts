@@ -270,7 +270,7 @@ describe('the files', () => {
     await cert(...node);
     await expect(cert(...node)).rejects.toThrow(/node-1\.crt exists: replace it with --force/);
     expect(await cert(...node, '--force')).toMatch(
-      /in place of the old ones on node 1\. .*\nmetadctl cluster renew/,
+      /in place of the old ones on node 1\. .*\n.*use metadctl cluster renew/,
     );
     expect(certificate('node-1').checkPrivateKey(key('node-1'))).toBe(true);
     expect(readdirSync(dir).sort()).toEqual(['ca.crt', 'ca.key', 'node-1.crt', 'node-1.key']);
