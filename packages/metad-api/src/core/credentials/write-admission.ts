@@ -39,7 +39,7 @@ function findHiding(view: StateView, identity: Identity, operations: Operations)
   for (const allowed of identity.scopes.write ?? []) {
     const above = foreignValueAbove(view, identity, allowed);
     if (above === null || !operations.some((one) => mayAddAt(view, one, allowed))) continue;
-    const message = `this write would hide the value of ${above}, which the credential ${JSON.stringify(identity.name)} may not change`;
+    const message = `this write would hide the value of ${above}, which the credential ${JSON.stringify(identity.name)} may not change; a value is hidden when paths are written below it`;
     return { reason: 'forbidden', message };
   }
   return null;

@@ -139,7 +139,9 @@ export function unavailable(message: string): Problem {
  * The problem for a request whose address was reassigned to another host while the request was open. The status is not
  * 404, because on a lagging node the sender may be the new owner, and would conclude that its own data is missing.
  */
-export const REASSIGNED: Problem = unavailable('this address got a new owner during the request; try again');
+export const REASSIGNED: Problem = unavailable(
+  "the client's address was released or reassigned during the request; try again",
+);
 
 /** This client has exceeded its share of a resource. Other clients are still served. */
 export function tooManyRequests(message: string): Problem {

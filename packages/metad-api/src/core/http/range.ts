@@ -22,7 +22,7 @@ export function readRange(text: string): Checked<string> {
     return wrong(`expected a prefix length from 0 to ${bits}`);
   const first = (isV6 ? ipaddr.IPv6 : ipaddr.IPv4).networkAddressFromCIDR(`${address}/${digits}`).toString();
   const name = inNetwork(`${first}/${digits}`, network);
-  return first === address ? ok(name) : wrong(`it has host bits set; the range around it is ${name}`);
+  return first === address ? ok(name) : wrong(`it has host bits set; the range that contains it is ${name}`);
 }
 
 /** Like `readRange`, with null for a problem. */

@@ -29,7 +29,7 @@ export class Transfers implements TransfersInUse {
   /** Bytes of request bodies in memory. */
   readonly received: Budget;
   /** Bytes of responses that are being sent. */
-  readonly sent = new Budget({ things: 'bytes of unsent answers', limit: MAX_SENT_BYTES });
+  readonly sent = new Budget({ things: 'bytes of unsent responses', limit: MAX_SENT_BYTES });
   readonly #sending = new Map<Answer, Sending>();
 
   constructor(options: { readonly maxReceivedBytes: number }) {

@@ -42,7 +42,8 @@ export function checkTarget(c: PortContext, endpoints: Endpoints): Problem | nul
   if (target.type === 'problem') return target.problem;
   const { path, query } = target.value;
   // Hono would read a second "?" as a part of the first parameter's name, and a DELETE would miss its `subs`.
-  if (query !== null && /^[^?]*\?\?/.test(c.req.url)) return badRequest('the query begins with "?"');
+  if (query !== null && /^[^?]*\?\?/.test(c.req.url))
+    return badRequest('the query begins with a second "?"; remove the extra "?" from the URL');
   // Added middleware may serve a path that no route has. Such middleware declares no scope, so only an admin's request
   // reaches it.
   if (endpoint.miss !== undefined) return allows(c.get('identity'), 'admin') ? null : endpoint.miss;

@@ -112,7 +112,7 @@ const HASH_SEED = randomInt(2 ** 30);
 
 /**
  * The key of a cached response in the cache. It is a hash, because V8 interns each new string that is used as the key
- * of a Map. That takes up to 2 µs, a tenth of a read. Answers with equal hashes only evict each other: `isFor` tells
+ * of a Map. That takes up to 2 µs, a tenth of a read. Responses with equal hashes only evict each other: `isFor` tells
  * them apart.
  */
 export function cachedAnswerKey(client: string, resource: RequestedResource): number {

@@ -36,7 +36,7 @@ import type { ReadScheduler, ScheduledRead, TreeReadOutcome } from './read-sched
 const MISSING: Problem = { ...NOT_FOUND, headers: CACHE_HEADERS };
 const TOO_LARGE: Problem = {
   ...tooLarge(
-    `the answer exceeds ${METADATA_LIMITS.maxLeaves} values or ${METADATA_LIMITS.maxBytes / 1024 / 1024} MiB; read the paths below this one`,
+    `the response exceeds ${METADATA_LIMITS.maxLeaves} values or ${METADATA_LIMITS.maxBytes / 1024 / 1024} MiB; read the paths below this one`,
   ),
   headers: CACHE_HEADERS,
 };
@@ -60,7 +60,9 @@ const SKIPPED_AFTER_LARGE = 100;
 const ENTRIES_PER_SWEEP = 5000;
 
 const MAX_READS = 4;
-const UNSETTLED = unavailable('the rules or the mapping of this client keep changing; try again');
+const UNSETTLED = unavailable(
+  'the rules or the mapping of this client kept changing while the response was being built; try again',
+);
 
 export interface CacheUse {
   readonly bytes: number;

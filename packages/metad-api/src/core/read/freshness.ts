@@ -21,7 +21,7 @@ export type FreshnessResult = Problem | null | Promise<Problem | null>;
 /** Returns how many seconds the responses to a client may lag behind the leader, if the operator has set a limit. */
 export type MaxLagOf = (client: string) => number | null | undefined;
 
-export const STALE = unavailable('this node is stale: ask another one');
+export const STALE = unavailable('this node is stale: its data may be out of date; try another node');
 
 /** A stream that opened on a stale node ends after this time, because another node may be current by then. */
 const STALE_STREAM_MS = 30_000;
@@ -47,7 +47,7 @@ function notServing(message: string): Problem {
  */
 export function findServingProblem(status: ReplicaStatus): Problem | null {
   const { caughtUp, showsLastState, damage, quarantine, removal } = status;
-  if (quarantine) return notServing('this node is quarantined: ask another one');
+  if (quarantine) return notServing('this node is quarantined and serves no requests: ask another one');
   if (damage) return notServing('the state of this node is damaged and being repaired: ask another one');
   if (removal) return notServing('this node was removed from its cluster: ask another one');
   return caughtUp || showsLastState ? null : notServing('this node has not caught up yet');
@@ -188,7 +188,9 @@ export class Freshness {
     const oldest = this.#clock.now() - maxLagMs;
     if (this.#staleness.provenAt >= oldest) return null;
     if (!this.#replica.status().hasLeader && !this.#staleness.mayBeElecting)
-      return unavailable(`this node is more than ${maxLagMs} ms behind`);
+      return unavailable(
+        `this node has no leader and may be more than ${maxLagMs} ms behind, which is the maximum allowed lag; try another node`,
+      );
     const barrier = this.#barrier;
     return (barrier !== null && barrier.begunAt >= oldest ? barrier : this.#beginBarrier()).outcome;
   }

@@ -103,7 +103,7 @@ interface WaitingRequest {
  */
 const MAX_RELEASED_PER_TURN = 16;
 
-const LATE = unavailable('the answer took too long; request less, or try again later');
+const LATE = unavailable('building the response took too long; request less data, or try again later');
 
 /**
  * A response that takes many turns of the event loop. All requests for it share the work. It is sent only when it is

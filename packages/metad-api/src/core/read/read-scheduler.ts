@@ -55,7 +55,7 @@ export class ReadScheduler {
   readonly #feed: ChangeFeed;
   readonly #longAnswers: LongAnswers;
   /** Limits the queue for large responses. */
-  readonly budget = new Budget({ things: 'large answers to wait for', limit: MAX_QUEUED });
+  readonly budget = new Budget({ things: 'queued requests for large responses', limit: MAX_QUEUED });
   readonly #queue = new FairQueue(this.budget);
 
   constructor(parts: { readonly state: StateSource; readonly feed: ChangeFeed; readonly clock: Clock }) {

@@ -95,7 +95,7 @@ export function createGuard({
 function unknownHost(name: string, port: string): Problem {
   const message =
     `the host name ${JSON.stringify(name)} does not belong to this node; use the node's IP address, ` +
-    `start it with --allowed_hosts ${name || 'NAME'}, or set a ${port} token and send it`;
+    `start the node with --allowed_hosts ${name || 'NAME'}, or set a ${port} token and send it`;
   return { reason: 'forbidden', message };
 }
 
@@ -135,7 +135,7 @@ function digest(text: string): Buffer {
 
 const NARROWED: Problem = {
   reason: 'forbidden',
-  message: 'the credential has lost a scope since this request began; send it again',
+  message: 'the credential has lost a scope since this request began; send the request again',
 };
 
 /**

@@ -76,5 +76,7 @@ function stepsOf(path: readonly PropertyKey[]): string {
 export function findOtherName(field: string, inBody: string | undefined, inPath: string): Problem | null {
   if (inBody === undefined || inBody === inPath) return null;
   const given = JSON.stringify(inBody.slice(0, 300));
-  return badRequest(`"${field}" is ${given}, but the path names ${inPath}; leave this member out`);
+  return badRequest(
+    `"${field}" is ${given}, but the URL path specifies ${inPath}; omit this field from the body`,
+  );
 }

@@ -25,7 +25,7 @@ export function openApiRoute(app: PortApp, port: PortOptions): void {
     path: PATH,
     operationId: 'getOpenApi',
     tags: ['node'],
-    summary: 'This document',
+    summary: 'Get this OpenAPI document',
     ...needs(['read'], { byPath: true }),
     // Not tied: the typed client has no method for this route, and so no type to compare this schema with.
     responses: { 200: response('OpenAPI 3.1', { 'application/json': z.looseObject({}) }) },
@@ -64,14 +64,24 @@ function completed(route: RouteConfig, { name, problems }: PortOptions): RouteCo
   const headers = {
     ...EVERY_RESPONSE,
     ...(isRead || namesIn(request.headers).includes('if-match')
-      ? { ETag: header('For If-Match and If-None-Match, if the response has one') }
+      ? {
+          ETag: header(
+            'The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag',
+          ),
+        }
       : {}),
     ...(namesIn(request.headers).includes('idempotency-key') ? WRITE_RESPONSE_HEADERS : {}),
   };
   const responses = Object.entries(route.responses).map(([status, one]) => [status, { headers, ...one }]);
   const problem = {
-    ...response('A problem', problems.contentAt(basePathOf(route.path))),
-    headers: { ...PROBLEM_HEADERS, ...(name === 'cluster' ? { [ERROR_HEADER]: header('The message') } : {}) },
+    ...response(
+      'The request failed. The body describes the error',
+      problems.contentAt(basePathOf(route.path)),
+    ),
+    headers: {
+      ...PROBLEM_HEADERS,
+      ...(name === 'cluster' ? { [ERROR_HEADER]: header('The error message') } : {}),
+    },
   };
   return {
     ...route,
@@ -83,7 +93,14 @@ function completed(route: RouteConfig, { name, problems }: PortOptions): RouteCo
       ...('304' in route.responses
         ? [requestHeader('If-None-Match', 'The ETag of an earlier response')]
         : []),
-      ...(isRead ? [requestHeader(VERSION_HEADER, 'Same as min_version')] : []),
+      ...(isRead
+        ? [
+            requestHeader(
+              VERSION_HEADER,
+              'The minimum version that the response must have, like the query parameter min_version',
+            ),
+          ]
+        : []),
     ],
     responses: { default: problem, ...Object.fromEntries(responses) },
   };
@@ -98,24 +115,30 @@ const requestHeader = (name: string, description: string) => ({
 
 /** OpenAPI needs no such parameter. But generated clients don't send the header by themselves, and would get text. */
 const ACCEPT = {
-  ...requestHeader('Accept', 'The format of the response. Without this header it is text'),
+  ...requestHeader('Accept', 'The format of the response. Without this header, the response is plain text'),
   schema: { type: 'string' as const, default: 'application/json' },
 };
 
 const EVERY_RESPONSE = {
-  [REQUEST_ID_HEADER]: header('Names the request in the audit, error and debug log'),
-  [VERSION_HEADER]: header('The version of the state that the response shows or has made, if any'),
+  [REQUEST_ID_HEADER]: header('The ID of the request in the audit, error and debug logs'),
+  [VERSION_HEADER]: header('The version of the state that the request read or created, if any'),
 };
 const WRITE_RESPONSE_HEADERS = {
-  [WARNING_HEADER]: header('A JSON list of texts, if the write is probably a mistake'),
-  [WARNING_DETAILS_HEADER]: header('A JSON list with the ProblemDetails of each warning, or null'),
-  'Idempotency-Replayed': header('"true" if an earlier request with this key made the write'),
+  [WARNING_HEADER]: header(
+    'A JSON list of warnings. It is present if the write succeeded but is probably a mistake',
+  ),
+  [WARNING_DETAILS_HEADER]: header(
+    'A JSON list with one item for each warning: its ProblemDetails, or null if it has none',
+  ),
+  'Idempotency-Replayed': header(
+    '"true" if an earlier request with the same Idempotency-Key already applied the write',
+  ),
   [UNDO_HEADER]: header(
-    '"none" if the write cannot be undone; "blocked" if the feature level is too low for that',
+    '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it',
   ),
 };
 const PROBLEM_HEADERS = {
   ...EVERY_RESPONSE,
   'Retry-After': header('Seconds after which a retry may succeed'),
-  'WWW-Authenticate': header('With status 401'),
+  'WWW-Authenticate': header('The required authentication scheme. It is sent with status 401'),
 };

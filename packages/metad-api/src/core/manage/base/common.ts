@@ -66,7 +66,7 @@ export const WRITE_QUERY = queryOf(z.object(FORMAT_QUERY));
 
 export const VERSION = wholeNumber(
   { min: 0, max: Number.MAX_SAFE_INTEGER },
-  'expected a version, such as the X-Metad-Version of an earlier answer',
+  'expected a version, such as the X-Metad-Version of an earlier response',
 );
 
 /** The parameters of every read. `Freshness` evaluates them, as for the metadata port. */

@@ -9,20 +9,33 @@ import type { ShapeOf } from '../../routing/schemas.ts';
  */
 export const DETAILS = z
   .object({
-    cause: z.string().describe('What is wrong, without `position`, `parameter` and `advice`'),
+    cause: z
+      .string()
+      .describe(
+        'The description of the problem, without the parts that are in `position`, `parameter` and `advice`',
+      ),
     position: z
       .object({ list: z.enum(['if', 'do']), index: z.int().nonnegative() } satisfies ShapeOf<
         NonNullable<ProblemDetails['position']>
       >)
       .optional()
-      .describe('The refused item of a batch'),
+      .describe('The position of the batch item that was refused'),
     parameter: z.string().optional().describe('The refused parameter or header'),
-    path: z.string().optional().describe('The path of the data that this is about'),
-    file: z.string().optional().describe('The boot file that this is about. `cause` starts with this name'),
-    advice: z.string().optional().describe('What to do, in words'),
+    path: z.string().optional().describe('The data path that the message refers to'),
+    file: z
+      .string()
+      .optional()
+      .describe('The boot file that the message refers to. `cause` starts with this name'),
+    advice: z.string().optional().describe('The suggested next step, as human-readable text'),
     remedy: z
       .string()
       .optional()
-      .describe(`What would help: ${REMEDIES.join(', ')}. Later releases may add names`),
+      .describe(
+        `The suggested next step, as a code for programs: ${REMEDIES.join(', ')}. Later releases may add codes`,
+      ),
   } satisfies WideShapeOf<ProblemDetails>)
-  .meta({ id: 'ProblemDetails', description: 'The parts of a message. Its words may change in any release' });
+  .meta({
+    id: 'ProblemDetails',
+    description:
+      'The structured parts of an error or warning. The wording of messages may change in any release',
+  });

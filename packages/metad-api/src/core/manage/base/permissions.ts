@@ -125,7 +125,8 @@ function pathsOf(
 /** The message omits the path, because the client may not be allowed to know that the path exists. */
 const CHANGED_MORE: Problem = {
   reason: 'forbidden',
-  message: 'this version changed more than the credential may write',
+  message:
+    'cannot undo this version, because it changed more than the credential may write; use a credential whose scopes cover all of the changes',
 };
 const NOT_YET: Problem = advised(
   { reason: 'noLongerKept', message: 'this version does not exist' },
@@ -136,7 +137,7 @@ const NOT_YET: Problem = advised(
 const CHANGED_SETTINGS: Problem = {
   reason: 'conflict',
   message:
-    "this version changed credentials, gateways, session settings or the issuer and its keys, which can't be undone, or it was an erase; make a new credential, or change the settings again",
+    "this version can't be undone, because it was an erase or it changed credentials, gateways, session settings, or the identity token issuer or its keys; create a new credential or change the settings again instead",
 };
 
 /**

@@ -95,7 +95,9 @@ class Flattener {
       if (this.#size.steps.shouldYieldAfter(0, key.length)) yield;
       const path = resolveKey(below, key);
       if (path === null)
-        return badRequest(`the key ${JSON.stringify(key)} leads out of the path that is written`);
+        return badRequest(
+          `the key ${JSON.stringify(key)} uses ".." to point outside the path that is being written; write to a parent path instead`,
+        );
       const problem = yield* this.add(object[rawKey] ?? null, path);
       if (problem !== null) return problem;
     }

@@ -14,7 +14,10 @@ import type { WriteSize } from './write-size.ts';
 /** Describes a grant, the mapping and the rules of a host or a range, in the OpenAPI document. */
 export const GRANT = {
   mapping: MAPPING,
-  rules: z.array(RULE).nullable().describe('null: the targets of the mapping are readable'),
+  rules: z
+    .array(RULE)
+    .nullable()
+    .describe('The access rules. If null, the client may read all paths that its mapping points to'),
 } satisfies WideShapeOf<Grant>;
 
 /** `GRANT` as a component of the OpenAPI document, which other schemas refer to by name. */
@@ -26,7 +29,9 @@ export const NAMED_GRANT = z.object(GRANT).meta({ id: 'Grant' });
  */
 export const NEXT_GRANTS = z
   .record(z.string(), NAMED_GRANT)
-  .describe('By network: what a released address saw, if that differs. The next address there gets no more');
+  .describe(
+    'For each network, the mapping and rules of an address that the host has released, if they differ from those of the host. The next address that the host gets in that network receives no more access than this',
+  );
 
 /** Reads a document like that of `/v1/mapping/ADDRESS`. The paths are relative to `/self`. */
 export function* readGrantMapping(

@@ -26,7 +26,7 @@ const KEY = z.string().regex(/^(?!\.{1,2}$)[^/]+$/);
 const KEY_VALUE = z
   .unknown()
   .describe(
-    `A path of the data, a list of 1 to ${MAX_LAYERS} paths (later ones win), or an object with more keys`,
+    `A data path, a list of 1 to ${MAX_LAYERS} data paths to merge (later paths override earlier ones), or an object with nested mapping keys`,
   );
 /** The mapping of one client. */
 export const MAPPING = z.record(KEY, KEY_VALUE) satisfies WideSchemaOf<Mapping>;
@@ -147,7 +147,9 @@ class MappingReader {
   *#readLayers(path: string, list: readonly JsonValue[]): Steps<Checked<string>> {
     if (list.length === 0 || list.length > MAX_LAYERS)
       return refuse(
-        badRequest(`the target of ${path} has ${list.length} layers; expected 1 to ${MAX_LAYERS}`),
+        badRequest(
+          `the target of ${path} has ${list.length} layers; expected 1 to ${MAX_LAYERS} data paths to merge`,
+        ),
       );
     const layers: string[] = [];
     for (const [i, item] of list.entries()) {

@@ -14,7 +14,9 @@ export const NETWORK = z.string().regex(NETWORK_NAME, EXPECTED_NETWORK).optional
 
 /** The query parameter `network` of `/v1/mapping` and `/v1/rule`. */
 export const NETWORK_QUERY = {
-  network: NETWORK.describe('The network of the whole collection, and of addresses without "@NETWORK"'),
+  network: NETWORK.describe(
+    'The network to use for requests that cover all clients, and for addresses without an "@NETWORK" suffix',
+  ),
 };
 
 /**
@@ -54,7 +56,9 @@ function findClientOfOtherNetwork(network: NamedNetwork, names: readonly string[
     .map((name) => name.trim())
     .find((name) => clientIn(network, name) === null && clientInAnySpelling(name) !== null);
   if (foreign === undefined) return null;
-  return badRequest(`${foreign} is not in the network ${network}, which the parameter "network" names`);
+  return badRequest(
+    `${foreign} is not in the network ${network}, which the parameter "network" specifies; correct the address or the parameter`,
+  );
 }
 
 /** Returns the problem for a mapping path whose first segment is not a client's address. */

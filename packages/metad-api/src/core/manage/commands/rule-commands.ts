@@ -13,7 +13,11 @@ const MODE = z.literal([0, 1], {
   error: ({ input }) => `expected 0 or 1, not ${JSON.stringify(input)}`,
 });
 /** The OpenAPI library would describe only the first value of the literal. */
-const MODE_DESCRIPTION = { type: 'integer', enum: [0, 1], description: '1 allows; 0, null or none forbids' };
+const MODE_DESCRIPTION = {
+  type: 'integer',
+  enum: [0, 1],
+  description: '1 allows reading the path; 0, null or an omitted mode forbids it',
+};
 export const RULE = z
   .object({ path: z.string(), mode: MODE.nullish().meta(MODE_DESCRIPTION) } satisfies WideShapeOf<ClientRule>)
   .meta({ id: 'Rule' });

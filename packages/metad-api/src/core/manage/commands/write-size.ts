@@ -32,7 +32,7 @@ export class WriteSize {
     this.#characters += characters;
     if (this.#characters <= this.#maxCharacters) return null;
     return tooLarge(
-      `with its full paths the request needs more than ${this.#maxCharacters} bytes in the log; send several writes`,
+      `the write needs more than ${this.#maxCharacters} bytes in the Raft log, where each key is stored with its full path; send several writes`,
     );
   }
 }

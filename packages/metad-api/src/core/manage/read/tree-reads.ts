@@ -62,7 +62,9 @@ export const TREE_QUERY = z.object({
   version: VERSION.optional(),
   limit: LIMIT.optional(),
   cursor: z.string().optional(),
-  hidden: SWITCH.describe('Read in pages, and include hidden values, as /v1/changes does'),
+  hidden: SWITCH.describe(
+    'Return pages that also include hidden values, as /v1/changes does. A value is hidden while its path has children',
+  ),
   ...READ_QUERY,
 });
 
@@ -249,7 +251,9 @@ function readOptions(
   }
   if (version !== undefined)
     return refuse(
-      badRequest('"version" can\'t be combined with "limit", "cursor" or "hidden"; read smaller branches'),
+      badRequest(
+        '"version" can\'t be combined with "limit", "cursor" or "hidden"; an earlier version is not available in pages, so read its branches separately',
+      ),
     );
   return ok({
     page: { limit: Math.min(limit ?? MAX_PAGE_LEAVES, MAX_PAGE_LEAVES), after: after.value, includesHidden },
@@ -264,7 +268,11 @@ export function readCursor(cursor: string, path: string): Checked<string> {
     cursorOf(after) === cursor && canonicalPath(after) === after && isAtOrBelow(after, path);
   return isValidCursor
     ? ok(after)
-    : refuse(badRequest(`cursor: ${JSON.stringify(cursor)} does not come from a page of ${path}`));
+    : refuse(
+        badRequest(
+          `cursor: ${JSON.stringify(cursor)} does not come from a page of ${path}; pass the cursor that the previous page returned`,
+        ),
+      );
 }
 
 const MAX_TREE_BYTES = 64 * 1024 * 1024;
@@ -277,7 +285,7 @@ export function wholeTreeLimits({ maxLeaves }: { readonly maxLeaves: number }): 
 function moreThan(limits: ReadLimits): Problem {
   const most = describeLimits(limits);
   return tooLarge(
-    `the answer exceeds ${most}; read it in pages, with limit=1000 and the cursor of each page`,
+    `the response exceeds ${most}; read it in pages, with limit=1000 and the cursor of each page`,
   );
 }
 

@@ -32,7 +32,9 @@ const CURRENT_QUERY = z.object({
     'expected a whole number of milliseconds from 1 to 60000',
   )
     .optional()
-    .describe('Also respond with 503 while the read barriers of the node take longer than this'),
+    .describe(
+      'Also respond with 503 while the node needs more than this many milliseconds for a read barrier (confirming with the leader that it is up to date)',
+    ),
 });
 
 /** Routes about the node itself: `/health`, `/ready`, `/current` and `/metrics`. */
@@ -47,7 +49,7 @@ export function nodeRoutes(app: PortApp, parts: ManageParts, metrics: MetricsPag
     security: [],
     responses: {
       200: response('The node is ready', { 'application/json': z.object({ status: z.literal('ready') }) }),
-      503: response('The node is not ready, with the reasons', { 'application/json': REASONS }),
+      503: response('The node is not ready. The body lists the reasons', { 'application/json': REASONS }),
     },
   });
   addRoute(app, route, (c) => {
@@ -69,14 +71,14 @@ function currentRoute(app: PortApp, { replica, freshness }: ManageParts): void {
     path: '/current',
     operationId: 'getCurrent',
     tags: ['node'],
-    summary: 'Whether the node serves metadata that are not stale',
+    summary: 'Whether the node serves up-to-date metadata',
     security: [],
     request: { query: queryOf(CURRENT_QUERY) },
     responses: {
-      200: response('The node is current', {
+      200: response('The node is up to date', {
         'application/json': z.object({ status: z.literal('current') }),
       }),
-      503: response('The node is stale, stopping or slower than `max_delay_ms`, with the reasons', {
+      503: response('The node is stale, stopping or slower than `max_delay_ms`. The body lists the reasons', {
         'application/json': REASONS.extend({ status: z.literal('notCurrent') }),
       }),
     },
@@ -115,10 +117,10 @@ function reasonsAgainst(replica: Replica): string[] {
     ...(isStopping ? ['this node is stopping'] : []),
     ...(isStuck ? ['the consensus thread is stuck'] : []),
     ...(quarantine ? [`this node is ${quarantine}`] : []),
-    ...(damage ? [`this node waits for a repair, because ${damage}`] : []),
+    ...(damage ? [`this node is waiting for a repair, because ${damage}`] : []),
     ...(removal ? [removal] : []),
     ...(waitsFor ? [waitsFor] : []),
-    ...(lackOfRoom ? [`this node falls behind: ${lackOfRoom}`] : []),
+    ...(lackOfRoom ? [`this node is falling behind: ${lackOfRoom}`] : []),
     ...(hasLeader ? [] : ['no leader is known']),
     ...(caughtUp ? [] : ['this node has not caught up']),
   ];

@@ -69,7 +69,7 @@ const DELETE = createRoute({
   ...SET,
   method: 'delete',
   operationId: 'deleteRules',
-  summary: 'Remove the rules of the clients that "hosts" names',
+  summary: 'Remove the rules of the clients that are listed in the parameter "hosts"',
   request: {
     query: queryOf(z.object({ hosts: NAMES.optional(), ...CHANGE_QUERY.shape })),
     headers: CONDITIONAL_HEADERS,
@@ -110,7 +110,7 @@ function planOf(operation: RuleCommand, headers: Headers): Checked<WritePlan> {
   const clients = operation.type === 'setRules' ? operation.rules.map(([client]) => client) : operation.hosts;
   if (clients.length === 0 || clients.length > MAX_CONDITIONAL_CLIENTS) {
     const expected = `1 to ${MAX_CONDITIONAL_CLIENTS} clients, not ${clients.length}`;
-    return refuse(badRequest(`a write with If-Match or If-None-Match must name ${expected}`));
+    return refuse(badRequest(`a write with If-Match or If-None-Match must specify ${expected}`));
   }
   const preconditions = clients.flatMap((client) =>
     conditions.value.map((one) => ({ ...one, path: `/${client}` })),
@@ -119,7 +119,7 @@ function planOf(operation: RuleCommand, headers: Headers): Checked<WritePlan> {
 }
 
 /** The note for a DELETE without `hosts`. As in the original API, that is not an error. */
-const NO_HOSTS = 'no rules were removed; name the clients: hosts=IP,IP';
+const NO_HOSTS = 'no rules were removed; specify the clients with the query parameter hosts=IP,IP';
 
 async function readRules(
   c: PortContext,
@@ -216,5 +216,5 @@ function* ruleSetsOf(view: StateView, clients: ReadonlySet<string>): Generator<R
 
 function tooManyRules({ maxLeaves, maxBytes }: ReadLimits) {
   const most = `${maxLeaves} rules or ${maxBytes / 1024 / 1024} MiB`;
-  return tooLarge(`the answer exceeds ${most}; name the clients: hosts=IP,IP`);
+  return tooLarge(`the response exceeds ${most}; specify the clients with the query parameter hosts=IP,IP`);
 }

@@ -76,12 +76,18 @@ function readRoute(app: PortApp, { kind, path, name }: TreeRoute, parts: ManageP
     // `wait` is not in the schema of the query. If it were, other routes would refuse it instead of ignoring it, as
     // `middleware/target.ts` refuses a parameter that only another route has. Any value is allowed.
     parameters: [
-      { name: 'wait', in: 'query', description: 'Long poll; see 304', schema: { type: 'boolean' } },
+      {
+        name: 'wait',
+        in: 'query',
+        description:
+          'If true, wait up to a few seconds for a change after the version in If-None-Match (long poll)',
+        schema: { type: 'boolean' },
+      },
     ],
     responses: {
-      200: response('All leaves at and below the path, or a page of them', READ_CONTENT),
+      200: response('All values at and below the path, or a page of them', READ_CONTENT),
       304: response(
-        'Unchanged since the version in If-None-Match. With wait=true, the node first waits some seconds for a change',
+        'Unchanged since the version in If-None-Match. With wait=true, the node first waits a few seconds for a change',
       ),
     },
   });

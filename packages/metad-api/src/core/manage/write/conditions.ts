@@ -79,7 +79,7 @@ function readMatch(header: string, at: Pick<Precondition, 'tree' | 'path'>): Che
   if (list.type === 'any') return ok({ type: 'present', ...at });
   const versions = list.type === 'tags' ? list.tags.map((tag) => tag.version) : [];
   if (versions.length === 0) {
-    return refuse(badRequest('If-Match: expected "*" or the ETag of an earlier answer'));
+    return refuse(badRequest('If-Match: expected "*" or the ETag of an earlier response'));
   }
   return ok({ type: 'unchangedSince', ...at, version: version(Math.max(...versions)) });
 }

@@ -31,7 +31,7 @@ export function describeConflict(
       // `host` is the current owner of the address. It is empty if no host has the address.
       const owner =
         host === ''
-          ? 'has a mapping or rules of its own'
+          ? 'already has a mapping or rules of its own'
           : `belongs to ${mayRead ? `the host ${name}` : 'another host'}`;
       const taken: Problem = { reason: 'conflict', message: `${address} ${owner}` };
       if (mayRead && !isUndoing)
@@ -51,53 +51,53 @@ export function describeConflict(
       return { reason: 'notFound', message: `the network ${networkNameOf(address)} has no host ${name}` };
     case 'tooManyAddresses':
       return badRequest(
-        `the host ${name} can have at most ${MAX_HOST_ADDRESSES} addresses, and as many networks`,
+        `the host ${name} can have at most ${MAX_HOST_ADDRESSES} addresses and ${MAX_HOST_ADDRESSES} networks`,
       );
     case 'tooManyRows':
       return tooLarge(
-        `one write can give addresses at most ${MAX_HOST_ROWS} mapping keys and rules, or ${MAX_HOST_CHARACTERS / 1024 / 1024} MiB; send several writes`,
+        `one write can set at most ${MAX_HOST_ROWS} mapping keys and rules, or ${MAX_HOST_CHARACTERS / 1024 / 1024} MiB, summed over all addresses of its hosts; send several writes`,
       );
     case 'needsAdmin':
       return {
         reason: 'forbidden',
-        message: `only the scope "admin" may give a host an identity, or change one that has it${mayRead ? `, such as ${name}` : ''}`,
+        message: `the scope "admin" is required to enable identity tokens for a host, or to change a host that has them enabled${mayRead ? `, such as ${name}` : ''}`,
       };
     case 'movedOn':
       return {
         reason: 'conflict',
-        message: `the host ${name} was removed or got other addresses after this version; write it again instead`,
+        message: `the host ${name} was removed or its addresses changed after this version, so the version cannot be undone; write the host with the values that you want instead`,
       };
     case 'noProfile':
     case 'profileInUse': {
       // For these two causes, `address` is the name of the profile.
       const message =
         cause === 'noProfile'
-          ? `${noSuchProfile(address).message}, which ${name} would get; ${isUndoing ? 'create it again first' : 'check the name, or create it first'}`
-          : `the host ${name} has the profile ${JSON.stringify(address)}; take it from all its hosts first`;
+          ? `${noSuchProfile(address).message}, so it cannot be assigned to the host ${name}; ${isUndoing ? 'create the profile again first' : 'check the name, or create the profile first'}`
+          : `the host ${name} has the profile ${JSON.stringify(address)}, so the profile cannot be deleted; remove the profile from all hosts first`;
       return detailed<Problem>({ reason: 'conflict', message }, { path: profilePathOf(address) });
     }
     case 'noProfileToEnroll':
     case 'profileEnrolls': {
       const message =
         cause === 'noProfileToEnroll'
-          ? `${noSuchProfile(address).message}, with which the network ${host} would enroll VMs; ${isUndoing ? 'create it again first' : 'check the name, or create it first'}`
-          : `the network ${host} enrolls VMs with the profile ${JSON.stringify(address)}; take it from the network's settings first`;
+          ? `${noSuchProfile(address).message}, so the network ${host} cannot enroll VMs with it; ${isUndoing ? 'create the profile again first' : 'check the name, or create the profile first'}`
+          : `the network ${host} enrolls VMs with the profile ${JSON.stringify(address)}, so the profile cannot be deleted; remove the profile from the network's settings first`;
       return detailed<Problem>({ reason: 'conflict', message }, { path: profilePathOf(address) });
     }
     case 'notEnrolled':
       return {
         reason: 'conflict',
-        message: `the host ${name} is not enrolled, so it serves any VM that has its MAC address`,
+        message: `the host ${name} is not enrolled (registered automatically), so it cannot be reattached; it already serves any VM that has its MAC address`,
       };
     case 'uuidTaken':
       return {
         reason: 'conflict',
-        message: `the host ${name} has the UUID ${address}; remove it first, or give the VM another UUID`,
+        message: `the host ${name} already has the UUID ${address}; remove that host first, or give the VM another UUID`,
       };
     case 'ownProfileKey':
       return {
         reason: 'conflict',
-        message: `the host ${name} can't have both profiles and a mapping key "profile", where it reads their data; give that key another name`,
+        message: `the host ${name} can't have both profiles and a mapping key "profile", because the data of its profiles is served at /self/profile; rename the mapping key`,
       };
     default:
       return unreachable(cause);

@@ -49,7 +49,10 @@ function describeObstacle(obstacle: Obstacle, mayReadRules: boolean): Problem {
   switch (obstacle.type) {
     case 'notKept':
       return advised(
-        { reason: 'noLongerKept', message: 'the content that this version replaced is no longer kept' },
+        {
+          reason: 'noLongerKept',
+          message: 'this version cannot be undone, because the content that it replaced is no longer kept',
+        },
         'GET /v1/history shows which versions can be undone',
         'readHistory',
       );
@@ -63,7 +66,7 @@ function describeObstacle(obstacle: Obstacle, mayReadRules: boolean): Problem {
         'overwrite',
       );
     case 'exposes': {
-      const message = `${mayReadRules ? obstacle.host : 'a client'} got rules, a mapping, a network or a tenant after this version, which could show it the restored content`;
+      const message = `the undo could expose the restored content to ${mayReadRules ? obstacle.host : 'a client'}, whose rules, mapping, network or tenant changed after this version`;
       return advised(
         { reason: 'preconditionFailed', message },
         'check them, then add "expose": true',
@@ -96,7 +99,7 @@ function describeFailure(condition: Precondition, now: Version): string {
   const { tree, path } = condition;
   if (tree === 'setting') return `the setting ${path.slice(1)} has changed`;
   if (tree === 'hostData' || tree === 'profileData')
-    return `${dataPathOfCondition(condition)} has changed after the version in If-Match, or its last change is unknown`;
+    return `${dataPathOfCondition(condition)} has changed after the version in If-Match, or the version of its last change is unknown; read it again before you retry`;
   const name = nameOfChanged({
     kind: tree,
     name: tree === 'data' || tree === 'mapping' ? path : path.slice(1),
@@ -105,13 +108,13 @@ function describeFailure(condition: Precondition, now: Version): string {
     case 'unchangedSince':
       if (condition.version > now)
         return `version ${condition.version} does not exist yet; the current version is ${now}`;
-      return `${name} does not exist, has changed after version ${condition.version}, or its last change is unknown`;
+      return `${name} does not exist, has changed after version ${condition.version}, or the version of its last change is unknown; read it again before you retry`;
     case 'absent':
       return `${name} exists`;
     case 'present':
       return `${name} does not exist`;
     case 'equals':
-      return `${name} has another value, is a branch, or does not exist`;
+      return `${name} differs from the expected value, is a branch, or does not exist`;
     default:
       return unreachable(condition);
   }

@@ -63,7 +63,7 @@ function writeRequestOf(c: PortContext): WriteRequest {
 // Not tied: the typed client has no type for this body. It reads only the status and the headers of a confirmation.
 export const WRITE_RESPONSES = {
   200: response(
-    'Committed, and applied on this node',
+    'The write was committed, and has been applied on this node',
     contentOf(
       z
         .object({ code: z.literal(200), type: z.literal('OK'), message: z.string().optional() })
@@ -218,4 +218,4 @@ export const REPLAYED = { 'Idempotency-Replayed': 'true' };
 const FINAL = { [UNDO_HEADER]: 'none' };
 const BLOCKED = { [UNDO_HEADER]: 'blocked' };
 const NOT_KEPT =
-  "this write can't be undone: the state is full, or the removed content is larger than max_undo_size";
+  "this write can't be undone: the removed content was not kept, because it is larger than max_undo_size or the cluster's state is full";
