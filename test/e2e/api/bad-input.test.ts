@@ -231,7 +231,7 @@ describe('a large body', () => {
 
   test('a write that repeats a long path is refused before its last key is looked at', async () => {
     const reply = await post('manage', '/v1/data/a', `{"${'p'.repeat(2000)}":{${keys(20_000)}},"../out":1}`);
-    expect([reply.status, reply.text]).toEqual([413, expect.stringContaining('with its full paths')]);
+    expect([reply.status, reply.text]).toEqual([413, expect.stringContaining('stored with its full path')]);
   });
 
   test('an error quotes only the start of a long name', async () => {

@@ -85,7 +85,7 @@ describe('three voters', () => {
       await waitUntil(async () => (await statusOf(cluster, 2)).repairing?.[0], 'a request for a repair'),
     ).toBe(3);
     const ask = (path: string) => send({ port: cluster.node(3).ports.manage, path });
-    expect((await ask('/ready')).text).toContain('this node waits for a repair, because');
+    expect((await ask('/ready')).text).toContain('this node is waiting for a repair, because');
     // The placeholder has neither data nor credentials.
     expect([(await ask('/v1/data')).status, (await cluster.post(3, '/read', 'dns')).status]).toEqual([
       503, 503,

@@ -276,7 +276,10 @@ describe('a limit to paths', () => {
     const { node, admin, ci } = await limited();
     await admin('PUT', '/v1/data', { apps: { a: '3' }, customers: { acme: '4' } });
     const { status, message } = await ci('POST', '/v1/undo', { version: node.replica.version() });
-    expect([status, message]).toEqual([403, 'this version changed more than the credential may write']);
+    expect([status, message]).toEqual([
+      403,
+      'cannot undo this version, because it changed more than the credential may write; use a credential whose scopes cover all of the changes',
+    ]);
   });
 
   test('hides which client could see the content that an undo restores', async () => {

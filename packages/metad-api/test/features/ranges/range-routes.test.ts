@@ -18,7 +18,7 @@ test.each([
 test('a bad range or body gets a 400 that names the mistake', async () => {
   const port = ManagePort.open();
   for (const [range, why] of [
-    ['10.0.8.5/24@red', 'it has host bits set; the range around it is 10.0.8.0/24@red'],
+    ['10.0.8.5/24@red', 'it has host bits set; the range that contains it is 10.0.8.0/24@red'],
     ['10.0.8.0/33', 'expected a prefix length from 0 to 32'],
     ['10.0.8.0/024', 'expected a prefix length'],
     ['10.0.8.0/24/k', 'expected a prefix length'],
@@ -91,7 +91,7 @@ test.for([
   const { version } = await port.must(`PUT ${path}`, body);
   const read = await port.get(path);
   expect((await port.must(`PUT ${path}`, read)).version).toBe(version);
-  expect(await port.refusal(`PUT ${other}`, read)).toContain('but the path names');
+  expect(await port.refusal(`PUT ${other}`, read)).toContain('but the URL path specifies');
 });
 
 test('ranges are listed in pages, and by network', async () => {

@@ -50,7 +50,8 @@ test('too many rules for one answer are 413; an empty list counts as one rule', 
   expect((await get(node, '/v1/rule')).status).toBe(200);
   await node.write('PUT', '/v1/rule', { '10.1.0.4': [] });
   const refused = await get(node, '/v1/rule');
-  const message = 'the answer exceeds 5 rules or 64 MiB; name the clients: hosts=IP,IP';
+  const message =
+    'the response exceeds 5 rules or 64 MiB; specify the clients with the query parameter hosts=IP,IP';
   expect([refused.status, await refused.json()]).toEqual([413, { code: 413, message, type: 'ERROR' }]);
   const named = await get(node, '/v1/rule?hosts=10.1.0.4,10.1.0.1');
   expect(await named.json()).toEqual({ '10.1.0.1': RULES, '10.1.0.4': [] });

@@ -59,7 +59,7 @@ test('a bad request says what is wrong, and like a repeated one it makes no vers
     'these networks cannot be withdrawn, because no gateway was assigned them: blue=br:20',
   ]);
   expect(await (await cluster.manage('POST', '/v1/undo', { version })).text()).toMatch(
-    /gateways.*can't be undone/,
+    /can't be undone.*gateways/,
   );
   expect(cluster.replica.version()).toBe(version);
 });

@@ -157,7 +157,7 @@ function batchOf(calls: readonly Call[]): Call {
 
 // These answers depend on the history, or on earlier items. Each status must come with its reason.
 const FORCED_UNDO =
-  /^(?:200 |409 .*(?:never takes an address|got other addresses|has the profile|no profile is called)|410 .*no longer kept)/;
+  /^(?:200 |409 .*(?:never takes an address|its addresses changed|has the profile|no profile is called)|410 .*no longer kept)/;
 const UNDO = new RegExp(`${FORCED_UNDO.source}|^412 .*after this version`);
 const BATCH = /^(?:200 |404 .*no host is called|409 .*take it over)/;
 

@@ -71,7 +71,7 @@ describe('a host', () => {
       addresses: [B, A],
       data: 'x',
     });
-    await refused(409, /10.0.0.3 has a mapping or rules/, 'PUT /v1/hosts/db', { addresses: [C] });
+    await refused(409, /10.0.0.3 already has a mapping or rules/, 'PUT /v1/hosts/db', { addresses: [C] });
     await must('PUT /v1/hosts/db', { addresses: [A, C], takeOver: true });
     await must(`DELETE /v1/hosts/web/addresses/${A}`);
     expect((await get('/v1/hosts')).hosts).toMatchObject([
@@ -141,7 +141,7 @@ describe('a host', () => {
     [{ addresses: [A, `::ffff:${A}@default`] }, /10.0.0.1 occurs twice/],
     [{ addresses: Array.from({ length: 257 }, (_, i) => `::${i + 1}`) }, /at most 256/],
     [{ addresses: [], rule: [] }, /rule/],
-    [{ addresses: [], name: 'db' }, /"db", but the path names web/],
+    [{ addresses: [], name: 'db' }, /"db", but the URL path specifies web/],
     [{ addresses: [], mapping: { config: Array(17).fill('/a') } }, /config/],
     [{ addresses: [], cloudInit: { userdata: '' } }, /userdata/],
     [{ addresses: [], cloudInit: { 'user-data': { base64: '#cloud' } } }, /user-data.*base64/],
@@ -237,7 +237,7 @@ describe('an undo', () => {
     await must('PUT /v1/hosts/web', { ...WEB, mapping: { node: '/nodes/web', key: '/nodes/web/key' } });
     const { version } = await must(`DELETE /v1/mapping/${A}/key`);
     const freed = await must(line, body);
-    await refused(409, /"web" was removed or got other addresses/, 'POST /v1/undo', { version, ...FORCED });
+    await refused(409, /"web" was removed or its addresses changed/, 'POST /v1/undo', { version, ...FORCED });
     await must('POST /v1/undo', { version: freed.version });
     await must('POST /v1/undo', { version });
     expect((await get('/v1/hosts/web')).mapping).toHaveProperty('key');
