@@ -141,7 +141,7 @@ export class MemberChanges {
 
   /**
    * Deletes the rejoin record of an invited learner, and returns whether there was one. With this record, a learner
-   * that has left, or was removed for absence, can return without a valid invitation.
+   * that has left, or was removed for absence, can rejoin the cluster.
    */
   async #deleteRejoinRecord(id: number): Promise<boolean> {
     const { client, signal } = this.#session;
