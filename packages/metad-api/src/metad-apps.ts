@@ -99,27 +99,27 @@ export interface MetadApps extends CompatibleMembers {
   serveStream(request: GatewayStream): void;
   /** Logs and counts a request that the server of a metadata port has refused by itself. Never throws. */
   noteMalformed(request: MalformedRequest): void;
-  /** Replaces the setting `neutronSecrets`, and ends the open requests that were signed with a removed one. */
+  /** Replaces the setting `neutronSecrets`, and terminates the open requests that were signed with a removed one. */
   setNeutronSecrets(secrets: readonly string[]): void;
   /** Finds the budget account ("claimant") that a request or a connection of the metadata port is charged to. */
   readonly claimants: BudgetAccounts;
   /**
-   * The request log of this node. `answer` answers the questions about this log (peer queries) that other members send
+   * The request log of this node. `answer` responds to the queries about this log (peer queries) that other members send
    * with `Replica.survey`.
    */
   readonly observations: Pick<DeliveryTracker, 'answer' | 'followStatus'> & Pick<GuestCounter, 'countGuests'>;
   /**
-   * The condition of the gateways, as of the last answers of the members. Null while this node does not serve.
+   * The condition of the gateways, as of the last responses of the members. Null while this node does not serve.
    * @internal
    */
   gatewayStatus(): readonly GatewayStatus[] | null;
   /** @internal */
   enrollment(): Promise<readonly NetworkEnrollment[]>;
-  /** Whether this node is out of touch with the leader, and the age of its last successful read barrier. */
+  /** Whether this node is disconnected from the leader, and the age of its last successful read barrier. */
   readonly staleness: Pick<Staleness, 'isStale' | 'ageMs'>;
   /** The use and the limit of each budget. */
   budgets(): BudgetsInUse;
-  /** The size, the hits and the misses of the answer cache. */
+  /** The size, the hits and the misses of the response cache. */
   cache(): CacheUse;
   /**
    * Releases cache entries of removed hosts and data. Call it about once a second.
@@ -130,7 +130,7 @@ export interface MetadApps extends CompatibleMembers {
   readsWithoutToken(): ReadsWithoutToken;
   /** The number of requests and streams that are held open. */
   waiters(): number;
-  /** Ends all long polls and streams, and holds no new ones. Plain reads continue. */
+  /** Closes all long polls and streams, and holds no new ones. Plain reads continue. */
   stop(): void;
 }
 
@@ -138,7 +138,7 @@ export interface BudgetsInUse {
   /** Long polls, streams, and requests that wait for this node to catch up. */
   readonly waits: BudgetUse;
   readonly transfers: TransfersInUse;
-  /** Requests in the queue for large answers. */
+  /** Requests in the queue for large responses. */
   readonly queue: BudgetUse;
 }
 
@@ -156,7 +156,7 @@ export interface MetadDependencies extends DeliveryOptions {
   readonly certificateOf?: GuardOptions['certificateOf'];
   /** Identifies the clients of the manage port. Default: by its tokens and the credentials in the state. */
   readonly guard?: Guard | undefined;
-  /** Called after each answered request. Must not throw. */
+  /** Called after each completed request. Must not throw. */
   readonly onRequest?: (report: RequestReport) => void;
   /** Called for each request that failed with status 500. Default: logs the error to stderr. */
   readonly onError?: (error: unknown, requestId: string) => void;
@@ -164,7 +164,7 @@ export interface MetadDependencies extends DeliveryOptions {
   readonly onAudit?: (entry: AuditEntry) => void;
   /** With `xff`: called for each request whose `X-Forwarded-For` is ignored, because its peer is not a trusted proxy. */
   readonly onUntrustedProxy?: (peer: string) => void;
-  /** Called for each request whose headers name a network or an instance, but identify no client. */
+  /** Called for each request whose headers specify a network or an instance, but identify no client. */
   readonly onUnidentified?: (peer: string, reason: string) => void;
   /** Called for each metadata read whose `wait` is neither `true` nor `false`. `value` is the client's text. */
   readonly onIgnoredWait?: (client: string | null, value: string) => void;
@@ -176,11 +176,11 @@ export interface MetadDependencies extends DeliveryOptions {
    */
   readonly staleAfterMs?: number;
   /**
-   * How often this node asks the members about the gateways, and notes new ones in the state. Default: it asks only for
-   * a request, and notes nothing.
+   * How often this node queries the members about the gateways, and notes new ones in the state. Default: it queries them
+   * only on demand, and notes nothing.
    */
   readonly gatewayPollMs?: number | undefined;
-  /** Returns more JSON fields for the answer to a gateway's probe. `gateways` is how many gateways this node knows. */
+  /** Returns more JSON fields for the response to a gateway's probe. `gateways` is how many gateways this node knows. */
   readonly describeNode?: (gateways: number) => object;
   /**
    * Minimum time between two read barriers of boots and unknown clients. Default: it grows with their number.
@@ -375,7 +375,7 @@ function listenerOf(
 ): RequestListener {
   return (incoming, outgoing) => {
     const exchange = new NodeExchange(incoming, outgoing, ofRequest, network);
-    // The body of a POST may be a report, or ask for a token. If not, it is dropped after the answer.
+    // The body of a POST may be a report, or request a token. If not, it is dropped after the response.
     if (exchange.method !== 'POST') exchange.dropBody();
     if (exchange.gatewayKey === undefined) metadata.handle(exchange, exchange);
     else relayed.handle(exchange, exchange, exchange.gatewayKey);

@@ -12,8 +12,9 @@ export interface MetadataTree {
 }
 
 /**
- * The content of a path at a version. `found` is false when the path is missing, or hidden from this client. `isStale` is set
- * when no current node has answered: the content is from one that is out of touch with the leader, and may be outdated.
+ * The content of a path at a version. `found` is false when the path is missing, or hidden from this client. `isStale` is
+ * set when no current node has responded: the content is from a node that has lost contact with the leader, and may be
+ * outdated.
  */
 export type MetadataState =
   | { readonly found: true; readonly value: MetadataValue; readonly version: number; readonly isStale?: true }
@@ -22,7 +23,7 @@ export type MetadataState =
 /** Deeper than any path that a node accepts. */
 const MAX_DEPTH = 1000;
 
-/** Checks that a document consists of strings and of objects of strings, as every metadata answer does. */
+/** Checks that a document consists of strings and of objects of strings, as every metadata response does. */
 export function isMetadataValue(document: unknown): document is MetadataValue {
   return isTree(document, 0, isString);
 }
@@ -57,24 +58,24 @@ export function done<T>(value: T): AttemptResult<T> {
   return { type: 'done', value };
 }
 
-/** The result for an answer that does not come from metad, is incomplete, or is too old. The call retries. */
+/** The result for a response that does not come from metad, is incomplete, or is too old. The call retries. */
 export function unusable<T>(reason: string): AttemptResult<T> {
   return { type: 'failed', reason, mayHaveApplied: true };
 }
 
-/** The result for the answer of a node that has not yet reached a version which the client has seen. */
+/** The result for the response of a node that has not yet reached a version which the client has seen. */
 export function tooOld<T>(version: number, minVersion: number): AttemptResult<T> {
   return unusable(`is behind: it has version ${version}, but the client has seen version ${minVersion}`);
 }
 
-/** Reads the version of an answer; null if it has none. */
+/** Reads the version of a response; null if it has none. */
 export function versionOf({ headers }: NodeAnswer): number | null {
   const header = headers['x-metad-version'];
   const version = typeof header === 'string' && /^\d{1,16}$/.test(header) ? Number(header) : null;
   return version !== null && Number.isSafeInteger(version) ? version : null;
 }
 
-/** Whether the node has marked its answer as stale, because it is out of touch with the leader. */
+/** Whether the node has marked its response as stale, because it is disconnected from the leader. */
 export function isStale(result: NodeAnswer | NoAnswer): boolean {
   return result.type === 'answer' && result.headers['x-metad-stale'] !== undefined;
 }
@@ -86,10 +87,10 @@ export function refuseMetadataPort({ headers }: NodeAnswer): AttemptResult<never
   return { type: 'refused', error: new MetadError('invalid', message) };
 }
 
-/** Classifies an answer with an error status as a final refusal, or as a failure that may be retried. */
+/** Classifies a response with an error status as a final refusal, or as a failure that may be retried. */
 export function classifyProblem<T>(answer: NodeAnswer): AttemptResult<T> {
   const { status } = answer;
-  const message = messageOf(answer) ?? `answered ${status}`;
+  const message = messageOf(answer) ?? `returned status ${status}`;
   // Another change of the members is in progress, and will end soon.
   const isBusy = status === 409 && answer.headers['retry-after'] !== undefined;
   const kind = finalKind(status);
@@ -102,7 +103,7 @@ export function classifyProblem<T>(answer: NodeAnswer): AttemptResult<T> {
   }
   // No other status promises that the node has done nothing.
   const mayHaveApplied = !isBusy && status !== 503 && status !== 429;
-  return { type: 'failed', reason: `answered ${status}: ${message}`, mayHaveApplied };
+  return { type: 'failed', reason: `returned status ${status}: ${message}`, mayHaveApplied };
 }
 
 export function problemDetailsOf(answer: NodeAnswer): ProblemDetails | null {
@@ -120,7 +121,7 @@ export function warningDetailsOf(warnings: readonly string[], sent: unknown): Pi
   return warningDetails.some((one) => one !== null) ? { warningDetails } : {};
 }
 
-/** Parses the body of an answer. Returns undefined if it is not JSON, so the answer does not come from a node. */
+/** Parses the body of a response. Returns undefined if it is not JSON, so the response does not come from a node. */
 export function documentOf({ text }: Pick<NodeAnswer, 'text'>): unknown {
   try {
     return JSON.parse(text);
@@ -131,8 +132,8 @@ export function documentOf({ text }: Pick<NodeAnswer, 'text'>): unknown {
 }
 
 /**
- * Returns the content of an answer that is a boot file, or undefined for any other answer. A node sends a boot file unchanged,
- * even if the client has asked for JSON.
+ * Returns the content of a response that is a boot file, or undefined for any other response. A node sends a boot file
+ * unchanged, even if the client has requested JSON.
  */
 export function bootFileOf({
   headers,
@@ -153,9 +154,9 @@ function messageOf(answer: NodeAnswer): string | null {
 }
 
 /**
- * Classifies the answer to a read of the metadata API. An answer without a version does not come from metad: the 404 of a
- * proxy does not mean that the path is missing. An answer older than `minVersion` fails, so that a client never goes
- * back in time.
+ * Classifies the response to a read of the metadata API. A response without a version does not come from metad: the 404 of
+ * a proxy does not mean that the path is missing. A response older than `minVersion` fails, so that a client's reads are
+ * monotonic.
  */
 export function classifyState(
   answer: NodeAnswer,
@@ -164,7 +165,10 @@ export function classifyState(
 ): AttemptResult<MetadataState> {
   const { status } = answer;
   const version = versionOf(answer);
-  if (version === null) return unusable(`answered ${status} without a version`);
+  if (version === null)
+    return unusable(
+      `returned status ${status} without an X-Metad-Version header, so it may not be a metad node`,
+    );
   if (status !== 200 && status !== 404) return classifyProblem(answer);
   if (version < minVersion) return tooOld(version, minVersion);
   const mark = isStale(answer) ? ({ isStale: true } as const) : {};

@@ -10,19 +10,19 @@ export const READ_PATIENCE_MS = 4000;
  * itself, and then the outcome is known.
  */
 export const WRITE_PATIENCE_MS = 7000;
-/** If the replacement of a node stops answering too, the request itself is the likely cause. So it gets this much longer. */
+/** If the replacement of a node stops responding too, the request itself is the likely cause. So it gets this much longer. */
 const REPLACEMENT_FACTOR = 4;
-/** A node may pass its probes and still never answer. After this many times the patience, a second node is asked too. */
+/** A node may pass its probes and still never respond. After this many times the patience, a second node gets the request too. */
 const OVERDUE_FACTOR = 4;
 /** How long the node in use may take for a probe, before the others are probed too. */
 const HEAD_START_MS = 1000;
-const NO_ANSWER = 'does not answer';
+const NO_ANSWER = 'does not respond';
 
-/** How much the node that has sent an answer knows about its cluster. Higher is better. */
+/** How much the node that has sent a response knows about its cluster. Higher is better. */
 export const KNOWLEDGE = {
-  /** It has no state, or none that counts. */
+  /** The node has no state, or none that can be trusted. */
   none: 0,
-  /** It is a member, but out of touch with the leader. */
+  /** It is a member, but disconnected from the leader. */
   outdated: 1,
   full: 2,
 } as const;
@@ -37,7 +37,7 @@ export interface AttemptsOptions {
   readonly patienceMs: number;
   /** Whether two nodes may work on the request at once: it is a read, or has an idempotency key. */
   readonly isIdempotent?: boolean;
-  /** For a request that each node answers from its own view: rates a successful answer. */
+  /** For a request that each node serves from its own view: rates a successful response. */
   readonly knowledgeOf?: ((answer: NodeAnswer) => Knowledge) | undefined;
   /**
    * Makes it a guarded write: one that must reach neither a hung node, which would apply it on waking up, nor a node for
@@ -47,9 +47,9 @@ export interface AttemptsOptions {
 }
 
 /**
- * The attempts of one call. It keeps a single node from holding up the call: by hanging, or by answering from a state
- * that is empty or outdated. With one endpoint it sends no probe. Methods reject only with the reason of an aborted
- * signal, or of the guard.
+ * The attempts of one call. It keeps a single node from holding up the call: by hanging, or by responding from a state that
+ * is empty or outdated. With one endpoint it sends no probe. Methods reject only with the reason of an aborted signal, or
+ * of the guard.
  */
 export class Attempts {
   readonly #connection: Connection;
@@ -63,12 +63,12 @@ export class Attempts {
     this.#options = options;
   }
 
-  /** Whether two nodes have had the request at once. Then the answer of one says nothing about the other. */
+  /** Whether two nodes have had the request at once. Then the response of one says nothing about the other. */
   get hasHedged(): boolean {
     return this.#hasHedged;
   }
 
-  /** Moves the client to a current node, or else to one that answers. */
+  /** Moves the client to a current node, or else to one that responds. */
   async chooseNode(): Promise<void> {
     const connection = this.#connection;
     if (connection.size === 1) return;
@@ -86,9 +86,9 @@ export class Attempts {
   }
 
   /**
-   * If the node knows too little for its answer to count, asks the others, and returns the best answer. A wiped or
-   * stale node does not know a credential that the cluster has, so its 401 or 403 is not final. It has not applied the
-   * request either, so a write can be sent again. If a node that may know better does not answer, the attempt has failed.
+   * If the node knows too little for its response to be trusted, queries the others, and returns the best response. A wiped
+   * or stale node does not know a credential that the cluster has, so its 401 or 403 is not final. It has not applied the
+   * request either, so a write can be sent again. If a node that may know better does not respond, the attempt has failed.
    */
   async confirm(first: Attempt, outgoing = this.#options.outgoing): Promise<Attempt> {
     const connection = this.#connection;
@@ -100,7 +100,7 @@ export class Attempts {
       if (next === null) break;
       const attempt = await this.#sendWatched(next.node, outgoing);
       others = others.filter((node) => node !== next.node);
-      // Only a success can replace an outdated answer. An error can replace only that of a node that knows nothing.
+      // Only a success can replace an outdated response. An error can replace only that of a node that knows nothing.
       const isSuccess = attempt.result.type === 'answer' && attempt.result.status === 200;
       if (!isSuccess && best.knowledge > KNOWLEDGE.none) continue;
       const knowledge = await this.#rate(attempt);
@@ -151,7 +151,10 @@ export class Attempts {
     for (const own of [left, hedge]) own.abort();
     this.#replacement = outcome.replacement;
     connection.use(outcome.replacement);
-    const reason = outcome.health === HEALTH.unresponsive ? NO_ANSWER : 'is stale, and has not answered';
+    const reason =
+      outcome.health === HEALTH.unresponsive
+        ? NO_ANSWER
+        : 'is stale (it has lost contact with the leader), and has not responded';
     return { node, result: noAnswer(reason, true) };
   }
 
@@ -174,7 +177,7 @@ export class Attempts {
     return await new Promise<never>(() => undefined);
   }
 
-  /** Whether the guard accepts a second node. Its refusal does not end the call: the first node may still answer. */
+  /** Whether the guard accepts a second node. Its refusal does not end the call: the first node may still respond. */
   async #passesGuard({ url }: RingNode): Promise<boolean> {
     const [verdict] = await Promise.allSettled([this.#options.guard?.(url)]);
     return verdict.status === 'fulfilled';
@@ -183,7 +186,7 @@ export class Attempts {
   async #admits(node: RingNode): Promise<boolean> {
     const { guard } = this.#options;
     if (guard === undefined) return true;
-    // `chooseNode` has probed the first one. If no node answers, the request is sent anyway, and shows the cause.
+    // `chooseNode` has probed the first one. If no node responds, the request is sent anyway, and shows the cause.
     const needsProbe = !this.#isFirst;
     this.#isFirst = false;
     const { probes } = this.#connection;
@@ -230,7 +233,7 @@ function isDenial({ result }: Attempt): boolean {
 
 function doubtedDenial(node: RingNode, unresponsive: readonly RingNode[]): Attempt {
   const origins = unresponsive.map(({ url }) => url.origin).join(', ');
-  const reason = `refuses the sender, but is wiped or out of touch, so it may not know the credential; no answer from ${origins}`;
+  const reason = `denied access, but may not know the credential, because the node is wiped or has lost contact with the leader; no response from ${origins}`;
   return { node, result: noAnswer(reason, false), isDoubtedDenial: true };
 }
 

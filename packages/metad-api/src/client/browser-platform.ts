@@ -19,7 +19,7 @@ async function exchange(
       method,
       headers,
       body: body ?? null,
-      // Answers contain secrets, which must not reach the browser's disk.
+      // Responses contain secrets, which must not reach the browser's disk.
       cache: 'no-store',
       // Redirects are not followed, as in Node.js: their target would receive the token.
       redirect: 'error',
@@ -38,7 +38,7 @@ async function exchange(
   } catch (cause) {
     for (const signal of signals) signal.throwIfAborted();
     const reason = timeout.aborted
-      ? `did not send a complete answer within ${Math.round(timeLimitMs)} ms`
+      ? `did not send a complete response within ${Math.round(timeLimitMs)} ms`
       : cause instanceof Error
         ? cause.message
         : String(cause);
@@ -59,7 +59,7 @@ async function collect({ body }: Response, maxBytes: number): Promise<Uint8Array
     bytes += value.length;
     if (bytes <= maxBytes) continue;
     await reader.cancel();
-    throw new Error(`the answer is larger than maxResponseBytes (${maxBytes})`);
+    throw new Error(`the response is larger than maxResponseBytes (${maxBytes})`);
   }
 }
 

@@ -14,7 +14,7 @@ export interface CallOptions {
   readonly timeoutMs?: number | undefined;
 }
 
-/** One call of a client method: its request, its time limit, and how to read the answers of its attempts. */
+/** One call of a client method: its request, its time limit, and how to read the responses of its attempts. */
 export interface CallPlan<T> extends Pick<AttemptsOptions, 'knowledgeOf' | 'guard'> {
   readonly outgoing: Outgoing;
   /** Only a write can have an unknown outcome. */
@@ -27,7 +27,7 @@ export interface CallPlan<T> extends Pick<AttemptsOptions, 'knowledgeOf' | 'guar
   readonly signal: AbortSignal | undefined;
   readonly classify: (answer: NodeAnswer) => AttemptResult<T>;
   /**
-   * Whether this refusal also covers earlier attempts that got no answer. Default: it does not, as a slow node may still
+   * Whether this refusal also covers earlier attempts that got no response. Default: it does not, as a slow node may still
    * apply one of them.
    */
   readonly refusesAll?: (error: MetadError) => boolean;
@@ -39,7 +39,7 @@ interface Failure {
 }
 
 /**
- * Tries one node after another until one answers or the time is up. The request may be sent more than once, unless it
+ * Tries one node after another until one responds or the time is up. The request may be sent more than once, unless it
  * `isUnrepeatable`. Rejects with a `MetadError`, or with the reason of an aborted signal.
  */
 export async function call<T>(connection: Connection, plan: CallPlan<T>): Promise<T> {
@@ -73,14 +73,14 @@ export async function call<T>(connection: Connection, plan: CallPlan<T>): Promis
       throw givenUp(
         { attempt, reason: outcome.reason },
         true,
-        'the change may have been made, so it is not repeated',
+        'the change may have been made, so it is not repeated (check the result before you retry)',
       );
     failures += 1;
     connection.moveOn(attempt);
     const pauseMs = connection.pauseMs(failures);
     // An attempt that the call's own deadline cut short says less than the failure before it.
     const wasCutShort = attempt.result.type === 'failed' && leftMs < plan.outgoing.timeLimitMs;
-    // Keep reporting a doubted denial (see `Attempt`), because its message already names the nodes that don't answer.
+    // Keep reporting a doubted denial (see `Attempt`), because its message already lists the nodes that don't respond.
     const isCovered: boolean | undefined =
       reported?.attempt.isDoubtedDenial && attempt.result.type === 'failed';
     if (reported === null || attempt.isDoubtedDenial || !(wasCutShort || attempt.wasSkipped || isCovered))

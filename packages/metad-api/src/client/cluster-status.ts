@@ -56,9 +56,9 @@ export interface ClusterStatus {
   readonly config_invalid?: boolean | null;
   /** Ports of the node that can be used without a token or without TLS. Since release 0.3.0. */
   readonly exposures?: readonly { readonly fault: string; readonly remedy: string }[] | null;
-  /** When each member last answered the leader, in nanoseconds since 1970. Earlier releases pass it on as `{ text }`. */
+  /** When each member last responded to the leader, in nanoseconds since 1970. Earlier releases pass it on as `{ text }`. */
   readonly heartbeat?: ById<number | { readonly text: string } | null> | null;
-  /** Whether the node lacks a recent proof that it has all committed writes. This and the following: since release 0.4.0. */
+  /** Whether the node has not recently confirmed that it has all committed writes. This and the following: since release 0.4.0. */
   readonly stale?: boolean | null;
   /** Why the node can't sync its log. Null: it can. */
   readonly sync_fault?: string | null;
@@ -99,18 +99,18 @@ export interface ClusterStatus {
   readonly last_backup?: LastBackup | null;
   /** The last backup in each place, by name. Null: the feature level is below 6. Nodes up to release 0.5.0 don't report it. */
   readonly backup_places?: readonly BackupPlace[] | null;
-  /** The last comparison of the nodes' rows since this node's start. This and the next five: since release 0.6.0. */
+  /** The last consistency check of the nodes' rows since this node's start. This and the next five: since release 0.6.0. */
   readonly comparison?: Comparison | null;
-  /** Whether no comparison has decided about this node's rows in the planned time. */
+  /** Whether no consistency check has decided about this node's rows in the planned time. */
   readonly comparison_overdue?: boolean | null;
   /** Why the node has set its state aside and serves nothing, and what its repair waits for. */
   readonly damage?: string | null;
-  /** The other members that ask for a repair. */
+  /** The other members that request a repair. */
   readonly repairing?: readonly number[] | null;
   readonly last_repair?: LastRepair | null;
-  /** The node whose snapshot this node has installed, as long as no comparison has confirmed those rows. */
+  /** The node whose snapshot this node has installed, as long as no consistency check has confirmed those rows. */
   readonly unconfirmed_copy_of?: number | null;
-  /** The unreachable members, each with the reason why it gave no status. Only the node that answers `members` has it. */
+  /** The unreachable members, each with the reason why it gave no status. Only the node that serves `members` has it. */
   readonly silent?: ById<Silence> | null;
 }
 
@@ -147,10 +147,11 @@ export type RefusedLearner = {
 /** Why a member gave no status. */
 export interface Silence {
   /**
-   * - `down`: nothing listens at its address. `timeout`: no answer arrived in time. `failed`: see `detail`.
-   * - `otherCluster`, `otherNode`, `otherDisk`: a node answers there, but it is not the member.
+   * - `down`: nothing listens at its address. `timeout`: no response arrived in time. `failed`: see `detail`.
+   * - `otherCluster`, `otherNode`, `otherDisk`: a node responds there, but it is not the member.
    * - `noToken`: the cluster has credentials but no cluster token. `noTls`: the token can't be sent safely.
-   * - `noLink`: it is an invited learner, and has no link with the node that asks. It has links with voters only.
+   * - `noLink`: it is an invited learner, and has no link with the node that sends the query. It has links with voters
+   *   only.
    */
   readonly cause:
     | 'down'
@@ -171,8 +172,8 @@ export interface Silence {
 type ById<T> = Readonly<Record<string, T>>;
 
 /**
- * Rates how much the answering node knows about its cluster. The document has that node's status, some fields of it, or
- * a list that begins with it.
+ * Rates how much the responding node knows about its cluster. The document has that node's status, some fields of it, or a
+ * list that begins with it.
  */
 export function knowledgeOf(document: unknown): Knowledge {
   const [own] = [Object(document).Ok].flat();

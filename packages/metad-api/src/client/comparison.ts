@@ -3,11 +3,11 @@ import { isRecord } from './documents.ts';
 // To detect damaged data, each node hashes its database at the same index of the Raft log, and the nodes compare their
 // hashes. These types describe the result, as the API returns it and `metadctl check data` prints it.
 
-/** The result of one comparison, as one node sees it. */
+/** The result of one consistency check, as one node sees it. */
 export interface Comparison {
   /** The log index at which the nodes hashed their data. */
   readonly index: number;
-  /** When the comparison began, by the cluster's clock. */
+  /** When the consistency check began, by the cluster's clock. */
   readonly time: string;
   /** The id of the voter whose data an operator has declared correct. Null: the majority decides. */
   readonly trusted: number | null;
@@ -29,8 +29,8 @@ export interface ComparedNode {
   /** The hash of the node's data. Null if it has sent none, or if SQLite finds its database corrupt. */
   readonly hash: string | null;
   /**
-   * The id of the node from whose snapshot this node got its data, if no quorum has confirmed those data since. The
-   * copy would repeat any damage of its source, so its hash counts only in a vote against that source.
+   * The id of the node from whose snapshot this node got its data, if no quorum has confirmed those data since. The copy
+   * would repeat any damage of its source, so its hash is used only in a vote against that source.
    */
   readonly unconfirmed_copy_of: number | null;
 }
@@ -39,13 +39,13 @@ export interface ComparedNode {
 export interface LastRepair {
   readonly time: string;
   readonly reason: string;
-  /** `deletedFile`: the database was whole, and only its file was gone. Later releases may add codes. */
+  /** `deletedFile`: the database was intact, and only its file was gone. Later releases may add codes. */
   readonly cause?: string | undefined;
   /** The file in which the node keeps the damaged database. Null if a request to erase data has deleted it. */
   readonly kept_file: string | null;
 }
 
-/** Checks the shape of a successful response, which wraps the comparison in `Ok`. */
+/** Checks the shape of a successful response, which wraps the result in `Ok`. */
 export function isComparisonAnswer(document: unknown): document is { readonly Ok: Comparison } {
   return (
     isRecord(document) &&

@@ -10,7 +10,7 @@ import type { Session } from './session.ts';
 export interface ConnectionOptions {
   /**
    * URLs of the nodes, such as `http://10.0.0.1:8080`. A URL may have a path, which is put before the path of every
-   * request. The client uses one node until it fails or is stale, then the next.
+   * request. The client uses one node until it fails or is stale (has lost contact with the leader), then the next.
    */
   readonly endpoints: readonly string[];
   /** The node to use first. Default `random`, so that clients with the same list spread over all nodes. */
@@ -18,21 +18,21 @@ export interface ConnectionOptions {
   /** Time limit of a call with all its attempts. */
   readonly timeoutMs?: number | undefined;
   /**
-   * Time limit for the answer of one node; then the next node is tried. The duration of a long poll is added. The
-   * client may switch sooner if the node does not answer a probe (a health check).
+   * Time limit for the response of one node; then the next node is tried. The duration of a long poll is added. The client
+   * may switch sooner if the node does not respond to a probe (a health check).
    */
   readonly attemptTimeoutMs?: number | undefined;
   /** Time limit for connecting to one node; then the next node is tried. Default 3 seconds. */
   readonly connectTimeoutMs?: number | undefined;
-  /** Maximum size of an answer. Default 64 MiB. */
+  /** Maximum size of a response. Default 64 MiB. */
   readonly maxResponseBytes?: number | undefined;
   /**
    * Pause after every node has failed once. It doubles with each further failure, up to `maxBackoffMs`. Default 200 ms.
    */
   readonly firstBackoffMs?: number | undefined;
-  /** Default 5 seconds. */
+  /** Maximum pause between attempts. Default 5 seconds. */
   readonly maxBackoffMs?: number | undefined;
-  /** Sent with every request. */
+  /** Additional HTTP headers, which are sent with every request. */
   readonly headers?: Readonly<Record<string, string>> | undefined;
   /** For `https` endpoints: the trusted authorities, and the client's own certificate. */
   readonly tls?: Pick<https.AgentOptions, 'ca' | 'cert' | 'key' | 'servername'> | undefined;
@@ -42,15 +42,15 @@ const DEFAULT_CONNECT_TIMEOUT_MS = 3000;
 const DEFAULT_MAX_RESPONSE_BYTES = 64 * 1024 * 1024;
 const DEFAULT_FIRST_BACKOFF_MS = 200;
 const DEFAULT_MAX_BACKOFF_MS = 5000;
-/** Limit for `Retry-After`: a node that names a longer time is tried again after this one. */
+/** Limit for `Retry-After`: a node that specifies a longer time is tried again after this one. */
 const MAX_RETRY_AFTER_MS = 30_000;
 
 export interface Attempt {
   readonly node: RingNode;
   readonly result: NodeAnswer | NoAnswer;
-  /** Set if the request was held back, because the node does not answer its probe. */
+  /** Set if the request was held back, because the node does not respond to its probe. */
   readonly wasSkipped?: true;
-  /** Set if a wiped or stale node has refused the credential, which it may not know, and other nodes don't answer. */
+  /** Set if a wiped or stale node has refused the credential, which it may not know, and other nodes don't respond. */
   readonly isDoubtedDenial?: true;
 }
 
@@ -73,7 +73,7 @@ export class Connection {
   readonly #session: Session | null;
   readonly #transport: Transport;
   readonly #closing = new AbortController();
-  /** The newest version in any answer so far. */
+  /** The newest version in any response so far. */
   #version = 0;
 
   /** Without a session, requests have no session token. */
@@ -161,7 +161,7 @@ export class Connection {
     return this.#ring.othersThan(node);
   }
 
-  /** The nodes that may be asked in place of this one. */
+  /** The nodes that may be queried in place of this one. */
   alternativesTo(node: RingNode): RingNode[] {
     return this.#ring.alternativesTo(node, performance.now());
   }

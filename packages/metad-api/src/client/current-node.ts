@@ -7,11 +7,11 @@ interface ClassifiedAttempt<T> {
   readonly outcome: AttemptResult<T>;
 }
 
-/** How to look for a current node after a stale one has answered. */
+/** How to look for a current node after a stale one has responded. */
 interface Search<T> {
   /**
-   * The request for the other nodes. It must not be a long poll. It is never a write, because only the metadata port
-   * marks answers as stale.
+   * The request for the other nodes. It must not be a long poll. It is never a write, because only the metadata port marks
+   * responses as stale.
    */
   readonly outgoing: Outgoing;
   readonly classify: (attempt: Attempt) => AttemptResult<T>;
@@ -24,9 +24,9 @@ interface Search<T> {
 const COOL_DOWN_FACTOR = 5;
 
 /**
- * Classifies an attempt. If its node is stale (out of touch with the leader), asks the other nodes in turn. Returns the first
- * answer of a current node, or else the newest stale answer that arrives in time. The client then keeps using that node. Rejects
- * only with the reason of an aborted signal.
+ * Classifies an attempt. If its node is stale (disconnected from the leader), queries the other nodes in turn. Returns the
+ * first response of a current node, or else the newest stale response that arrives in time. The client then keeps using
+ * that node. Rejects only with the reason of an aborted signal.
  */
 export async function preferCurrent<T>(
   connection: Connection,

@@ -33,12 +33,12 @@ export interface HostActivity {
   readonly mayReport: boolean;
 }
 
-/** When some hosts last asked any node. */
+/** When some hosts last sent a request to any node. */
 export interface FleetActivity {
   readonly hosts: readonly HostActivity[];
-  /** False if a member has not answered or has lost requests. Then a host may have asked later than is shown. */
+  /** False if a member has not responded or has lost requests. Then a host may have sent a request later than is shown. */
   readonly complete: boolean;
-  /** The members that have not answered. */
+  /** The members that have not responded. */
   readonly silent: readonly UnresponsiveNode[];
 }
 
@@ -58,12 +58,12 @@ export class Fleet {
 
   /** Counts the hosts and ranges, in all and by network. */
   async counts(options: ManageReadOptions = {}): Promise<FleetCounts> {
-    return expectDocument(await this.#read('fleet', {}, options), isCounts, 'the counts of a fleet');
+    return expectDocument(await this.#read('fleet', {}, options), isCounts, 'the counts of hosts and ranges');
   }
 
   /**
-   * Tells when hosts last asked. Takes the ids of 1 to 100 hosts, and leaves unknown ones out. The node asks all
-   * members.
+   * Returns when each host last sent a request to any member of the cluster. Takes the ids of 1 to 100 hosts, and omits
+   * unknown hosts.
    */
   async activity(ids: readonly string[], options: ManageReadOptions = {}): Promise<FleetActivity> {
     const document = await this.#read('activity', { ids: nameList(ids) }, options);
@@ -71,8 +71,10 @@ export class Fleet {
   }
 
   /**
-   * Counts the guests of each network by their state. The node asks all members. Up to release 0.4.0 it gives
-   * `notFound`.
+   * Counts the guests of each network by their state (served, refused, silent or failed), using the request logs of all
+   * members.
+   *
+   * Fails with `notFound` at a node up to release 0.4.0.
    */
   async guests(options: CallOptions = {}): Promise<GuestCounts> {
     const document = await this.#calls.ask(
@@ -83,16 +85,18 @@ export class Fleet {
   }
 
   /**
-   * Counts the hosts of each network by their state. The counts may be some seconds old. Up to release 0.4.0 it gives
-   * `notFound`.
+   * Counts the hosts of each network by their state. The counts may be a few seconds old.
+   *
+   * Fails with `notFound` at a node up to release 0.4.0.
    */
   async states(options: ManageReadOptions = {}): Promise<FleetStates> {
-    return expectDocument(await this.#read('states', {}, options), isStates, 'the states of a fleet');
+    return expectDocument(await this.#read('states', {}, options), isStates, 'the counts of hosts by state');
   }
 
   /**
-   * Returns a page of the host list: hosts with their status, filtered and sorted. Up to release 0.4.0 it gives
-   * `notFound`.
+   * Returns a page of the host list: hosts with their status, filtered and sorted.
+   *
+   * Fails with `notFound` at a node up to release 0.4.0.
    */
   async roster({
     name,
@@ -123,7 +127,11 @@ export class Fleet {
       cursor,
       limit: pageSize,
     };
-    return expectDocument(await this.#read('roster', query, options), isHostListPage, 'a page of the roster');
+    return expectDocument(
+      await this.#read('roster', query, options),
+      isHostListPage,
+      'a page of the host list',
+    );
   }
 
   async #read(route: string, query: Query, options: ManageReadOptions): Promise<unknown> {

@@ -6,9 +6,9 @@ import { isList, isRecord } from './documents.ts';
  * The causes for which the metadata port refuses a guest.
  * - `tokenMissing`, `tokenInvalid`: a session token is required, and the request has none, or an invalid one.
  * - `proxy`, `neutron`: the proxy (or OpenStack's) through which the guest was served is no longer accepted.
- * - `gateway`: the key of the gateway through which the guest asks is revoked, or has expired.
+ * - `gateway`: the key of the gateway through which the guest connects is revoked, or has expired.
  * - `noAccess`: the guest's mapping and rules allow nothing that it reads.
- * - `noBootFiles`: the guest asks for boot files, its host has none, and it is served nothing else.
+ * - `noBootFiles`: the guest requests boot files, its host has none, and it is served nothing else.
  * - `unregistered`: the guest has lost its mapping and rules, and has no host.
  * - `unavailable`: status 503, as from a node that has had no leader for longer than the network's `maxLag`.
  * - `overloaded`: status 429.
@@ -37,7 +37,7 @@ export interface StateTally {
 
 /**
  * Counts the guests of one network. A guest is a host, whatever its addresses, or an address without a host that has a
- * mapping or rules (or has just lost them). Each counts once, whichever nodes it asks.
+ * mapping or rules (or has just lost them). Each counts once, whichever nodes it queries.
  *
  * A node of release 0.5.0 counts each address of a host, and sends none of the optional fields.
  */
@@ -47,7 +47,7 @@ export interface NetworkGuests {
   readonly refused: number;
   /** The refused guests by cause, the commonest first. */
   readonly causes: readonly { readonly cause: RefusalCause; readonly count: number }[];
-  /** Whether so many are refused that `metadctl check health` warns. */
+  /** Whether so many are refused that `metadctl check health` shows a warning. */
   readonly lockedOut: boolean;
   /** The number of guests that say that they could not apply a change. */
   readonly failed?: number;
@@ -67,7 +67,7 @@ export interface GuestCounts {
   readonly networks: readonly NetworkGuests[];
   /** Whether there are more than 1000 networks. */
   readonly truncated: boolean;
-  /** The members that have not answered. Their guests are missing from the counts. */
+  /** The members that have not responded. Their guests are missing from the counts. */
   readonly silent: readonly UnresponsiveNode[];
 }
 

@@ -5,14 +5,13 @@ import type { HostVm, RebootState } from './delivery-vms.ts';
 import type { ManagedHost } from './managed-hosts.ts';
 import type { PageOptions } from './managed-records.ts';
 
-// The types of the host list (`/v1/roster`) and of the counts by state (`/v1/states`). In the public names, "roster"
-// means the host list, "standing" the status of a host, and "surveyed" the time at which all members were asked.
-// "Silent" has two meanings: the state of a host that has not asked lately, and the list of the members that have not
-// answered.
+// The types of the host list (`/v1/roster`) and of the counts by state (`/v1/states`). In the public names, "roster" means
+// the host list, "standing" the status of a host, and "surveyed" the time at which all members were queried. "Silent" has
+// two meanings: the state of a host that has sent no recent request, and the list of the members that have not responded.
 
 /**
  * The state of a host, by the reads of its guest on all nodes.
- * - `served`: its last read was answered, and is still open or less than 10 minutes old.
+ * - `served`: its last read was served, and is still open or less than 10 minutes old.
  * - `refused`: the last read of one of its addresses was refused, or its boot got nothing.
  * - `silent`: neither; no node knows of a read in the last 10 minutes.
  */
@@ -46,7 +45,7 @@ export interface HostStanding {
 
 /** A host in the host list. */
 export interface RosterHost extends ManagedHost {
-  /** The status of the host. Null while the node is still waiting for the first answers of the members. */
+  /** The status of the host. Null while the node is still waiting for the first responses of the members. */
   readonly standing: HostStanding | null;
   /** Absent unless a gateway reports a running VM with one of its MAC addresses. */
   readonly vm?: HostVm;
@@ -56,20 +55,32 @@ export interface RosterHost extends ManagedHost {
 export interface RosterOptions extends PageOptions {
   /** Lists only the host with exactly this name. */
   readonly name?: string | undefined;
-  /** Any part of the name, of an address, of the instance id or of an enrolled VM's name, in any case. */
+  /** Text to find, ignoring case, in a host's name, addresses or instance id, or in an enrolled VM's name. */
   readonly search?: string | undefined;
-  /** Lists only the hosts of this network. Only their addresses in this network then decide their status. */
+  /** Lists only the hosts of this network. The status of each host then depends only on its addresses in this network. */
   readonly network?: string | undefined;
   readonly tenant?: string | undefined;
-  /** A node of release 0.7.0 ignores this filter. */
+  /**
+   * Lists only the hosts that use this profile.
+   *
+   * A node of release 0.7.0 ignores this filter.
+   */
   readonly profile?: string | undefined;
   readonly state?: StateFilter | undefined;
-  /** A host without `vm` is `unknown`. A node of release 0.6.0 ignores this filter. */
+  /**
+   * Filters by whether the guest can reboot safely while the cluster is down. A host without `vm` is `unknown`.
+   *
+   * A node of release 0.6.0 ignores this filter.
+   */
   readonly reboot?: RebootState | undefined;
-  /** Default: `name`. */
+  /** The column to sort by. Default: `name`. */
   readonly sort?: RosterSort | undefined;
   readonly descending?: boolean | undefined;
-  /** Compares the numbers in names by their value: `web-2` comes before `web-10`. A node of release 0.5.0 ignores it. */
+  /**
+   * Compares the numbers in names by their value: `web-2` comes before `web-10`.
+   *
+   * A node of release 0.5.0 ignores it.
+   */
   readonly natural?: boolean | undefined;
 }
 
@@ -79,15 +90,13 @@ export interface RosterPage {
   readonly cursor: string | null;
   /** The number of matching hosts on all pages. Absent in the default order, which does not read all hosts. */
   readonly total?: number;
-  /** ISO 8601: when the members were asked. Null if the hosts of this page have no status yet. */
+  /** ISO 8601: when the members were queried. Null if the hosts of this page have no status yet. */
   readonly surveyed: string | null;
-  /**
-   * The members that have not answered. A host whose guest asks only these members may wrongly have the state `silent`.
-   */
+  /** The members that have not responded. A host whose guest queries only these members may wrongly have the state `silent`. */
   readonly silent: readonly UnresponsiveNode[];
 }
 
-/** The number of hosts in all, and in each state. Here `silent` counts the hosts that have not asked lately. */
+/** The number of hosts in all, and in each state. Here `silent` counts the hosts that have sent no recent request. */
 export interface StateCounts extends Readonly<Record<StateFilter, number>> {
   readonly hosts: number;
   /** The refused hosts by cause, the commonest first. */
@@ -109,7 +118,7 @@ export interface FleetStates {
   readonly tenants: readonly string[];
   /** Whether there are more than 10,000 networks. */
   readonly truncated: boolean;
-  /** ISO 8601: when the members were asked. */
+  /** ISO 8601: when the members were queried. */
   readonly surveyed: string;
   readonly silent: readonly UnresponsiveNode[];
 }

@@ -1,7 +1,7 @@
 /**
  * Whether a cloud-init guest that has had its first boot can reboot without the cluster.
- * - `safe`: it asks for nothing, and changes nothing.
- * - `at-risk`: it asks at each boot. During an outage, it hangs or gets new SSH host keys.
+ * - `safe`: it requests nothing, and changes nothing.
+ * - `at-risk`: it requests metadata at each boot. During an outage, it hangs or gets new SSH host keys.
  * - `unknown`: no gateway reports the SMBIOS data of its VM, the VM may boot from a drive with unknown files, or the
  *   guest does not boot with cloud-init.
  */
@@ -11,7 +11,7 @@ export type RebootState = (typeof REBOOT_STATES)[number];
 /**
  * A VM's cloud-init drive, as far as the hypervisor's settings tell.
  * - `snippet`: it has metad's snippet, which fetches the host's boot files at the first boot.
- * - `plain`: it lacks the snippet, so the guest never asks for boot files.
+ * - `plain`: it does not have the snippet, so the guest never requests boot files.
  * - `unknown`: it has other files, or is an ISO that may be no such drive.
  */
 export const DRIVE_STATES = ['snippet', 'plain', 'unknown'] as const;

@@ -8,7 +8,7 @@ import { MetadError } from './metad-error.ts';
 import type { NotEnrolled } from './not-enrolled.ts';
 
 // Delivery is about what guests can read and what they have got. Each node keeps a log of the latest requests to its
-// metadata ports, and the node that is asked collects the logs of all members. This file has the client's side of
+// metadata ports, and the node that is queried collects the logs of all members. This file has the client's side of
 // readers, requests and rollouts.
 
 /** An address or a range that can see something at or below a path. */
@@ -30,7 +30,7 @@ export interface Reader {
    */
   readonly rule: string | null;
   /**
-   * The names of the reader's boot files that are at or below the path. A boot file counts as
+   * The names of the reader's boot files that are at or below the path. A boot file is treated as
    * `/nodes/HOST/cloud-init/NAME`, or as `/profiles/PROFILE/cloud-init/NAME` if it comes from a profile.
    */
   readonly bootFiles: readonly string[];
@@ -55,7 +55,7 @@ export interface Reach {
   /** False: the write has more changes than a preview lists, and the numbers are estimates. */
   readonly exact: boolean;
   /**
-   * The number of guests that asked in the last 24 hours, and that the write would refuse. Absent from a node of
+   * The number of guests that sent a request in the last 24 hours, and that the write would refuse. Absent from a node of
    * release 0.4.0.
    */
   readonly refused?: number;
@@ -64,13 +64,13 @@ export interface Reach {
 }
 
 /**
- * An unresponsive member of the cluster: it has not answered the node that was asked, so its requests are missing from
- * the result. This has nothing to do with the host state `silent`.
+ * An unresponsive member of the cluster: it has not responded to the node that was queried, so its requests are missing
+ * from the result. This has nothing to do with the host state `silent`.
  */
 export interface UnresponsiveNode {
   readonly node: number;
   readonly reason: string;
-  /** ISO 8601: since when the member has had no link with the node that was asked, if that is known. */
+  /** ISO 8601: since when the member has had no link with the node that was queried, if that is known. */
   readonly awaySince?: string;
 }
 
@@ -80,7 +80,7 @@ export interface GuestRequest {
   readonly time: string;
   readonly node: number;
   readonly address: string;
-  /** False: the request names no client, and `address` is that of its proxy. */
+  /** False: the request identifies no client, and `address` is that of its proxy. */
   readonly identified: boolean;
   /** The host that has the address now, if it already had it at the time of the request. */
   readonly host: string | null;
@@ -105,7 +105,7 @@ export interface GuestRequest {
   readonly reason: string | null;
   /** The `reason` as a code with facts, if a VM was not enrolled. Nodes of release 0.7.0 send none. */
   readonly notEnrolled?: NotEnrolled;
-  /** The guest's last statement that it has applied an answer for this path, or has failed to. */
+  /** The guest's last statement that it has applied a response for this path, or has failed to. */
   readonly claim?: Claim;
 }
 
@@ -130,27 +130,27 @@ export interface RequestOptions extends ManageReadOptions {
   readonly host?: string | undefined;
   readonly address?: string | undefined;
   /**
-   * Lists the last request of each address that has no host, mapping, rules or range. It also lists the guests of
-   * ranges that were last told to wait for their registration (`holdUnregistered`).
+   * Lists the last request of each address that has no host, mapping, rules or range. It also lists the guests in ranges
+   * whose last response told them to wait until they are registered (`holdUnregistered`).
    */
   readonly unknown?: boolean | undefined;
-  /** At most 500, default 100. */
+  /** Maximum number of requests to list: at most 500, default 100. */
   readonly limit?: number | undefined;
 }
 
 /**
  * The state of a host in the rollout of a version.
- * - `delivered`: the host was sent the changed values that it asks for.
- * - `behind`: it asks for a changed value, and was not sent it. A later value does not count.
- * - `idle`: it has never asked for a changed value.
- * - `unknown`: a restart, a limit or an unresponsive node hides what it asks for.
+ * - `delivered`: the host was sent the changed values that it requests.
+ * - `behind`: it requests a changed value, and was not sent it. A later value does not count.
+ * - `idle`: it has never requested a changed value.
+ * - `unknown`: a restart, a limit or an unresponsive node hides what it requests.
  */
 export type RolloutState = 'delivered' | 'behind' | 'idle' | 'unknown';
 
 /**
  * The states with `applied: true`. A host that is only `delivered` then holds the rollout back.
  *
- * - `applied`: it says that it has applied the changed values that it asks for.
+ * - `applied`: it says that it has applied the changed values that it requests.
  * - `failed`: it says that it could not apply one, or the version has taken away its access.
  */
 export type AppliedState = RolloutState | 'applied' | 'failed';
@@ -170,12 +170,12 @@ export interface RolloutHost<State extends AppliedState = RolloutState> {
   readonly waiting: boolean;
   /** Why the state is unknown, or why the host's last request was refused. */
   readonly reason: string | null;
-  /** The later version that has replaced a change that the host lacks. Absent from a node of release 0.4.0. */
+  /** The later version that has replaced a change that the host does not have. Absent from a node of release 0.4.0. */
   readonly supersededBy?: number | null;
-  /** Only with `applied: true`: the guest's last claim for this path. The claim of a failed host names the step. */
+  /** Only with `applied: true`: the guest's last claim for this path. The claim of a failed host specifies the step. */
   readonly claim?: Claim | null;
   /**
-   * Only with `applied: true`: the earlier version since which a failed host has been failing. An undo won't mend such a
+   * Only with `applied: true`: the earlier version since which a failed host has been failing. An undo won't fix such a
    * host. Null for any other host, and absent from a node of release 0.5.0.
    */
   readonly failingSince?: number | null;
@@ -194,8 +194,8 @@ export interface Rollout<State extends AppliedState = RolloutState> {
    */
   readonly complete: boolean;
   /**
-   * False if the history has not kept the changes of this version, or of a later one. In the first case, the version
-   * counts as concerning every host.
+   * False if the history has not kept the changes of this version, or of a later one. In the first case, the version is
+   * assumed to affect every host.
    */
   readonly exact: boolean;
   /** The version whose changes are not known, if `exact` is false. Absent from release 0.4.0. */
@@ -218,28 +218,32 @@ export interface Rollout<State extends AppliedState = RolloutState> {
 }
 
 export interface RolloutOptions extends ManageReadOptions {
-  /** The states whose hosts are listed. Default: `behind` and `unknown`. */
+  /** Lists only the hosts in these states. Default: `behind` and `unknown`. */
   readonly states?: readonly RolloutState[] | undefined;
-  /** Only open requests and those of this many last seconds count. Default: all. */
+  /** Considers only requests that are still open, or at most this many seconds old. Default: all requests. */
   readonly activeSeconds?: number | undefined;
-  /** Each running guest asks at least this often. A range is then unknown only for this long after a restart. */
+  /**
+   * The longest interval between two requests of a running guest. After a node restarts and loses its request log, the
+   * state of a range is then `unknown` for only this long.
+   */
   readonly pauseSeconds?: number | undefined;
-  /** At most 1000, default 100. */
+  /** Maximum number of hosts to list: at most 1000, default 100. */
   readonly limit?: number | undefined;
 }
 
 export interface AppliedOptions extends Omit<RolloutOptions, 'states'> {
-  /** Whether the hosts must say that they have applied the version. */
+  /** Whether the rollout is complete only when the guests report that they have applied the version. */
   readonly applied: boolean;
-  /** Default: the states that hold the rollout back. Failed hosts come first. */
+  /** Lists only the hosts in these states. Default: the states that keep the rollout from completing. Failed hosts come first. */
   readonly states?: readonly AppliedState[] | undefined;
 }
 
 const MAX_PAGE_READERS = 1000;
 
 /**
- * Answers the questions about delivery, as `manage.audience`: who can see a path, who has asked, and who has a version.
- * The name has nothing to do with the audience of an identity token. A node of release 0.3.0 or older gives `notFound`.
+ * Answers the questions about delivery, as `manage.audience`: who can see a path, who has sent requests, and who has a
+ * version. The name has nothing to do with the audience of an identity token. A node of release 0.3.0 or older gives
+ * `notFound`.
  *
  * @example
  * const { version } = await manage.data.merge('/roles/web', { release: '42' });
@@ -252,7 +256,10 @@ export class Audience {
     this.#calls = calls;
   }
 
-  /** The addresses of hosts come first, then hosts that lack an address, then other addresses, then ranges. */
+  /**
+   * Returns one page of the clients that can read a path. The addresses of hosts come first, then hosts without an address,
+   * then other addresses, then ranges.
+   */
   async readersPage(path: string, options: PageOptions = {}): Promise<Page<Reader>> {
     const { pageSize: limit = MAX_PAGE_READERS, cursor } = options;
     const { document, version } = await this.#read('readers', path, { limit, cursor }, options);
@@ -260,7 +267,7 @@ export class Audience {
     return { items: page.readers, cursor: page.cursor, version };
   }
 
-  /** Reads page after page, so the list may or may not contain changes made meanwhile. */
+  /** Yields all clients that can read a path. The list is read in pages, so it may or may not reflect concurrent changes. */
   async *readers(path: string, options: PageOptions = {}): AsyncGenerator<Reader, void, undefined> {
     let { cursor } = options;
     do {
@@ -270,14 +277,14 @@ export class Audience {
     } while (cursor !== null);
   }
 
-  /** The latest requests on all nodes. It needs no quorum. Fails with `notFound` if there is no such host. */
+  /** Lists the latest requests of guests on all nodes. Needs no quorum. Fails with `notFound` if `host` does not exist. */
   async requests({ host, address, unknown, limit, ...options }: RequestOptions = {}): Promise<GuestRequests> {
     const query = { host, address, unknown: unknown ? 'true' : undefined, limit };
     const { document } = await this.#read('requests', '/', query, options);
     return expectDocument(document, isRequests, 'a list of requests');
   }
 
-  /** Fails with `gone` if the history lacks the version. */
+  /** Reports which hosts have been sent a version. Fails with `gone` if the version is no longer in the history. */
   rollout(version: number, options?: RolloutOptions & { readonly applied?: false }): Promise<Rollout>;
   /** With `applied: true`, a node of release 0.4.0 gives `invalid`. */
   rollout(version: number, options: AppliedOptions): Promise<Rollout<AppliedState>>;
@@ -298,7 +305,7 @@ export class Audience {
     if (!applied || rollout.counts.applied !== undefined) return rollout;
     throw new MetadError(
       'invalid',
-      "this node can't tell what hosts have applied; upgrade it, or ask a voter of a later release",
+      "this node can't tell what hosts have applied; upgrade it, or use a voter that runs a later release",
     );
   }
 

@@ -1,4 +1,4 @@
-// The JSON documents of the manage API's data, history and batch routes, and the type guards that check a node's answer.
+// The JSON documents of the manage API's data, history and batch routes, and the type guards that check a node's response.
 
 /** A document to write. A node stores strings: `1` becomes `"1"`, and an array an object with the keys 0, 1, … */
 export type JsonValue =
@@ -145,7 +145,7 @@ export interface Explanation {
   readonly network?: string;
   /** The range that serves the address. */
   readonly range?: string | null;
-  /** Set if the path is answered from the host's boot files. */
+  /** Set if the path is served from the host's boot files. */
   readonly bootFiles?: readonly string[];
   /** Those of `bootFiles` that come from profiles, as in `ManagedHost`. */
   readonly profileFiles?: Readonly<Record<string, readonly string[]>>;
@@ -158,7 +158,7 @@ export interface Explanation {
   readonly truncated: boolean;
   /** Since release 0.4.0. */
   readonly refusals?: readonly Refusal[];
-  /** The answer to a request that meets none of the `refusals`. */
+  /** The response to a request that meets none of the `refusals`. */
   readonly answer: { readonly status: number; readonly document: unknown; readonly truncated: boolean };
 }
 

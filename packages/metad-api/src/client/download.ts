@@ -25,8 +25,8 @@ interface Failure {
 }
 
 /**
- * Downloads a file from the first node that has it. Each node is tried once, since it may need long to make the file.
- * After a failure the client uses the node with the newest state, which is the one to ask for a local backup.
+ * Downloads a file from the first node that has it. Each node is tried once, since it may need long to create the file.
+ * After a failure the client uses the node with the newest state, which is the one to use for a local backup.
  */
 export async function download<T>(connection: Connection, plan: DownloadPlan<T>): Promise<T> {
   const { outgoing, signal } = plan;
@@ -57,7 +57,7 @@ export async function download<T>(connection: Connection, plan: DownloadPlan<T>)
         result.body.destroy();
         const reason = result.bodyFailure?.() ?? null;
         if (reason === null || untried.length === 0) throw error;
-        failures.push({ attempt, reason: `sent an incomplete answer: ${reason}` });
+        failures.push({ attempt, reason: `sent an incomplete response: ${reason}` });
       }
     } else failures.push(failureOf(attempt));
     const options = { limitMs: patienceMs, signals: connection.signals(signal) };
@@ -85,10 +85,10 @@ function versionIn({ attempt: { result } }: Failure): number {
 function givenUp(failures: readonly Failure[], unresponsive: readonly RingNode[]): MetadError {
   const reasons = [
     ...failures.map(({ attempt, reason }) => `${attempt.node.url.origin}: ${reason}`),
-    ...unresponsive.map(({ url }) => `${url.origin}: does not answer`),
+    ...unresponsive.map(({ url }) => `${url.origin}: does not respond`),
   ];
   const first = failures[0]?.attempt.result;
-  // A node that is only busy will have the file later, whatever the others lack.
+  // A node that is only busy will have the file later, even if the other nodes cannot provide it.
   const details = failures
     .map(({ attempt: { result } }) => (result.type === 'answer' ? problemDetailsOf(result) : null))
     .find((one) => one?.remedy === 'waitForBackup');

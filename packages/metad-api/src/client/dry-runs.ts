@@ -26,8 +26,8 @@ export interface WritePreview extends Pick<Diff, 'changes' | 'records' | 'trunca
   /** Whether the write could be undone. */
   readonly undo: boolean;
   /**
-   * How many hosts, addresses and ranges the write affects. Present if the option `reach` asked for it, the credential
-   * may read hosts and rules, and the node is newer than release 0.3.0.
+   * How many hosts, addresses and ranges the write affects. Present if the option `reach` requested it, the credential may
+   * read hosts and rules, and the node is newer than release 0.3.0.
    */
   readonly reach?: Reach;
   /**
@@ -70,9 +70,12 @@ export interface SessionChange {
 }
 
 export interface PreviewOptions extends CallOptions {
-  /** Also finds whom the write reaches or refuses. The node goes through all hosts for that, and may ask all members. */
+  /**
+   * Also reports which hosts the write affects, and how many guests would be refused afterwards. The node must scan all
+   * hosts for this, and may query all members.
+   */
   readonly reach?: boolean | undefined;
-  /** Without `reach`: the node may leave out the changes of a write that only adds hosts and their data. */
+  /** Allows the node to omit the list of changes if the write only adds hosts and their data. Ignored with `reach`. */
   readonly brief?: boolean | undefined;
 }
 
@@ -91,7 +94,7 @@ export class DryRuns {
     this.#calls = calls;
   }
 
-  /** A batch can contain every write of data, mappings, rules, hosts and ranges. */
+  /** Previews a batch, which can contain any write of data, mappings, rules, hosts and ranges. */
   batch(
     batch: Batch<BatchOperation | BatchPatch>,
     options: PreviewOptions = {},
@@ -128,7 +131,11 @@ export class DryRuns {
     return rest;
   }
 
-  /** Previews `networks.patch`. Nodes up to release 0.6.0 can't, so it then resolves to null. */
+  /**
+   * Previews `networks.patch`.
+   *
+   * Resolves to null at a node up to release 0.6.0, which does not support this preview.
+   */
   async networkPatch(
     name: string,
     changes: NetworkSettings,
@@ -138,7 +145,11 @@ export class DryRuns {
     return await this.#ask({ method: 'PATCH', target, body: changes, condition }, options);
   }
 
-  /** Previews a change of the session modes. Nodes up to release 0.4.0 can't, so it then resolves to null. */
+  /**
+   * Previews a change of which clients need a session token.
+   *
+   * Resolves to null at a node up to release 0.4.0, which does not support this preview.
+   */
   sessions(change: SessionChange, options: PreviewOptions = {}): Promise<WritePreview | null> {
     return this.#ask({ method: 'PUT', target: '/v1/sessions-preview', body: change }, options);
   }

@@ -10,11 +10,11 @@ export interface Outgoing {
   readonly target: string;
   readonly headers: Readonly<Record<string, string>>;
   readonly body?: string | undefined;
-  /** Time limit from the start to the last byte of the answer. For a download, to its first byte. */
+  /** Time limit from the start to the last byte of the response. For a download, to its first byte. */
   readonly timeLimitMs: number;
-  /** Maximum pause within the body of the answer. Default: none, and for a download 60 seconds. Browsers ignore it. */
+  /** Maximum pause within the body of the response. Default: none, and for a download 60 seconds. Browsers ignore it. */
   readonly maxPauseMs?: number | undefined;
-  /** Whether the caller reads the body of a successful answer. */
+  /** Whether the caller reads the body of a successful response. */
   readonly isDownload?: boolean;
 }
 
@@ -29,18 +29,15 @@ export interface NodeAnswer {
   readonly headers: http.IncomingHttpHeaders;
   /** The body, decoded as UTF-8. Empty for a successful download. */
   readonly text: string;
-  /** The body before decoding. Set for every answer except a successful download, which has `body` instead. */
+  /** The body before decoding. Set for every response except a successful download, which has `body` instead. */
   readonly bytes?: Uint8Array;
   /** The body of a download. The caller must read or destroy it. */
   readonly body?: Readable;
-  /**
-   * Returns why the node has not sent all of `body`. Null if it has not failed so far, or if the caller has ended the
-   * body.
-   */
+  /** Returns why the node has not sent all of `body`. Null if it has not failed so far, or if the caller has closed the body. */
   readonly bodyFailure?: () => string | null;
 }
 
-/** The attempt got no answer, or only part of one. */
+/** The attempt got no response, or only part of one. */
 export interface NoAnswer {
   readonly type: 'failed';
   readonly reason: string;
@@ -66,7 +63,7 @@ export interface TransportOptions {
 /** Carries the requests of one client: over `node:http`, or over `fetch` in a browser. */
 export interface Transport {
   /**
-   * Sends a request and reads the whole answer. Failures of the network and of the node are returned. Rejects only with
+   * Sends a request and reads the whole response. Failures of the network and of the node are returned. Rejects only with
    * the reason of an aborted signal, and then closes the connection.
    */
   exchange(node: URL, outgoing: Outgoing, options: ExchangeOptions): Promise<NodeAnswer | NoAnswer>;

@@ -4,7 +4,7 @@ import type { SessionMode } from './network-settings.ts';
 // API's schemas and scopes, the client's types, metadctl's flags, `host show`, `apply`, `export` and the console all
 // follow this table.
 
-/** The values of each type of member in a write. An empty text, false or null unsets one, and answers then leave it out. */
+/** The values of each type of member in a write. An empty text, false or null unsets one, and responses then leave it out. */
 interface Values {
   readonly id: string;
   readonly text: string;
@@ -14,7 +14,7 @@ interface Values {
 
 export interface HostMember {
   readonly type: keyof Values;
-  /** A write that names the member needs all of these. `write` is for the host's boot files. */
+  /** A write that sets the member needs all of these. `write` is for the host's boot files. */
   readonly scopes: readonly ('rules' | 'write' | 'admin')[];
   /**
    * The feature level that the member needs. A member that is added to the table must have this field and the type
@@ -44,7 +44,7 @@ const TABLE = {
     help: 'The instance-id for cloud-init and OpenStack. A new host gets a random one',
     row: 'instance-id',
     heading: 'Instance id',
-    hint: 'Optional. With the UUID of the VM, cloud-init can reboot without the cluster.',
+    hint: 'Optional. If you enter the UUID of the VM, the guest can reboot safely while the cluster is down.',
   },
   /** The owner of the host, such as a customer or a team. Behind OpenStack's proxy, the id of its project. */
   tenant: {
@@ -53,9 +53,9 @@ const TABLE = {
     description: 'The owner of the host, such as a customer or a team; empty for none',
     flag: '--tenant',
     argument: 'name',
-    help: 'Its owner, such as a customer or a team; empty for none',
+    help: "The host's owner, such as a customer or a team; empty for none",
     heading: 'Tenant',
-    hint: 'Optional. Its owner, such as a team or a customer.',
+    hint: "Optional. The host's owner, such as a team or a customer.",
   },
   /** Whether reads need a session token. Null or absent: the mode of the network, or else the default. */
   session: {
@@ -71,10 +71,11 @@ const TABLE = {
     type: 'switch',
     scopes: ['write'],
     since: { level: 8, feature: 'merging boot files' },
-    description: 'Its user-data and vendor-data add to those of its profiles, instead of replacing them',
+    description:
+      "Whether the host's user-data and vendor-data are merged with those of its profiles, instead of replacing them",
     flag: '--merge',
     argument: '',
-    help: 'Add its user-data and vendor-data to those of its profiles',
+    help: "Merge the host's user-data and vendor-data with those of its profiles",
     heading: 'Merge',
   },
 } as const satisfies Record<string, HostMember>;
@@ -84,7 +85,7 @@ export type HostMemberChanges = {
   readonly [Name in keyof typeof TABLE]?: Values[(typeof TABLE)[Name]['type']] | undefined;
 };
 
-/** The plain members of a host in an answer. */
+/** The plain members of a host in a response. */
 export type HostMembers = {
   readonly [Name in keyof HostMemberChanges]?: NonNullable<HostMemberChanges[Name]>;
 };
@@ -98,7 +99,7 @@ export function mapMembers<Value>(make: (member: HostMember, name: keyof HostMem
 }
 
 /**
- * Returns the plain members of a host in an answer. It takes `merge` and every string but `name` and `id`, so it also
+ * Returns the plain members of a host in a response. It takes `merge` and every string but `name` and `id`, so it also
  * keeps the members that a later release has added.
  */
 export function membersOf({

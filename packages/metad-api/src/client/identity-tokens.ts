@@ -8,7 +8,7 @@ import type { SigningAlgorithm } from './managed-identity.ts';
 import { MetadError } from './metad-error.ts';
 
 export interface IdentityTokenOptions extends CallOptions {
-  /** Default: the first one that the cluster allows. */
+  /** The signing algorithm. Default: the first algorithm that the cluster allows. */
   readonly algorithm?: SigningAlgorithm | undefined;
 }
 
@@ -29,9 +29,7 @@ interface CachedToken extends IdentityToken {
   renewalMs: number;
 }
 
-/**
- * Caches an identity token (a JWT that names this host) for each audience, and renews it after half of its lifetime.
- */
+/** Caches an identity token (a JWT that identifies this host) for each audience, and renews it after half of its lifetime. */
 export class IdentityTokens {
   readonly #connection: Connection;
   readonly #attemptTimeoutMs: number;
@@ -53,7 +51,7 @@ export class IdentityTokens {
     const body = JSON.stringify({ audience, algorithm });
     let kept = this.#tokens.get(body);
     if (kept === undefined || leftMs(kept) < kept.renewalMs) {
-      // Callers share a renewal, so the signal of one must not end it.
+      // Callers share a renewal, so the signal of one must not cancel it.
       const key = `${timeoutMs} ${body}`;
       const renewal =
         this.#renewals.get(key) ?? this.#renew(body, timeoutMs).finally(() => this.#renewals.delete(key));

@@ -24,7 +24,7 @@ import { MetadError } from './metad-error.ts';
 import type { Warned } from './problem-details.ts';
 import { type WatchOptions, type WatchSettings, watch } from './watch.ts';
 
-/** How long a node may take to copy a large state before it answers. */
+/** How long a node may take to copy a large state before it responds. */
 const DOWNLOAD_TIMEOUT_MS = 30 * 60_000;
 const DEFAULT_TIMEOUT_MS = 60_000;
 /** Longer than a node waits for a leader and then for a majority. */
@@ -47,7 +47,7 @@ export interface ManageConnectionOptions extends ConnectionOptions {
 }
 
 export interface ManageReadOptions extends CallOptions {
-  /** `linearizable` (default): the answer includes every write acknowledged before. `local`: it may miss recent writes. */
+  /** `linearizable` (default): the response includes every write acknowledged before. `local`: it may miss recent writes. */
   readonly consistency?: 'local' | 'linearizable' | undefined;
 }
 
@@ -95,7 +95,7 @@ export interface WriteRequest {
   readonly target: string;
   readonly body?: unknown;
   readonly condition?: WriteCondition | undefined;
-  /** Whether every condition names a version, including the conditions in the body. */
+  /** Whether every condition specifies a version, including the conditions in the body. */
   readonly isVersioned?: boolean | undefined;
 }
 
@@ -115,15 +115,15 @@ interface AskRequest extends Pick<CallPlan<unknown>, 'isUnrepeatable'> {
   readonly body?: unknown;
   /** Default: true, unless the method is GET. */
   readonly isWrite?: boolean;
-  /** Whether the request makes a version, whose author is the client's. */
+  /** Whether the request creates a version, whose author is the client's. */
   readonly hasAuthor?: boolean;
-  /** Rates the document of a node. If it knows too little, the other nodes are asked. */
+  /** Rates the document of a node. If it knows too little, the other nodes are queried. */
   readonly knowledgeOf?: (document: unknown) => Knowledge;
 }
 
 const JSON_HEADERS = { accept: 'application/json', 'content-type': 'application/json' };
 
-/** Sends the calls of the manage API, repeats failed attempts and checks the answers. */
+/** Sends the calls of the manage API, repeats failed attempts and checks the responses. */
 export class ManageCalls {
   readonly #connection: Connection;
   readonly #timeoutMs: number;
@@ -150,7 +150,7 @@ export class ManageCalls {
     return this.#connection.version;
   }
 
-  /** The answer is at least as new as every earlier answer, except when `isPast` reads an earlier version. */
+  /** The response is at least as new as every earlier response, except when `isPast` reads an earlier version. */
   async read(
     target: string,
     {
@@ -182,7 +182,7 @@ export class ManageCalls {
     return this.#write(request, options, classifyWrite);
   }
 
-  /** Like `write`, for a route that answers with a JSON document, such as the record that it has created. */
+  /** Like `write`, for a route that responds with a JSON document, such as the record that it has created. */
   make(request: WriteRequest, options: WriteOptions): Promise<WriteResult & { readonly document: unknown }> {
     return this.#write(request, options, classifyWriteWithDocument);
   }
@@ -233,9 +233,9 @@ export class ManageCalls {
   }
 
   /**
-   * Sends a request whose answer is JSON without a version of the state, such as a request to `/v1/cluster`. It first
-   * looks for a current node, for two reasons. A stale node would answer a read from its outdated view. And a change
-   * has no idempotency key, so it must not be sent to a hung node, which would apply it on waking up.
+   * Sends a request whose response is JSON without a version of the state, such as a request to `/v1/cluster`. It first
+   * looks for a current node, for two reasons. A stale node would serve a read from its outdated view. And a change has no
+   * idempotency key, so it must not be sent to a hung node, which would apply it on waking up.
    */
   ask(
     {
@@ -335,7 +335,8 @@ function classifyRead(answer: NodeAnswer, minVersion: number, isBinary: boolean)
   const { status } = answer;
   if ((status !== 200 && status !== 404) || (status === 404 && version === null))
     return classifyProblem(answer);
-  if (version === null) return unusable('answered without a version');
+  if (version === null)
+    return unusable('responded without an X-Metad-Version header, so it may not be a metad node');
   if (version < minVersion) return tooOld(version, minVersion);
   if (status === 404) return done({ version, document: null });
   const document = isBinary ? answer.bytes : (bootFileOf(answer) ?? documentOf(answer));
@@ -345,7 +346,8 @@ function classifyRead(answer: NodeAnswer, minVersion: number, isBinary: boolean)
 function classifyWrite(answer: NodeAnswer): AttemptResult<WriteResult> {
   if (answer.status !== 200) return classifyProblem(answer);
   const version = versionOf(answer);
-  if (version === null) return unusable('answered without a version');
+  if (version === null)
+    return unusable('responded without an X-Metad-Version header, so it may not be a metad node');
   const isFinal = answer.headers['x-metad-undo'] === 'none';
   const warnings = listIn(answer, 'x-metad-warning').filter(isString);
   return done({
@@ -381,7 +383,7 @@ function classifyDocument(answer: NodeAnswer): AttemptResult<unknown> {
   return document === undefined ? unusable('sent a body that is not JSON') : done(document);
 }
 
-/** Turns the answer to a read into the state of a path. */
+/** Turns the response to a read into the state of a path. */
 export function expectState({ version, document }: ReadAnswer): MetadataState {
   if (document === null) return { found: false, version };
   return { found: true, value: expectDocument(document, isManagedValue, 'a tree of strings'), version };
@@ -394,5 +396,5 @@ export function expectDocument<T>(
   expected: string,
 ): T {
   if (isExpected(document)) return document;
-  throw new MetadError('unavailable', `unexpected answer: the body is not ${expected}`);
+  throw new MetadError('unavailable', `unexpected response: the body is not ${expected}`);
 }

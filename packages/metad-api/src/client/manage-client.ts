@@ -64,9 +64,17 @@ export interface HistoryOptions extends ManageReadOptions {
   readonly limit?: number | undefined;
   /** Lists the changes that the credential may read, even if it may not read the whole path. */
   readonly partial?: boolean | undefined;
-  /** Only versions whose author contains this text, in any case. A node of release 0.3.0 ignores it. */
+  /**
+   * Lists only the versions whose author contains this text, ignoring case.
+   *
+   * A node of release 0.3.0 ignores this filter.
+   */
   readonly author?: string | undefined;
-  /** Names the hosts whose mappings or rules have changed. A node of release 0.5.0 ignores it. */
+  /**
+   * Includes the names of the hosts whose mappings or rules have changed.
+   *
+   * A node of release 0.5.0 ignores this option.
+   */
   readonly owners?: boolean | undefined;
 }
 
@@ -91,13 +99,13 @@ function isErasePreview(document: unknown): document is ErasePreview {
 
 export interface DiffQuery {
   readonly from: number;
-  /** Default: the newest version. */
+  /** The later of the two versions. Default: the newest version. */
   readonly to?: number | undefined;
   readonly path?: string | undefined;
   readonly tree?: HistoryTree | undefined;
   /** Maximum number of changes: at most 1000, the default. */
   readonly limit?: number | undefined;
-  /** The cursor of the page before. */
+  /** The cursor that the previous page returned. */
   readonly cursor?: string | null | undefined;
 }
 
@@ -125,8 +133,8 @@ export class MetadManageClient {
   /** Shows what a write would do, without writing. */
   readonly dryRun: DryRuns;
   /**
-   * `audience` and `fleet` are the two halves of one feature, delivery, which tracks whether data have reached the
-   * guests. This half says who can read a path, who has asked the metadata ports, and who has been sent a version.
+   * `audience` and `fleet` are the two halves of one feature, delivery, which tracks whether data have reached the guests.
+   * This half says who can read a path, who has queried the metadata ports, and who has been sent a version.
    */
   readonly audience: Audience;
   /** The other half of delivery, for many hosts at once: their counts, their states and their last requests. */
@@ -158,12 +166,12 @@ export class MetadManageClient {
     this.fleet = new Fleet(this.#calls);
   }
 
-  /** The newest version in any answer so far. 0 before the first answer. */
+  /** The newest version in any response so far. 0 before the first response. */
   get version(): number {
     return this.#calls.version;
   }
 
-  /** Like `mapping`, but the path `/` stands for the clients of this network instead of the default one. */
+  /** Returns a tree like `manage.mapping`, whose root contains the clients of this network instead of the default network. */
   async mappingIn(network: string, options: ManageReadOptions = {}): Promise<ManagedTree> {
     // This read only checks that the cluster knows networks: it fails below feature level 3. A node of release 0.2.0
     // would ignore the network, and change the mappings of the default one.
@@ -171,7 +179,7 @@ export class MetadManageClient {
     return new ManagedTree(this.#calls, 'mapping', network);
   }
 
-  /** Applies several operations together, or none of them. They get one version. */
+  /** Applies several operations together, or none of them. The batch creates a single version. */
   batch(batch: Batch<BatchOperation | BatchPatch>, options: WriteOptions = {}): Promise<WriteResult> {
     const isVersioned = batch.if?.every((condition) => 'version' in condition) ?? false;
     return this.#calls.write({ method: 'POST', target: '/v1/batch', body: batch, isVersioned }, options);
@@ -195,8 +203,8 @@ export class MetadManageClient {
   }
 
   /**
-   * Removes the old values at and below a path for good. A boot file counts as `/nodes/HOST/cloud-init/FILE`,
-   * or `/profiles/NAME/cloud-init/FILE`.
+   * Permanently removes the old values at and below a path from the history. The path of a boot file is
+   * `/nodes/HOST/cloud-init/FILE`, or `/profiles/NAME/cloud-init/FILE`.
    *
    * Each node then rewrites its database files in the background, so the bytes stay on its disk for a while. A node has
    * finished when its `cleared_version` in the list of members has reached the version that this call returns.
@@ -240,8 +248,8 @@ export class MetadManageClient {
   }
 
   /**
-   * Yields each version that changes something at or below a path, once and in order. It has no deadline, survives
-   * failed nodes, and throws only if its request is refused.
+   * Yields each version that changes something at or below a path, once and in order. The iteration has no deadline, fails
+   * over between nodes, and throws only if its request is refused.
    */
   follow(path = '/', options: FollowOptions = {}): AsyncGenerator<FollowEvent, void, undefined> {
     return this.#calls.follow(path, options);
@@ -309,7 +317,7 @@ export class ManagedRules {
     readonly rules: RuleSets;
     readonly version: number;
   }> {
-    // An empty parameter means all clients. A comma alone names no client.
+    // An empty parameter means all clients. A comma alone selects no client.
     const addresses = hosts === undefined ? undefined : nameList(hosts) || ',';
     const target = targetOf('/v1/rule', '/', { hosts: addresses, network, consistency });
     const { version, document } = await this.#calls.read(target, options);

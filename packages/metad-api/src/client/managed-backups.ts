@@ -23,17 +23,18 @@ export class ManagedBackups {
   }
 
   /**
-   * Downloads a backup. `local` saves the state of the node that answers, which needs no majority. Without it, the backup
-   * has every write that was acknowledged before. The caller must read or destroy the stream. The stream fails if its
-   * node does; `withBackup` then goes on with another node.
+   * Downloads a backup that contains every write acknowledged before the call. With `local`, the backup has the state of
+   * the responding node instead, which needs no quorum. The caller must read or destroy the stream. If the node fails, the
+   * stream fails too; use `withBackup` to retry at another node.
    */
   backup(options: BackupOptions = {}): Promise<Readable> {
     return this.#backup(options, { read: (body) => Promise.resolve(body), returnsBody: true });
   }
 
   /**
-   * Like `backup`, but passes the stream to `read`, and returns its result. If the node stops sending and `read` rejects
-   * for that reason, it is called again with a new backup from another node. So it must start over each time.
+   * Like `backup`, but passes the stream to `read`, and returns the result of `read`. If the node stops sending and `read`
+   * rejects for that reason, `read` is called again with a new backup from another node. `read` must therefore start over
+   * each time.
    */
   withBackup<T>(read: (body: Readable) => Promise<T>, options: BackupOptions = {}): Promise<T> {
     return this.#backup(options, { read, returnsBody: false });
@@ -47,15 +48,18 @@ export class ManagedBackups {
     return this.#calls.download(target, options, { ...reading, choosesNode: !local });
   }
 
-  /** Reads the id of the cluster, its time and its last recorded backup, as one node knows them. Needs `backup` or `metrics`. */
+  /**
+   * Reads the id of the cluster, its time and its last recorded backup, as one node knows them. Needs the scope `backup` or
+   * `metrics`.
+   */
   async lastBackup(options: CallOptions = {}): Promise<BackupStatus> {
     const document = await this.#calls.ask({ method: 'GET', target: LAST_BACKUP, knowledgeOf }, options);
     return expectDocument(document, isBackupStatus, 'the last backup').Ok;
   }
 
   /**
-   * Tells the cluster that a backup is safely stored. It makes no version. Needs `backup` and feature level 5, or 6 with
-   * a `place`.
+   * Tells the cluster that a backup is safely stored. This creates no version. Needs the scope `backup` and feature level
+   * 5, or 6 with a `place`.
    */
   async recordBackup(
     record: BackupRecord & { readonly place?: PlaceOfBackup | undefined },
@@ -64,13 +68,16 @@ export class ManagedBackups {
     await this.#calls.ask({ method: 'POST', target: LAST_BACKUP, body: record }, options);
   }
 
-  /** Removes the record of a place, so that no more backups are expected there. Needs `admin` and feature level 6. */
+  /**
+   * Removes the record of a backup destination (a folder or a bucket prefix), so that no more backups are expected there.
+   * Needs the scope `admin` and feature level 6.
+   */
   async retireBackupPlace(name: string, options: CallOptions = {}): Promise<void> {
     const target = targetOf('/v1/cluster/backup-places', '', { name });
     try {
       await this.#calls.ask({ method: 'DELETE', target }, options);
     } catch (error) {
-      // An earlier attempt has retired it, and its answer was lost.
+      // An earlier attempt has retired it, and its response was lost.
       if (!(error instanceof MetadError && error.kind === 'notFound' && error.mayHaveApplied)) throw error;
     }
   }

@@ -93,7 +93,7 @@ export class ManagedCluster extends ManagedBackups {
     this.#calls = calls;
   }
 
-  /** Reads what one node knows. Of several endpoints, the one that knows most answers. */
+  /** Reads the status of one node. With several endpoints, the client prefers a node that is in contact with the leader. */
   async status(options: CallOptions = {}): Promise<ClusterStatus> {
     const document = await this.#calls.ask(
       { method: 'GET', target: '/v1/cluster/status', knowledgeOf },
@@ -102,7 +102,7 @@ export class ManagedCluster extends ManagedBackups {
     return expectDocument(document, isStatusAnswer, 'the status of a node').Ok;
   }
 
-  /** Reads the status of one node, and of all members that answer it. */
+  /** Reads the status of one node, and of all members that this node can reach. */
   async members(
     options: CallOptions & { readonly attemptTimeoutMs?: number } = {},
   ): Promise<{ readonly asked: ClusterStatus; readonly others: readonly ClusterStatus[] }> {
@@ -120,8 +120,8 @@ export class ManagedCluster extends ManagedBackups {
   }
 
   /**
-   * Makes the voter `to` the leader, or with null the voter with the most complete log. A call with null is not
-   * repeated after a lost answer, because it would move the leadership again.
+   * Makes the voter `to` the leader. If `to` is null, the voter with the most complete log is chosen. A call with null is
+   * not repeated after a lost response, because it would move the leadership again.
    */
   transferLeader(to: number | null, options: CallOptions = {}): Promise<void> {
     return this.#change('transfer-leader', to, { ...options, isUnrepeatable: to === null });
@@ -136,14 +136,14 @@ export class ManagedCluster extends ManagedBackups {
     try {
       await this.#change('remove-learner', id, options);
     } catch (error) {
-      // An earlier attempt has removed it, and its answer was lost.
+      // An earlier attempt has removed it, and its response was lost.
       if (!(error instanceof MetadError && error.kind === 'notFound' && error.mayHaveApplied)) throw error;
     }
   }
 
   /**
-   * Makes an invitation, with which learners join by themselves. It is not repeated after a lost answer. Needs `admin` and
-   * feature level 4.
+   * Creates an invitation: a secret with which learners join the cluster by themselves. The call is not retried if the
+   * response is lost. Needs the scope `admin` and feature level 4.
    */
   async invite(terms: InvitationTerms = {}, options: CallOptions = {}): Promise<NewInvitation> {
     const document = await this.#calls.ask(
@@ -159,7 +159,7 @@ export class ManagedCluster extends ManagedBackups {
     return expectDocument(document, isInvitationList, 'a list of invitations').Ok;
   }
 
-  /** Ends an invitation. The learners that have joined by it stay members. */
+  /** Revokes an invitation. Learners that have already joined with the invitation stay members. */
   async revokeInvitation(id: string, options: CallOptions = {}): Promise<Invitation> {
     const target = `${INVITATIONS}/${encodeURIComponent(id)}`;
     const document = await this.#calls.ask({ method: 'DELETE', target, hasAuthor: true }, options);
@@ -171,14 +171,14 @@ export class ManagedCluster extends ManagedBackups {
     return this.#change('change-membership', ids, options);
   }
 
-  /** Tells the node new addresses of members. This works without a leader; the next one records them. */
+  /** Tells the node the new addresses of members. This works without a leader; the next leader records the addresses. */
   moveMembers(addresses: ReadonlyMap<number, string>, options: CallOptions = {}): Promise<void> {
     return this.#change('moved', [...addresses], options);
   }
 
   /**
-   * Bootstraps ("founds") a new cluster from nodes with empty data directories. `without` leaves out some members:
-   * `3,4`.
+   * Bootstraps a new cluster from nodes with empty data directories. `without` lists the ids of members to leave out, such
+   * as `3,4`.
    */
   found({
     without,
@@ -187,7 +187,7 @@ export class ManagedCluster extends ManagedBackups {
     return this.#change(targetOf('found', '', { without }), undefined, options);
   }
 
-  /** Takes a snapshot of the state on the node that answers, so that its log gets shorter. */
+  /** Takes a snapshot of the state on the node that responds, so that its log gets shorter. */
   async takeSnapshot(options: CallOptions = {}): Promise<Snapshot> {
     const request = { method: 'POST', target: '/v1/cluster/snapshot' } as const;
     const document = await this.#calls.ask(request, { ...SNAPSHOT_LIMITS, ...options });
@@ -195,8 +195,9 @@ export class ManagedCluster extends ManagedBackups {
   }
 
   /**
-   * Lets all nodes compare their rows. A voter sees all members, a learner only the voters. With `trust`, the rows of
-   * that voter count as right, and every node that differs replaces its own. Needs feature level 6.
+   * Runs a consistency check, in which all nodes compare hashes of their data. A voter returns the results of all members,
+   * and a learner only those of the voters. `trust` is the id of a voter whose data is declared correct; every node that
+   * differs then replaces its data. Needs feature level 6.
    */
   async compare({
     trust,
@@ -206,10 +207,10 @@ export class ManagedCluster extends ManagedBackups {
       { method: 'POST', target: '/v1/cluster/compare', body: trust === undefined ? {} : { trust } },
       { ...SNAPSHOT_LIMITS, ...options },
     );
-    return expectDocument(document, isComparisonAnswer, 'the result of a comparison').Ok;
+    return expectDocument(document, isComparisonAnswer, 'the result of a consistency check').Ok;
   }
 
-  /** Rewrites the files of the node that answers, to give their free pages back. Returns their size in bytes. */
+  /** Compacts the database files of the responding node to release unused disk space. Returns the size of the files in bytes. */
   async shrink(options: CallOptions = {}): Promise<FileSizes> {
     const document = await this.#calls.ask(
       { method: 'POST', target: '/v1/cluster/shrink' },
@@ -218,7 +219,7 @@ export class ManagedCluster extends ManagedBackups {
     return expectDocument(document, isFileSizes, 'the sizes of files').Ok;
   }
 
-  /** Profiles one node for 100 to 60,000 ms, and returns its diagnostics without secrets. Needs `admin`. */
+  /** Profiles one node for 100 to 60,000 ms, and returns its diagnostics without secrets. Needs the scope `admin`. */
   async debug(durationMs: number, options: CallOptions = {}): Promise<NodeDiagnostics> {
     const timeoutMs = options.timeoutMs ?? durationMs + DEBUG_GRACE_MS;
     const document = await this.#calls.ask(

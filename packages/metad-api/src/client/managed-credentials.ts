@@ -62,7 +62,7 @@ export class ManagedCredentials {
       targetOf('/v1/whoami', '/', { consistency }),
       options,
     );
-    const { name, scopes } = expectDocument(document, isOwnCredential, 'a name with scopes');
+    const { name, scopes } = expectDocument(document, isOwnCredential, "a credential's name and scopes");
     return { name, scopes, version };
   }
 
@@ -72,8 +72,8 @@ export class ManagedCredentials {
   }
 
   /**
-   * Makes a credential. Its `token` is shown only here. Earlier tokens of the name stay valid. If an answer was lost and the
-   * call repeated, the list has a token that nobody knows.
+   * Creates a credential. Its `token` is returned only by this call. Existing tokens with the same name stay valid. If a
+   * response is lost and the client retries, the first attempt leaves behind an extra token that nobody has received.
    */
   async make(
     name: string,
@@ -85,7 +85,10 @@ export class ManagedCredentials {
     return expectDocument(document, isCredential, 'a credential');
   }
 
-  /** Revokes all credentials of a name on all nodes, or with `keep` only its older tokens. */
+  /**
+   * Revokes all credentials with this name on all nodes. With `keep`, revokes only the tokens that are older than the
+   * newest token.
+   */
   async revoke(
     name: string,
     { keep, ...options }: WriteOptions & { readonly keep?: 'newest' | undefined } = {},

@@ -24,7 +24,7 @@ import { pause } from './node-ring.ts';
 /** One key of a gateway. A gateway is listed twice while its key is rotated. */
 export interface ManagedGatewayKey {
   readonly name: string;
-  /** The networks whose NICs it may name, besides the assigned ones. */
+  /** The networks whose NICs the gateway may serve, besides the assigned ones. */
   readonly networks: readonly string[];
   /** See `NewGateway`. Absent if there is none. */
   readonly managedBridges?: readonly string[];
@@ -56,23 +56,23 @@ export interface GatewayListBody {
 }
 
 /**
- * - `up`: a node has heard it within 20 seconds, with a valid key.
- * - `refused`: it is heard, but only with a key that is revoked or has expired. Its VMs are not served.
- * - `silent`: it was heard once, but not within 20 seconds.
- * - `off`: it is not heard, and is marked as off on purpose.
- * - `new`: it has a key, but was never heard. It is probably not installed yet.
- * - `unknown`: it is not heard, but this node can't tell yet. It has just started, or can't ask the other members.
+ * - `up`: a node has received its heartbeat within 20 seconds, with a valid key.
+ * - `refused`: it sends heartbeats, but only with a key that is revoked or has expired. Its VMs are not served.
+ * - `silent`: it was seen before, but not within 20 seconds.
+ * - `off`: it sends no heartbeats, and is marked as off on purpose.
+ * - `new`: it has a key, but was never seen. It is probably not installed yet.
+ * - `unknown`: it sends no heartbeats, but this node can't tell yet. It has just started, or can't query the other members.
  */
 export const GATEWAY_STATES = ['up', 'refused', 'silent', 'off', 'new', 'unknown'] as const;
 export type GatewayState = (typeof GATEWAY_STATES)[number];
 
 /**
- * - `silent`: its state is `silent`. A gateway that is not heard has no other problem.
+ * - `silent`: its state is `silent`. A gateway that sends no heartbeats has no other problem.
  * - `unguarded`: it has no *guard*, the nftables rules that drop metadata traffic on its bridges. So its VMs may reach
  *   another metadata server while it is stopped.
  * - `key`: it still uses a key that is revoked or has expired.
  * - `connection`: it could not open a new connection to a living member.
- * - `clusters`: current voters of several clusters answer it.
+ * - `clusters`: current voters of several clusters respond to it.
  * - `duplicate`: one of its NICs is also active on another hypervisor, and that is no migration.
  * - `shared`: several hypervisors use its file from `metadctl gateway add`, so one can hide the silence of another.
  * - `warnings`: it reports a fault of its hypervisor or its file, such as a missing bridge.
@@ -97,7 +97,7 @@ export type GatewayProblemKind = (typeof GATEWAY_PROBLEMS)[number];
 
 export interface GatewayProblem {
   readonly kind: GatewayProblemKind;
-  /** Continues "the gateway NAME …", as in "has no guard". It names a few VMs, nodes or NICs, so it is untrusted text. */
+  /** Continues "the gateway NAME …", as in "has no guard". It lists a few VMs, nodes or NICs, so it is untrusted text. */
   readonly message: string;
 }
 
@@ -107,13 +107,13 @@ export interface GatewayStatus {
   readonly state: GatewayState;
   /** At most one of each kind, in the order of `GATEWAY_PROBLEMS`. Empty if all is well. */
   readonly problems: readonly GatewayProblem[];
-  /** True if all its keys are revoked. Such a gateway is listed only while it is heard. */
+  /** True if all its keys are revoked. Such a gateway is listed only while it sends heartbeats. */
   readonly removed: boolean;
   /** When it was marked as off, in ISO 8601. Null if it has no mark. A gateway that still runs is `up` despite its mark. */
   readonly markedOff: string | null;
-  /** The time since any node last heard it. Null if none has since all nodes were restarted. */
+  /** The time since any node last received its heartbeat. Null if none has since all nodes were restarted. */
   readonly lastContactMs: number | null;
-  /** The IP addresses from which it is heard, or was last heard. Several may mean that hypervisors share its file. */
+  /** The IP addresses from which it sends heartbeats, or last sent them. Several may mean that hypervisors share its file. */
   readonly addresses: readonly string[];
   /** The fingerprint of the key that it last used: see `ManagedGatewayKey`. Null if `lastContactMs` is. */
   readonly key: string | null;
@@ -167,7 +167,7 @@ export interface NetworkEnrollment {
 export interface GatewayStatusList {
   /** By name. */
   readonly gateways: readonly GatewayStatus[];
-  /** The members that have not said which gateways they hear. */
+  /** The members that have not reported from which gateways they receive heartbeats. */
   readonly unresponsive: readonly UnresponsiveNode[];
   /** Absent if no network enrolls VMs, and up to release 0.7.0. */
   readonly enrollment?: readonly NetworkEnrollment[];
@@ -177,7 +177,7 @@ export interface GatewayStatusList {
   readonly cluster?: string;
 }
 
-/** The response body of `GET /v1/gateway-status/{name}`. For a gateway that is not heard, it has the last report. */
+/** The response body of `GET /v1/gateway-status/{name}`. For a gateway that sends no heartbeats, it has the last report. */
 export interface GatewayDetails extends GatewayStatus {
   /** The unserved NICs come first. */
   readonly nics: readonly GatewayNic[];
@@ -187,7 +187,7 @@ export interface GatewayDetails extends GatewayStatus {
   readonly assigned?: readonly AssignedNetwork[];
 }
 
-/** The gateways on hypervisors, which name guests by their NICs: `manage.gateways`. It needs feature level 6. */
+/** The gateways on hypervisors, which identify guests by their NICs: `manage.gateways`. It needs feature level 6. */
 export class ManagedGateways {
   readonly #calls: ManageCalls;
 
@@ -195,7 +195,7 @@ export class ManagedGateways {
     this.#calls = calls;
   }
 
-  /** Lists the keys by name, and those of one name from the oldest to the newest. */
+  /** Lists the keys of all gateways, sorted by gateway name and then from oldest to newest. */
   async list({ consistency, ...options }: ManageReadOptions = {}): Promise<readonly ManagedGatewayKey[]> {
     const target = targetOf('/v1/gateways', '/', { consistency });
     const { document, version } = await this.#calls.read(target, options);
@@ -204,14 +204,17 @@ export class ManagedGateways {
     return expectDocument(document, isGatewayList, 'a list of gateways').gateways;
   }
 
-  /** Accepts a key. Earlier keys of the name stay valid. Adding the same key again changes nothing. */
+  /** Registers a gateway's public key. The gateway's earlier keys stay valid. Adding the same key again changes nothing. */
   async add(name: string, gateway: NewGateway, options: WriteOptions = {}): Promise<ManagedGatewayKey> {
     const request = { method: 'PUT', target: targetOfName(name), body: gateway } as const;
     const { document } = await this.#calls.make(request, options);
     return expectDocument(document, isGateway, 'a gateway');
   }
 
-  /** Revokes all keys of a gateway, or with `keep` only its older ones. Every node ends their open requests. */
+  /**
+   * Revokes all keys of a gateway, or with `keep` only its older keys. Every node closes the open requests that use a
+   * revoked key.
+   */
   async remove(
     name: string,
     { keep, ...options }: WriteOptions & { readonly keep?: 'newest' | undefined } = {},
@@ -236,9 +239,10 @@ export class ManagedGateways {
   }
 
   /**
-   * Waits until the gateways of `assign` have applied its revision or a later one, except those that are `off`. `refused` has those
-   * whose file forbids a part of their assignment, and those that were removed. It fails with `unknownOutcome` after a restore, or
-   * after `timeoutMs` (default: a minute). A timeout leaves the change stored.
+   * Takes the result of `assign`, and waits until its gateways have applied that revision or a later one. Gateways that are
+   * marked as `off` are skipped. `refused` lists the gateways that were removed, or whose configuration file forbids a part
+   * of the assignment. Fails with `unknownOutcome` if the cluster was restored, or after `timeoutMs` (default: one minute).
+   * After a timeout, the assignment stays stored.
    */
   waitUntilApplied(
     result: Pick<AssignmentResult, 'gateways' | 'revision' | 'cluster'>,
@@ -247,21 +251,26 @@ export class ManagedGateways {
     return pollUntilApplied(this, result, options);
   }
 
-  /** Returns the condition of all gateways. It needs no quorum. A node of release 0.6.0 or older gives `notFound`. */
+  /**
+   * Returns the status of all gateways. Needs no quorum.
+   *
+   * Fails with `notFound` at a node up to release 0.6.0.
+   */
   async status(options: CallOptions = {}): Promise<GatewayStatusList> {
     const document = await this.#calls.ask({ method: 'GET', target: STATUS_PATH }, options);
     return expectDocument(document, isStatusList, 'the status of gateways');
   }
 
-  /** Returns the condition of one gateway, with its NICs. It needs no quorum. An unknown name gives `notFound`. */
+  /** Returns the status of one gateway, with its NICs. Needs no quorum. Fails with `notFound` if the name is unknown. */
   async show(name: string, options: CallOptions = {}): Promise<GatewayDetails> {
     const document = await this.#calls.ask({ method: 'GET', target: statusTargetOf(name) }, options);
     return expectDocument(document, isDetails, 'the status of a gateway');
   }
 
   /**
-   * Marks a gateway as off on purpose, so that its silence is no problem, or removes the mark. The mark ends by itself
-   * when the gateway starts again, or is heard more than an hour later. It needs feature level 7, and makes no version.
+   * Marks a gateway as intentionally off, so that its missing heartbeats are not reported as a problem, or removes the
+   * mark. The mark is removed automatically when the gateway restarts, or sends a heartbeat more than an hour after it was
+   * marked. Needs feature level 7, and creates no version.
    */
   async setOff(name: string, off: boolean, options: WriteOptions = {}): Promise<WriteResult> {
     return this.#calls.write({ method: 'PUT', target: statusTargetOf(name), body: { off } }, options);
@@ -281,7 +290,7 @@ async function pollUntilApplied(
 ) {
   const deadline = performance.now() + timeoutMs;
   const leftMs = () => deadline - performance.now();
-  // For each poll, the node asks all members and looks at all VMs. So a long wait polls less often.
+  // For each poll, the node queries all members and looks at all VMs. So a long wait polls less often.
   for (let pauseMs = APPLY_POLL_MS.min; ; pauseMs *= 1.25) {
     const {
       gateways,
@@ -291,7 +300,7 @@ async function pollUntilApplied(
     if (cluster && result.cluster && cluster !== result.cluster)
       throw new MetadError(
         'unknownOutcome',
-        'the cluster was restored, and may lack the assignment; repeat it',
+        'the cluster was restored from a backup, and may have lost the gateway assignment; repeat the assignment',
       );
     const present = new Map(gateways.filter(({ removed }) => !removed).map((one) => [one.name, one]));
     const meant = result.gateways.flatMap((name) => present.get(name) ?? []);
@@ -329,7 +338,7 @@ function notApplied(gateways: readonly GatewayStatus[]): MetadError {
   const more = gateways.length > MAX_NAMED ? ` and ${gateways.length - MAX_NAMED} more` : '';
   return new MetadError(
     'unknownOutcome',
-    `the assignment is stored, but not yet applied by ${named.join(', ') || 'the node that was asked'}${more}`,
+    `the assignment is stored, but not yet applied by ${named.join(', ') || 'the node that reported the status'}${more}`,
   );
 }
 

@@ -14,7 +14,7 @@ export type SigningAlgorithm = 'RS256' | 'ES256';
 export interface IssuerSettings {
   /** The JWT claim `iss`: the URL below which verifiers find `/.well-known/`. */
   readonly issuer: string;
-  /** A host may ask for each of these. The first one is the default. Default: RS256. */
+  /** A host may request each of these. The first one is the default. Default: RS256. */
   readonly algorithms?: readonly SigningAlgorithm[] | undefined;
   /** The lifetime of a token, in seconds. Default: 300. */
   readonly lifetime?: number | undefined;
@@ -66,20 +66,23 @@ export class ManagedIdentity {
 
   async get({ consistency, ...options }: ManageReadOptions = {}): Promise<IdentityState> {
     const { document } = await this.#calls.read(targetOf(ROUTE, '/', { consistency }), options);
-    return expectDocument(document, isIdentityState, 'the state of identity');
+    return expectDocument(document, isIdentityState, 'the settings and keys for identity tokens');
   }
 
-  /** Turns identity on, or replaces all its settings. The voters publish their keys within seconds. */
+  /** Turns identity tokens on, or replaces all settings of the issuer. The voters publish their signing keys within seconds. */
   put(settings: IssuerSettings, options: WriteOptions = {}): Promise<WriteResult> {
     return this.#calls.write({ method: 'PUT', target: ROUTE, body: settings }, options);
   }
 
-  /** Turns identity off, and withdraws all keys. Hosts keep their audiences. */
+  /** Turns identity tokens off, and withdraws all signing keys. Hosts keep their configured audiences. */
   delete(options: WriteOptions = {}): Promise<WriteResult> {
     return this.#calls.write({ method: 'DELETE', target: ROUTE }, options);
   }
 
-  /** Replaces all keys. The present ones sign for `after` more seconds (default: 60), and their tokens stay valid. */
+  /**
+   * Replaces all signing keys. The current keys are used for `after` more seconds (default: 60), and the tokens that they
+   * have signed stay valid.
+   */
   rotate({
     after,
     ...options
@@ -90,7 +93,10 @@ export class ManagedIdentity {
     );
   }
 
-  /** Removes a key from the key set, or every key for `all`. Its tokens become invalid, and its node makes a new key. */
+  /**
+   * Withdraws a signing key, or every key if `id` is `all`. Tokens signed with the key become invalid, and the key's node
+   * generates a new key.
+   */
   withdraw(id: string, options: WriteOptions = {}): Promise<WriteResult> {
     return this.#calls.write(
       { method: 'DELETE', target: `${ROUTE}/keys/${encodeURIComponent(id)}` },
@@ -98,7 +104,7 @@ export class ManagedIdentity {
     );
   }
 
-  /** Reads the OpenID configuration and the key set. Needs no credential. Null: identity is off. */
+  /** Reads the OpenID configuration and the key set. Needs no credential. Returns null if identity tokens are turned off. */
   async discovery(options: Omit<ManageReadOptions, 'consistency'> = {}): Promise<Discovery | null> {
     const { document: configuration } = await this.#calls.read('/.well-known/openid-configuration', options);
     const { document: keySet } = await this.#calls.read('/.well-known/jwks.json', options);

@@ -17,7 +17,7 @@ export interface ManagedProfile {
   /** Present only if it is true. */
   readonly merge?: boolean;
   readonly files: readonly BootFile[];
-  /** The number of hosts that have it. `hosts.list({ profile })` names them. */
+  /** The number of hosts that have it. `hosts.list({ profile })` lists them. */
   readonly hosts: number;
   /** What guests would ignore or fail on in the boot files. Lists of profiles don't have it. */
   readonly warnings?: readonly string[];

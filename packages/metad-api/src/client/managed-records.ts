@@ -44,7 +44,7 @@ export type RecordState<Item> =
 export interface PageOptions extends ManageReadOptions {
   /** Items per request: at most 1000, the default. */
   readonly pageSize?: number | undefined;
-  /** The cursor of the page before. */
+  /** The cursor that the previous page returned. */
   readonly cursor?: string | null | undefined;
 }
 
@@ -101,7 +101,7 @@ export class ManagedList<Item, Options extends PageOptions = PageOptions> {
     };
   }
 
-  /** Reads page after page, so the list may or may not contain changes made meanwhile. */
+  /** Yields all items. The list is read in pages, so it may or may not reflect concurrent changes. */
   async *list(options: Partial<Options> = {}): AsyncGenerator<Item, void, undefined> {
     let cursor: PageOptions['cursor'] = options.cursor;
     do {
@@ -136,7 +136,7 @@ export class ManagedRecords<Item, Settings, Options extends PageOptions = PageOp
     );
   }
 
-  /** Succeeds if there is nothing to delete. */
+  /** Deletes a record. Succeeds even if the record does not exist. */
   async delete(name: string, { onlyIf, ...options }: TreeWriteOptions = {}): Promise<WriteResult> {
     return this.calls.write({ method: 'DELETE', target: this.target(name), condition: onlyIf }, options);
   }
@@ -150,8 +150,8 @@ export class ManagedRecords<Item, Settings, Options extends PageOptions = PageOp
 /** `manage.networks`. */
 export class ManagedNetworks extends ManagedRecords<ManagedNetwork, NetworkSettings> {
   /**
-   * Changes the given settings, and keeps the others. A network without settings gets them, unless `onlyIf` is `present`.
-   * Needs feature level 7.
+   * Changes the given settings, and keeps the others. If the network has no settings yet, they are created, unless `onlyIf`
+   * is `present`. Needs feature level 7.
    */
   async patch(
     name: string,
@@ -163,7 +163,9 @@ export class ManagedNetworks extends ManagedRecords<ManagedNetwork, NetworkSetti
       return await this.calls.write(request, options);
     } catch (error) {
       if (!(error instanceof MetadError && error.status === 405)) throw error;
-      throw new MetadError(error.kind, 'this node has no PATCH of a network; upgrade it', { status: 405 });
+      throw new MetadError(error.kind, 'this node does not support PATCH of a network; upgrade it', {
+        status: 405,
+      });
     }
   }
 }

@@ -24,7 +24,7 @@ import { Matcher } from './search-match.ts';
 import type { WatchOptions } from './watch.ts';
 
 export interface TreeReadOptions extends ManageReadOptions {
-  /** Reads the content at this earlier version. Fails with `gone` when the history no longer reaches it. */
+  /** Reads the content at this earlier version. Fails with `gone` when the version is no longer in the history. */
   readonly atVersion?: number | undefined;
 }
 
@@ -46,7 +46,11 @@ export type SwapResult =
 export interface LeavesOptions extends ManageReadOptions {
   /** Leaves per request: at most 1000, the default. */
   readonly pageSize?: number | undefined;
-  /** Includes hidden values, as `follow` does. Fails with `invalid` at a node before release 0.9.0. */
+  /**
+   * Includes hidden values (such as `/a` while `/a/b` exists), as `follow` does.
+   *
+   * Fails with `invalid` at a node before release 0.9.0.
+   */
   readonly includeHidden?: boolean | undefined;
 }
 
@@ -59,9 +63,7 @@ export interface FirstLeaves {
 
 export interface FindOptions extends ManageReadOptions {
   readonly path?: string | undefined;
-  /**
-   * Gets the path of each match that is a hidden value (such as `/a` while `/a/b` exists), before the match is yielded.
-   */
+  /** Called with the path of each match that is a hidden value (such as `/a` while `/a/b` exists), before the match is yielded. */
   readonly onHidden?: ((path: string) => void) | undefined;
 }
 
@@ -70,7 +72,7 @@ export type HiddenValues = ReadonlyMap<string, string | null>;
 
 const MAX_PAGE_LEAVES = 1000;
 const MAX_SEARCH_CHARACTERS = 1024;
-/** A node ends a long poll on the manage port within this time. */
+/** A node completes a long poll on the manage port within this time. */
 const MAX_HOLD_SECONDS = 10;
 
 /** Leaves are in byte order. This character follows every other one. */
@@ -123,7 +125,10 @@ export class ManagedTree {
     yield* this.#leavesFrom(path, null, options);
   }
 
-  /** Reads the first page of `leaves`, which shows one version. Pass that version in `onlyIf` to write only if the path is unchanged. */
+  /**
+   * Reads the first page of `leaves`, together with the version at which it was read. Pass that version in `onlyIf` to
+   * write only if the path is unchanged.
+   */
   async firstLeaves(
     path = '/',
     { pageSize: limit = MAX_PAGE_LEAVES, consistency, includeHidden, ...options }: LeavesOptions = {},
@@ -177,9 +182,11 @@ export class ManagedTree {
   }
 
   /**
-   * Finds a text in the names and values at and below a path, in upper or lower case. A branch whose name has the text is
-   * listed once, with a path that ends with "/" and an empty value. The node searches the data in pages; from an older node,
-   * and for mappings, all leaves are downloaded. Nodes from release 0.4.0 on also find hidden values.
+   * Finds a text in the names and values at and below a path, ignoring case. A branch whose name has the text is listed
+   * once, with a path that ends with "/" and an empty value. The node searches the data in pages, including hidden values.
+   * For mappings, the client downloads all leaves and searches them itself.
+   *
+   * The client also does so if the node is too old to search. Nodes before release 0.4.0 do not find hidden values.
    */
   async *find(
     text: string,
@@ -205,8 +212,10 @@ export class ManagedTree {
   }
 
   /**
-   * Reads the hidden values above, at and below a path: see `HiddenValues`. Returns null if they are unknown: for
-   * mappings, from a node before release 0.4.0, and without the scope `read` for the path.
+   * Reads the hidden values above, at and below a path. A value such as `/a` is hidden while a value such as `/a/b` exists.
+   * Returns null for mappings, and if the credential does not have the scope `read` for the path.
+   *
+   * A node before release 0.4.0 also causes the result null.
    */
   async hidden(path = '/', options: ManageReadOptions = {}): Promise<HiddenValues | null> {
     const values = new Map<string, string | null>();
@@ -223,7 +232,7 @@ export class ManagedTree {
 
   /**
    * Reads a route that only the data have, and only on newer nodes. Returns null for mappings, and if the route may be
-   * missing: an older node answers 404, or 403 to a limited credential.
+   * missing: an older node returns 404, or 403 to a limited credential.
    */
   async #readIfSupported(
     route: string,
@@ -300,10 +309,10 @@ export class ManagedTree {
   }
 
   /**
-   * Replaces the content of a path if it has not changed since `expected`: the version of an earlier answer, or `absent`.
+   * Replaces the content of a path if it has not changed since `expected`: the version of an earlier response, or `absent`.
    * If the result says `swapped: false`, read the path again and retry. Rejects with `preconditionFailed` only if
-   * `expected` is `absent`, the path has content, and an earlier attempt of this call may still be applied.
-   * After a read with `found: false`, pass `absent`: the version of that read never matches, and is rejected with `invalid`.
+   * `expected` is `absent`, the path has content, and an earlier attempt of this call may still be applied. After a read
+   * with `found: false`, pass `absent`: the version of that read never matches, and is rejected with `invalid`.
    */
   async compareAndSet(
     path: string,

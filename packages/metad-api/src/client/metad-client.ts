@@ -18,20 +18,23 @@ export interface MetadClientOptions extends ConnectionOptions {
 
 export interface ReadOptions extends CallOptions {
   /**
-   * `local` (default): the state of the node that answers. It may miss recent writes, but needs no quorum.
-   * `linearizable`: the answer includes every write acknowledged before the call.
+   * `local` (default): the state of the node that responds. It may miss recent writes, but needs no quorum. `linearizable`:
+   * the response includes every write acknowledged before the call.
    */
   readonly consistency?: 'local' | 'linearizable' | undefined;
-  /** Minimum version of the answer, such as the version of a write. Default: the newest version seen so far. */
+  /** Minimum version of the response, such as the version of a write. Default: the newest version seen so far. */
   readonly minVersion?: number | undefined;
-  /** Tells the node that this guest has applied an earlier version of the path, or has failed to. Rollouts with `applied` count these. */
+  /**
+   * Tells the node that this guest has applied an earlier version of the path, or has failed to. Rollouts with `applied`
+   * use these reports.
+   */
   readonly claim?: Claim | undefined;
 }
 
 /**
- * Reads and watches the metadata API of a cluster. Every answer is at least as new as the one before, whichever node
- * sent it. When the cluster is replaced by a newly bootstrapped ("founded") one, versions start again. Only a watch
- * notices that. Without a watch, `get` then fails with `unavailable`, because no node has the version that it has seen.
+ * Reads and watches the metadata API of a cluster. Every response is at least as new as the one before, whichever node sent
+ * it. When the cluster is replaced by a newly bootstrapped one, versions start again. Only a watch notices that. Without a
+ * watch, `get` then fails with `unavailable`, because no node has the version that it has seen.
  */
 export class MetadClient {
   readonly #connection: Connection;
@@ -47,7 +50,7 @@ export class MetadClient {
     this.#tokens = new IdentityTokens(this.#connection, this.#attemptTimeoutMs);
   }
 
-  /** The newest version in any answer so far. 0 before the first answer. */
+  /** The newest version in any response so far. 0 before the first response. */
   get version(): number {
     return this.#connection.version;
   }
@@ -85,8 +88,8 @@ export class MetadClient {
    * Yields the current state of a path, then each new state, until the loop ends. `/self` can be watched too.
    *
    * - The watch survives failures of nodes. It throws only for a final refusal: `invalid` or `forbidden`.
-   * - It never yields the same state twice in a row, and never an older one. The exception is a cluster that was founded
-   *   anew: the watch then yields the new cluster's state with its lower version.
+   * - It never yields the same state twice in a row, and never an older one. The exception is a cluster that was
+   *   bootstrapped again: the watch then yields the new cluster's state with its lower version.
    * - If states change faster than the loop takes them, it skips some, but never the last one.
    * - It ends without an error when the signal is aborted or the client is closed.
    */
@@ -112,7 +115,7 @@ export class MetadClient {
   }
 }
 
-/** The version header makes a node that is behind catch up before it answers. */
+/** The version header makes a node that is behind catch up before it responds. */
 function headersFor(minVersion: number): Record<string, string> {
   const accept = { accept: 'application/json' };
   return minVersion === 0 ? accept : { ...accept, 'x-metad-version': String(minVersion) };

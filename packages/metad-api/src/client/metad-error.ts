@@ -24,9 +24,9 @@ export type MetadErrorKind =
 export class MetadError extends Error {
   override readonly name = 'MetadError';
   readonly kind: MetadErrorKind;
-  /** The HTTP status of the last answer. Null when there was no answer. */
+  /** The HTTP status of the last response. Null when there was no response. */
   readonly status: number | null;
-  /** The version of the node that answered. Null when the answer had none. */
+  /** The version of the node that responded. Null when the response had none. */
   readonly version: number | null;
   /**
    * Whether an earlier attempt of this write may have been applied, or may still be, although the last one was refused.

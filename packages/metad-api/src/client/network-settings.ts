@@ -22,7 +22,7 @@ export interface NetworkSetting {
   /** For the OpenAPI document. */
   readonly description: string;
   /**
-   * The feature level that the setting needs. A setting that is added to the table must have this field. Answers show
+   * The feature level that the setting needs. A setting that is added to the table must have this field. Responses show
    * such a setting only if it is set, and a `PUT` that omits it keeps its value.
    */
   readonly since?: { readonly level: number; readonly feature: string };
@@ -50,86 +50,89 @@ const ENROLLMENT = { level: 7, feature: 'enrollment' };
 const TABLE = {
   proxies: {
     type: 'proxies',
-    description: 'Addresses and ranges of the proxies that may name this network in X-Metad-Network',
+    description: 'Addresses and ranges of the proxies that may specify this network in X-Metad-Network',
     flag: '--proxies',
-    help: 'Addresses and ranges of the proxies that may name it, separated by commas; empty for none',
+    help: 'Addresses and ranges of the proxies that may forward requests for this network, separated by commas; empty for none',
     heading: 'Proxies',
-    hint: 'The addresses and ranges that may name this network in X-Metad-Network.',
+    hint: 'The addresses and ranges of the proxies that may specify this network in X-Metad-Network.',
   },
   maxLag: {
     type: 'seconds',
-    description: 'Seconds that a node may be behind and still serve this network. null: no limit',
+    description: 'Seconds that a node may lag behind the leader and still serve this network. null: no limit',
     flag: '--max_lag',
-    help: 'Seconds that a node may be behind and still serve it, or "none"',
+    help: 'Seconds that a node may lag behind the leader and still serve this network, or "none"',
     heading: 'Maximum lag',
-    hint: 'Seconds that a node may be behind and still serve it. Empty: no limit.',
+    hint: 'Seconds that a node may lag behind the leader and still serve this network. Empty: no limit.',
   },
   session: {
     type: 'session',
     description:
-      'Session mode of the clients that have none from /v1/sessions or their host. null: the default',
+      "Whether reads need a session token, unless the client or its host has its own session mode. null: the cluster's default",
     flag: '--session',
     help: 'Whether reads need a session token',
     heading: 'Session tokens',
   },
   neutron: {
     type: 'switch',
-    description: "Whether OpenStack's metadata proxy may ask for its hosts",
+    description: "Whether OpenStack's metadata proxy may request metadata for this network's hosts",
     flag: '--neutron',
-    help: "Whether OpenStack's proxy may ask for its hosts",
+    help: "Whether OpenStack's proxy may request metadata for this network's hosts",
     heading: 'OpenStack',
-    label: "OpenStack's proxy may ask for its hosts",
+    label: "OpenStack's proxy may request metadata for this network's hosts",
     term: 'OpenStack',
   },
   reports: {
     type: 'switch',
-    description: 'Whether its hosts may report their boot, SSH host keys and password',
+    description:
+      'Whether guests in this network may report that they have booted, and post their SSH host keys and password',
     flag: '--reports',
-    help: 'Whether its hosts may report their boot and password',
+    help: 'Whether guests may report that they have booted, and post their SSH host keys and password',
     heading: 'Reports',
-    label: 'Its hosts may report their boot and password',
+    label: 'Guests may report their boot, SSH host keys and password',
   },
   holdUnregistered: {
     type: 'switch',
-    description: 'Whether an unregistered guest gets 503 on the boot paths, so that it waits',
+    description:
+      'Whether an unregistered guest gets 503 instead of 404 for its boot files, so that it retries until it is registered',
     since: { level: 6, feature: 'holding unregistered guests' },
     flag: '--hold_unregistered',
     column: 'HOLD',
-    help: 'Whether a guest without a host gets 503 at its boot, and so waits',
+    help: 'Whether an unregistered guest gets 503 for its boot files, so that it retries until it is registered',
     heading: 'Unregistered guests',
-    label: 'A guest without a host waits for its boot files',
+    label: 'An unregistered guest waits for its boot files',
     term: 'waiting of unregistered guests',
     states: ['wait', 'get 404'],
   },
   enroll: {
     type: 'profiles',
     description:
-      'A VM without a host gets one with these profiles, when it asks a gateway for boot files. Empty: no enrollment',
+      'When an unregistered VM requests boot files through a gateway, it is enrolled (registered automatically) as a host with these profiles. Empty: no enrollment',
     since: ENROLLMENT,
     flag: '--enroll',
-    help: 'Give each new VM a host with these profiles, separated by commas; empty for no enrollment',
+    help: 'Automatically register each new VM as a host with these profiles, separated by commas; empty for no enrollment',
     heading: 'Enrollment',
-    hint: 'A new VM behind a gateway gets a host with these profiles. Empty: no enrollment.',
+    hint: 'A new VM behind a gateway is automatically registered as a host with these profiles. Empty: no enrollment.',
   },
   enrollChoices: {
     type: 'profiles',
-    description: 'Further profiles. A VM that is enrolled gets each one for which it has a tag of that name',
+    description:
+      "Optional profiles. When a VM is enrolled, it also gets each of these profiles whose name matches one of the VM's tags",
     since: ENROLLMENT,
     flag: '--enroll_choices',
     column: 'CHOICES',
-    help: 'Further profiles that a new VM may choose by its tags, separated by commas',
+    help: 'Optional profiles, separated by commas. A new VM gets those that match its tags',
     heading: 'Profiles by tag',
-    hint: 'Further profiles that the owner of a new VM may choose by its tags.',
+    hint: 'Optional profiles. A new VM gets each profile whose name matches one of its tags.',
   },
   enrollLimit: {
     type: 'count',
-    description: 'How many enrolled hosts it may have. null: 1000',
+    description: 'The maximum number of enrolled hosts in this network. null: 1000',
     since: ENROLLMENT,
     flag: '--enroll_limit',
     column: 'LIMIT',
-    help: 'How many enrolled hosts it may have, or "default" for 1000',
+    help: 'The maximum number of enrolled hosts in this network, or "default" for 1000',
     heading: 'Enrollment limit',
-    hint: 'How many enrolled hosts it may have. Empty: 1000.',
+    hint: 'The maximum number of enrolled hosts in this network. Empty: 1000.',
   },
   enrollFqdn: {
     type: 'switch',
@@ -138,16 +141,16 @@ const TABLE = {
     flag: '--enroll_fqdn',
     column: 'FQDN',
     heading: 'FQDN',
-    label: "A new VM's name with dots is its FQDN",
+    label: "Use a new VM's name as its FQDN if the name contains dots",
     term: 'FQDN',
   },
   tenant: {
     type: 'text',
-    description: 'Its owner, which each newly enrolled host gets; empty for none',
+    description: "The network's owner, which becomes the tenant of each newly enrolled host; empty for none",
     since: { level: 8, feature: 'the tenant of a network' },
     flag: '--tenant',
     heading: 'Tenant',
-    hint: 'Optional. Its owner, which each newly enrolled host gets.',
+    hint: "Optional. The network's owner, which becomes the tenant of each newly enrolled host.",
   },
 } as const satisfies Record<string, NetworkSetting>;
 

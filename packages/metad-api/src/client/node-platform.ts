@@ -19,7 +19,7 @@ import type {
 /** Idle connections that are kept for later requests, per node. */
 const MAX_IDLE_CONNECTIONS = 8;
 const MAX_DOWNLOAD_PAUSE_MS = 60_000;
-/** A pause is counted in this many ticks of a timer, so that a stall of this process counts as only one of them. */
+/** A pause is counted in this many ticks of a timer, so that a stall of this process is treated as only one of them. */
 const PAUSE_TICKS = 4;
 
 /** The reason why the client itself gave up a request. */
@@ -76,7 +76,7 @@ function exchange(
     isConnected = true;
     clearTimeout(timer);
     const leftMs = outgoing.timeLimitMs - (performance.now() - startedMs);
-    timer = giveUpAfter(Math.max(leftMs, 1), 'did not send a complete answer');
+    timer = giveUpAfter(Math.max(leftMs, 1), 'did not send a complete response');
   };
   return new Promise<NodeAnswer | NoAnswer>((resolve, reject) => {
     for (const signal of signals) {
@@ -109,7 +109,7 @@ function exchange(
       if (outgoing.maxPauseMs !== undefined) watchBody(incoming, outgoing.maxPauseMs);
       collect(incoming, limits.maxResponseBytes).then(resolve, (cause: unknown) => {
         request.destroy();
-        const reason = `sent an incomplete answer: ${reasonOf(cause)}`;
+        const reason = `sent an incomplete response: ${reasonOf(cause)}`;
         resolve({ type: 'failed', reason, cause, mayHaveArrived: true, wasIdleClose: false });
       });
     });

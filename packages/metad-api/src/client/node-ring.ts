@@ -3,9 +3,9 @@ import type { Signals } from './exchange.ts';
 /** A node that the client may use. */
 export interface RingNode {
   readonly url: URL;
-  /** The node is not used before this time of `performance.now()`, as its `Retry-After` asks. */
+  /** The node is not used before this time of `performance.now()`, as its `Retry-After` requires. */
   notBeforeMs: number;
-  /** Before this time, the node is not asked in place of a stale or hung one, because it has failed lately. */
+  /** Before this time, the node is not queried in place of a stale or hung one, because it has failed lately. */
   coolsDownUntilMs: number;
 }
 
@@ -17,7 +17,8 @@ export class NodeRing {
 
   /** Throws a TypeError when the list is empty, or an endpoint is not an http or https URL. */
   constructor(endpoints: readonly string[], startAt: 'random' | 'first') {
-    if (endpoints.length === 0) throw new TypeError('endpoints: the list is empty; name at least one node');
+    if (endpoints.length === 0)
+      throw new TypeError('endpoints: the list is empty; specify at least one node');
     this.#nodes = endpoints.map((endpoint) => ({
       url: parseEndpoint(endpoint),
       notBeforeMs: 0,
@@ -50,7 +51,7 @@ export class NodeRing {
     return this.#nodes.map((_, step) => this.#at(turn + step)).slice(1);
   }
 
-  /** Those of the other nodes that may be asked now. */
+  /** Those of the other nodes that may be queried now. */
   alternativesTo(node: RingNode, nowMs: number): RingNode[] {
     return this.othersThan(node).filter(
       ({ notBeforeMs, coolsDownUntilMs }) => Math.max(notBeforeMs, coolsDownUntilMs) <= nowMs,

@@ -1,7 +1,7 @@
 import { adviceInText } from './older-nodes.ts';
 
-// Nodes pass on why a VM is not enrolled as a code with facts. This file words it, for nodes and tools alike. The words
-// are for operators, never for guests: they name other hosts.
+// Nodes pass on why a VM is not enrolled as a code with facts. This file words it, for nodes and tools alike. The words are
+// for operators, never for guests: they mention other hosts.
 
 /** Why a VM has got no host in a network that enrolls. docs/operations/enrollment.md#refusals lists the facts of each cause. */
 export interface NotEnrolled<Cause extends string = string> {
@@ -17,15 +17,15 @@ export interface NotEnrolled<Cause extends string = string> {
   readonly message?: string | undefined;
 }
 
-/** A mapping can make a host of any name. In a printed command, a placeholder replaces a name that a shell would interpret. */
+/** A mapping can create a host of any name. In a printed command, a placeholder replaces a name that a shell would interpret. */
 export function hostArgument(name: string): string {
   return /^\w[\w.-]*$/.test(name) ? name : 'HOST';
 }
 
 /** A request can't tell a VM that has changed from a copy of it. The host's condition can. */
 const seeHost = (host = '') => `see metadctl host show ${hostArgument(host)}`;
-const NO_BLIND_BIND = 'A metadctl host bind without that check could join two VMs';
-const REBOOT = 'reboot the VM unless it goes on by itself';
+const NO_BLIND_BIND = 'Check before metadctl host bind, or two VMs may share a host';
+const REBOOT = 'reboot the VM unless it continues to boot by itself';
 
 /**
  * The problem and the remedy of each cause. The tools of release 0.7.0 split a reason at its first semicolon, and look
@@ -37,16 +37,16 @@ const WORDS = {
     `if the VM is new, give it another MAC address. Otherwise ${seeHost(host)}`,
   ],
   uuidLost: ({ host }) => [
-    `${host} serves only the VM with its UUID, and the gateway names none`,
-    'restore the UUID, or upgrade a gateway of 0.6.0',
+    `${host} serves only the VM with its UUID, and the gateway reports no UUID`,
+    'restore the UUID, or upgrade the gateway if it runs 0.6.0',
   ],
   nicHasGrant: ({ nic }) => [
-    `its NIC ${nic} has a mapping or rules`,
+    `its NIC ${nic} already has a mapping or rules`,
     'remove them, or use metadctl host add with --profile',
   ],
-  vmHasHost: ({ host }) => ['the VM has a host', `${seeHost(host)}. ${NO_BLIND_BIND}`],
+  vmHasHost: ({ host }) => ['the VM is already registered', `${seeHost(host)}. ${NO_BLIND_BIND}`],
   uuidTaken: ({ host }) => [
-    'a host has its UUID',
+    "an existing host has the VM's UUID",
     `if the VM is a clone, give it a new UUID. Otherwise ${seeHost(host)}. ${NO_BLIND_BIND}`,
   ],
   otherTenant: ({ nic, host }) => [
@@ -54,20 +54,23 @@ const WORDS = {
     "if it is that host's VM, connect it to its tenant's network, then stop and start it. Otherwise give it another MAC address, or see docs/operations/enrollment.md#the-tenant-boundary",
   ],
   noUuid: () => [
-    'the gateway names no UUID for the VM',
-    'give it one, upgrade a gateway of 0.6.0, or use metadctl host add with --profile',
+    'the gateway reports no UUID for the VM',
+    'give the VM a UUID, upgrade the gateway if it runs 0.6.0, or use metadctl host add with --profile',
   ],
-  tooManyProfiles: ({ limit }) => [`its tags choose more than ${limit} profiles`, 'remove some'],
+  tooManyProfiles: ({ limit }) => [
+    `its tags select more than ${limit} profiles`,
+    'remove some tags from the VM',
+  ],
   networkFull: ({ limit, network }) => [
-    `the network has its limit of ${limit} enrolled hosts`,
+    `the network has reached its limit of ${limit} enrolled hosts`,
     `run metadctl host prune, or metadctl network set ${network} --enroll-limit N`,
   ],
   notAsked: ({ nic }) => [
-    'the VM has not asked for boot files, or has lost its host since',
+    'the VM has not requested boot files, or its host record was removed afterwards',
     `run metadctl host enroll ${nic}`,
   ],
-  tooFast: ({ limit }) => [`its gateway enrolls more than ${limit} VMs at once`, REBOOT],
-  noQuorum: () => ['this node reaches no quorum', `see metadctl status, and ${REBOOT}`],
+  tooFast: ({ limit }) => [`its gateway is trying to enroll more than ${limit} VMs at once`, REBOOT],
+  noQuorum: () => ['this node cannot reach a quorum', `see metadctl status, and ${REBOOT}`],
   needsVoter: () => [
     'an invited learner cannot enroll a VM',
     'make sure that the gateway also reaches a voter',

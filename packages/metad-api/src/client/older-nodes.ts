@@ -47,8 +47,8 @@ export function detailsInText(message: string): ProblemDetails | null {
 }
 
 /**
- * Whether the node lacks the route, because its release is older. Every release answers that with the original Metad's message
- * `Not found`. A write can be refused with 404, too, but then the message names the missing host.
+ * Whether the node does not have the route, because its release is older. Every release then returns the original Metad's
+ * message `Not found`. A write can be refused with 404, too, but then the message mentions the missing host.
  */
 export function isMissingRoute({ status, message }: MetadError): boolean {
   return status === 404 && message === 'Not found';

@@ -14,13 +14,13 @@ export const HEALTH = {
 } as const;
 export type Health = (typeof HEALTH)[keyof typeof HEALTH];
 
-/** A node answers a probe from memory, so even a busy one needs far less. */
+/** A node responds to a probe from memory, so even a busy one needs far less. */
 const PROBE_LIMIT_MS = 5000;
 /** Probes use the same paths as the health checks of load balancers, which need no token. */
 const TARGETS = { metadata: '/favicon.ico', manage: '/current' } as const;
 
 export interface ProbeOptions {
-  /** A node that has not answered by then counts as unresponsive. */
+  /** A node that has not responded by then is treated as unresponsive. */
   readonly limitMs: number;
   readonly signals: Signals;
 }
@@ -28,8 +28,8 @@ export interface ProbeOptions {
 type Send = (node: RingNode, outgoing: Outgoing) => Promise<NodeAnswer | NoAnswer>;
 
 /**
- * Asks nodes whether they are current. The time of a request can't tell a hung node from one that works on a large
- * request, but a probe beside it can. Methods reject only with the reason of an aborted signal.
+ * Checks whether nodes are current. The time of a request can't tell a hung node from one that works on a large request,
+ * but a probe beside it can. Methods reject only with the reason of an aborted signal.
  */
 export class Probes {
   readonly #port: Port;
@@ -51,8 +51,8 @@ export class Probes {
   }
 
   /**
-   * Probes these nodes at once. Returns the first that proves current, or else the first in the list that answers at
-   * all. Null: none answers.
+   * Probes these nodes at once. Returns the first that proves current, or else the first in the list that responds at all.
+   * Null: none responds.
    */
   async findBest(
     nodes: readonly RingNode[],
@@ -77,7 +77,7 @@ export class Probes {
     const outgoing = { method: 'GET', target: TARGETS[this.#port], headers: {}, timeLimitMs: PROBE_LIMIT_MS };
     let result = await this.#send(node, outgoing);
     while (result.type === 'failed' && result.wasIdleClose) result = await this.#send(node, outgoing);
-    // A proxy answers 502 or 504 for a node that does not.
+    // A proxy returns 502 or 504 for a node that does not.
     if (result.type === 'failed' || result.status === 502 || result.status === 504)
       return HEALTH.unresponsive;
     const isCurrent =

@@ -17,16 +17,16 @@ export const REMEDIES = [
   'fillTarget',
   /** Read the other warnings elsewhere: they did not fit into the response. */
   'listWarnings',
-  /** Ask for the backup again when the node has ended another one. */
+  /** Request the backup again when the node has finished another one. */
   'waitForBackup',
 ] as const;
 
-/** Names what would help. Unlike the words of a message, these names never change. */
+/** Identifies what would help. Unlike the words of a message, these names never change. */
 export type Remedy = (typeof REMEDIES)[number];
 
 /** The parts of an error message or of a warning, for programs that act on it or word it differently. */
 export type ProblemDetails = {
-  /** Says what is wrong. It lacks `position`, `parameter` and `advice`. */
+  /** Says what is wrong. It does not include `position`, `parameter` and `advice`. */
   readonly cause: string;
   /** The refused item of a batch. `index` counts from 0. */
   readonly position?: { readonly list: 'if' | 'do'; readonly index: number };

@@ -33,7 +33,7 @@ export class Session {
     }
   }
 
-  /** Gets a new token. Returns null, or the failure if the node can't answer at all. The client then needs another node. */
+  /** Gets a new token. Returns null, or the failure if the node can't respond at all. The client then needs another node. */
   async #renew({ timeLimitMs }: Outgoing, send: Send): Promise<NodeAnswer | NoAnswer | null> {
     const result = await send({
       method: 'PUT',

@@ -8,20 +8,20 @@ import { pause, type RingNode } from './node-ring.ts';
  */
 const GRACE_MS = 50;
 /**
- * A node that has failed a spare request gets no other one for this time. A long poll that ends sooner without a change counts
- * as such a failure.
+ * A node that has failed a spare request gets no other one for this time. A long poll that ends sooner without a change is
+ * treated as such a failure.
  */
 const COOL_DOWN_MS = 500;
 
-/** What the answer of the second node shows. */
+/** What the response of the second node shows. */
 export type SpareVerdict = 'changed' | 'unchanged' | 'unusable';
 
 /** One request of a watch, which goes to the node in use and later also to a second node. */
 export interface Race {
   readonly outgoing: Outgoing;
   /**
-   * If `outgoing` is a long poll: a plain read that the second node must answer first. Without it, a hung node could
-   * not be told from one that holds the long poll.
+   * If `outgoing` is a long poll: a plain read that the second node must serve first. Without it, a hung node could not be
+   * told from one that holds the long poll.
    */
   readonly probe: Outgoing | null;
   /** Time until the spare request. Infinity: there is none. */
@@ -38,7 +38,7 @@ export interface Race {
  */
 export class Spare {
   readonly #connection: Connection;
-  /** Separate from the times in the ring: a refused spare must not delay a fail-over, or another call. */
+  /** Separate from the times in the ring: a refused spare must not delay a failover, or another call. */
   readonly #coolsDownUntilMs = new Map<RingNode, number>();
 
   constructor(connection: Connection) {
@@ -46,8 +46,8 @@ export class Spare {
   }
 
   /**
-   * Like `Connection.ask`. If another node reports a change while the node in use does not answer, returns that attempt, and
-   * the client goes on with that node. No request or timer outlives the call.
+   * Like `Connection.ask`. If another node reports a change while the node in use does not respond, returns that attempt,
+   * and the client goes on with that node. No request or timer outlives the call.
    */
   async ask(race: Race): Promise<Attempt> {
     const connection = this.#connection;
@@ -85,7 +85,10 @@ export class Spare {
     }
   }
 
-  /** Asks one node until it reports a change. Returns null as soon as the node fails, is stale, or does not hold the long poll. */
+  /**
+   * Queries one node until it reports a change. Returns null as soon as the node fails, is stale, or does not hold the long
+   * poll.
+   */
   async #follow(node: RingNode, race: Race, signals: Signals): Promise<Attempt | null> {
     // The race may end before a hung node times out. The next race must then prefer another node.
     this.#coolDown(node);

@@ -19,21 +19,21 @@ import { pause } from './node-ring.ts';
 import { Spare, type SpareVerdict } from './spare.ts';
 
 export interface WatchOptions {
-  /** Ends the watch and its request at once. */
+  /** Cancels the watch and its open request immediately. */
   readonly signal?: AbortSignal | undefined;
   /**
    * The version of a state from an earlier watch. The watch then yields only newer states. If no node remembers the
    * changes since that version, it yields the current state, which may be the same.
    */
   readonly since?: number | undefined;
-  /** For the first state, without `since`. Default `local`, so that a machine can start without a quorum. */
+  /** The consistency of the first read, if `since` is not set. Default `local`, so that a machine can start without a quorum. */
   readonly consistency?: 'local' | 'linearizable' | undefined;
   /**
-   * How long a node holds a long poll without a change: at most 600, default 30. Without a spare (see `spareAfterMs`),
-   * it bounds how long a hung node is used.
+   * How many seconds a node holds a long poll without a change: at most 600, default 30. If the watch sends no spare
+   * request (see `spareAfterMs`), this also limits how long it waits for a hung node.
    */
   readonly waitSeconds?: number | undefined;
-  /** The node delays its answer by a random part of this time, so that many watchers do not return at once. */
+  /** The node delays its response by a random part of this time, so that many watchers do not return at once. */
   readonly jitterSeconds?: number | undefined;
   /**
    * After this time without a change, the watch also sends its long poll to a second node, as a *spare*. It moves to
@@ -47,9 +47,9 @@ export interface WatchOptions {
 
 export interface ClaimOptions {
   /**
-   * Called before each long poll. Returns whether the guest has applied the last state that the watch has yielded, or has failed
-   * to. Rollouts with `applied` count these claims. A claim for any other state is not sent: its version may be that of an
-   * earlier cluster.
+   * Called before each long poll. Return whether the guest has applied the last state that the watch has yielded, or has
+   * failed to apply it. Rollouts with `applied` use these reports. A report about any other state is not sent, because its
+   * version may come from an earlier cluster.
    */
   readonly claim?: (() => Claim | undefined) | undefined;
 }
@@ -64,7 +64,7 @@ export interface WatchFailure {
 const DEFAULT_WAIT_SECONDS = 30;
 /** Shorter than the time to replace a hung leader, so the spare is in place for the first write of the next one. */
 const DEFAULT_SPARE_AFTER_MS = 700;
-/** A node that answers sooner than this without a change does not hold requests. The watch then pauses between requests. */
+/** A node that responds sooner than this without a change does not hold requests. The watch then pauses between requests. */
 const SHORT_HOLD_MS = 500;
 
 export interface WatchSettings extends WatchOptions, ClaimOptions {
@@ -91,7 +91,7 @@ export async function* watch(
   }
 }
 
-/** The path has the same content as at the version that the request named. */
+/** The path has the same content as at the version that the request specified. */
 interface Unchanged {
   readonly unchanged: true;
   readonly version: number;
@@ -99,28 +99,28 @@ interface Unchanged {
 
 /**
  * The reason to suspect that a new cluster has replaced the old one, so that versions count from the start again. `lost`: a
- * connection broke, and a new cluster may have reached the same version since. `behind`: a node lacks a version that the client
- * has seen.
+ * connection broke, and a new cluster may have reached the same version since. `behind`: a node does not have a version
+ * that the client has seen.
  */
 type Doubt = 'lost' | 'behind';
 
-/** The state of one watch: sends long polls, fails over between nodes, and drops answers that repeat the last state. */
+/** The state of one watch: sends long polls, fails over between nodes, and drops responses that repeat the last state. */
 class Watcher {
   readonly #connection: Connection;
   readonly #path: string;
   readonly #options: WatchSettings;
   readonly #spare: Spare;
-  /** The client knows the state up to this version. Null before the first answer. */
+  /** The client knows the state up to this version. Null before the first response. */
   #version: number | null;
   /** The body of the last state, to compare with the next one. Null: no content. Undefined: unknown. */
   #text: string | null | undefined;
   /** The version of the last state that the caller got. The content is the same up to `#version`. */
   #yieldedVersion: number | null;
   #doubt: Doubt | null = null;
-  /** Whether the last answer came from a stale node. */
+  /** Whether the last response came from a stale node. */
   #wasLastAnswerStale = false;
   #failures = 0;
-  /** Number of quick answers in a row without a change. */
+  /** Number of quick responses in a row without a change. */
   #quickAnswers = 0;
 
   constructor(connection: Connection, path: string, options: WatchSettings) {
@@ -134,8 +134,8 @@ class Watcher {
 
   /** Waits for a state that differs from the last one. Rejects with the reason of an aborted signal. */
   async next(): Promise<MetadataState> {
-    // The spare is sent `spareAfterMs` after this time. A long poll that times out does not reset it, because a node
-    // that is cut off from the leader also answers with time-outs.
+    // The spare is sent `spareAfterMs` after this time. A long poll that times out does not reset it, because a node that
+    // is cut off from the leader also responds with time-outs.
     let quietSinceMs = performance.now();
     for (;;) {
       const askedMs = performance.now();
@@ -164,7 +164,7 @@ class Watcher {
       }
       if (wasHeld) continue;
       this.#quickAnswers += 1;
-      // The read after a fail-over is always quick. A pause after it would delay the next change.
+      // The read after a failover is always quick. A pause after it would delay the next change.
       if (isLongPoll || this.#quickAnswers > 1)
         await this.#pause(this.#connection.pauseMs(this.#quickAnswers));
     }
@@ -180,9 +180,9 @@ class Watcher {
   }
 
   /**
-   * Sends the next request, with its spare, and prefers the answer of a current node. When a node becomes stale, it
-   * ends each long poll that has `If-None-Match`, as the watch's do. So the watch asks the other nodes within seconds,
-   * and needs no probes of its own.
+   * Sends the next request, with its spare, and prefers the response of a current node. When a node becomes stale, it
+   * completes each long poll that has `If-None-Match`, as the watch's do. So the watch queries the other nodes within
+   * seconds, and needs no probes of its own.
    */
   async #ask(minVersion: number, quietMs: number) {
     const { signal, onFailure, jitterSeconds, spareAfterMs = DEFAULT_SPARE_AFTER_MS } = this.#options;
@@ -192,15 +192,23 @@ class Watcher {
     const first = await this.#spare.ask({
       outgoing: this.#request(minVersion, { waits: true }),
       probe: this.#isLongPoll ? read : null,
-      // With jitter, a healthy node may answer long after another one.
+      // With jitter, a healthy node may respond long after another one.
       delayMs: jitterSeconds ? Number.POSITIVE_INFINITY : spareAfterMs - quietMs,
       classify: (attempt) => this.#classifySpare(attempt, classifyAttempt(attempt)),
       signal,
       onLeave: ({ url }) =>
-        onFailure?.({ endpoint: url.href, reason: 'is silent: another node answered first', retryMs: 0 }),
+        onFailure?.({
+          endpoint: url.href,
+          reason: 'is unresponsive: another node responded first, so the watch has moved to that node',
+          retryMs: 0,
+        }),
     });
     if (isStale(first.result) && !this.#wasLastAnswerStale)
-      onFailure?.({ endpoint: first.node.url.href, reason: 'is stale: it may miss writes', retryMs: 0 });
+      onFailure?.({
+        endpoint: first.node.url.href,
+        reason: 'is stale: it has lost contact with the leader, and may be missing recent writes',
+        retryMs: 0,
+      });
     const deadlineMs = Number.POSITIVE_INFINITY;
     const attempts = new Attempts(this.#connection, {
       outgoing: read,
@@ -220,7 +228,7 @@ class Watcher {
 
   #classifySpare(attempt: Attempt, outcome: AttemptResult<MetadataState | Unchanged>): SpareVerdict {
     if (outcome.type !== 'done' || isStale(attempt.result)) return 'unusable';
-    // The watch needs the answer to a plain read even without a change: only then does it begin to wait.
+    // The watch needs the response to a plain read even without a change: only then does it begin to wait.
     if (!this.#isLongPoll) return 'changed';
     const seen = outcome.value;
     return 'unchanged' in seen || this.#isKnown(seen, textOf(seen, attempt)) ? 'unchanged' : 'changed';
@@ -238,7 +246,7 @@ class Watcher {
     const at = (query: Query) => targetOf(tree ?? '', this.#path, { ...query, network });
     const accept = { accept: 'application/json' };
     if (this.#doubt === 'behind') {
-      // A linearizable read includes every version that this cluster ever showed. An older answer comes from a new one.
+      // A linearizable read includes every version that this cluster ever showed. An older response comes from a new one.
       const target = at({ consistency: 'linearizable' });
       return { method: 'GET', target, headers: accept, timeLimitMs: attemptTimeoutMs };
     }
@@ -247,8 +255,8 @@ class Watcher {
       const target = at({ consistency });
       return { method: 'GET', target, headers, timeLimitMs: attemptTimeoutMs };
     }
-    // With this tag, the node answers 304 without a body if nothing has changed. On the manage port, the tag also takes
-    // the place of `prev_version`.
+    // With this tag, the node returns 304 without a body if nothing has changed. On the manage port, the tag also takes the
+    // place of `prev_version`.
     const tagged = { ...headers, 'if-none-match': `"${this.#version}.json"` };
     if (!waits) return { method: 'GET', target: at({}), headers: tagged, timeLimitMs: attemptTimeoutMs };
     // A node can't wait for changes after version 0, that of an empty cluster. So read again every second.
@@ -265,7 +273,7 @@ class Watcher {
 
   /**
    * Returns the caller's claim as query parameters, if it is for the last yielded state. That state is the same up to
-   * `#version`, so the claim names this newer version.
+   * `#version`, so the claim specifies this newer version.
    */
   #claim(): Claim | null {
     const claim = this.#options.claim?.();
@@ -283,7 +291,7 @@ class Watcher {
     this.#text = undefined;
   }
 
-  /** Remembers the state in an answer. Returns it if it differs from the last one, else null. */
+  /** Remembers the state in a response. Returns it if it differs from the last one, else null. */
   #note(seen: MetadataState | Unchanged, attempt: Attempt): MetadataState | null {
     const text = textOf(seen, attempt);
     const isKnown = this.#isKnown(seen, text);
@@ -324,7 +332,7 @@ function textOf(seen: MetadataState | Unchanged, { result }: Attempt): string | 
   return 'value' in seen && result.type === 'answer' ? result.text : null;
 }
 
-/** Whether the node answered, but lacks this version. */
+/** Whether the node responded, but does not have this version. */
 function isBehind({ result }: Attempt, minVersion: number): boolean {
   const version = result.type === 'answer' ? versionOf(result) : null;
   return version !== null && version < minVersion;
@@ -342,6 +350,6 @@ function classify(
     return classifyState(result, minVersion, tree === undefined ? isMetadataValue : isManagedValue);
   const version = versionOf(result);
   return version === null || version < minVersion
-    ? unusable('answered 304, but lacks the version that the request named')
+    ? unusable('returned status 304, but does not have the version that the request specified')
     : done({ unchanged: true, version });
 }

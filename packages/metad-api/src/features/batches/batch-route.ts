@@ -49,7 +49,7 @@ import { rangeOperation } from '../ranges/range-routes.ts';
 interface Batch {
   readonly preconditions: readonly Precondition[];
   readonly operations: readonly ContentCommand[];
-  /** For each operation, the index of the item in `do` that made it. One item can make several operations. */
+  /** For each operation, the index of the item in `do` that produced it. One item can produce several operations. */
   readonly items: readonly number[];
 }
 
@@ -164,7 +164,7 @@ export function batchRoute(app: PortApp, treeKinds: TreeKinds, parts: ManagePart
   }
 }
 
-/** Checks a batch and converts it to commands. A problem names the position of its item. */
+/** Checks a batch and converts it to commands. A problem reports the position of its item. */
 function* readBatch(document: JsonValue, context: BatchContext): Steps<Checked<Batch>> {
   const lists = checkDocument(document, LISTS);
   if (lists.type === 'problem') return lists;
@@ -216,7 +216,7 @@ function locate(tree: ConditionItem['tree'], path: string, { treeKinds }: BatchC
   if (tree === 'host' || tree === 'profile')
     return segmentsOf(path).length === 1
       ? ok(path)
-      : refuse(badRequest(`expected /NAME of a ${tree}, not ${path}`));
+      : refuse(badRequest(`expected a path of the form /NAME for a ${tree}, not ${path}`));
   const name = (tree === 'rule' ? readClient : readRange)(path.slice(1));
   return name.type === 'ok' ? ok(`/${name.value}`) : name;
 }
@@ -232,7 +232,11 @@ function* readOperation(item: OperationItem, context: BatchContext): Steps<Comma
   if (target.type === 'problem') return target;
   const { path, query } = target.value;
   if (query !== null) {
-    return refuse(badRequest('a target must not have a query; use "subs" or "hosts" of the item'));
+    return refuse(
+      badRequest(
+        'a target must not have a query string; use the operation\'s "subs" or "hosts" field instead',
+      ),
+    );
   }
   if (['/v1/hosts', '/v1/profiles', '/v1/ranges'].some((top) => isAtOrBelow(path, top)))
     return yield* recordOperation(item, path, context);
@@ -260,7 +264,7 @@ const NO_VALUE = badRequest('"put" and "post" need a "value"');
 function* recordOperation(item: OperationItem, path: string, context: BatchContext): Steps<Commands> {
   const { value } = item;
   if (countOf(item.post, item.subs, item.hosts) > 0)
-    return refuse(badRequest('hosts, profiles and ranges take no "post", "subs" or "hosts"'));
+    return refuse(badRequest('hosts, profiles and ranges do not support "post", "subs" or "hosts"'));
   const excess = findPathProblem(path, context);
   if (excess !== null) return refuse(excess);
   const [, route, name, ...rest] = segmentsOf(path);
@@ -276,13 +280,18 @@ function* recordOperation(item: OperationItem, path: string, context: BatchConte
   if (route === 'ranges')
     return yield* rangeOperation([name, ...rest].join('/'), value, context, context.size);
   if (route === 'profiles') {
-    if (name === undefined || rest.length > 0) return refuse(badRequest(`${path} is not a profile`));
+    if (name === undefined || rest.length > 0)
+      return refuse(badRequest(`${path} is not a profile; expected /v1/profiles/NAME`));
     return value === undefined
       ? ok({ type: 'deleteProfile', name })
       : yield* putProfile(name, value, context, context.size);
   }
   if (name === undefined || !isHost)
-    return refuse(badRequest(`${path} is neither a host nor an address of one`));
+    return refuse(
+      badRequest(
+        `${path} is neither a host nor a host's address; expected /v1/hosts/NAME or /v1/hosts/NAME/addresses/ADDRESS`,
+      ),
+    );
   if (value === undefined) return ok({ type: 'deleteHost', name });
   return yield* putHost({ name, document: value, creates: item.patch === undefined }, context, context.size);
 }

@@ -77,8 +77,8 @@ export function profileFilesOf(files: Boot['files']): { readonly profileFiles?: 
 }
 
 /**
- * A guest that asks by its IP address is shown no NICs. It may have none of the host's MAC addresses, and cloud-init would
- * then configure no network.
+ * A guest that is identified by its IP address is shown no NICs. It may have none of the host's MAC addresses, and
+ * cloud-init would then configure no network.
  */
 function macsOf({ addresses }: HostRecord, client: string): Pick<HostFacts, 'macs'> {
   if (!isMacClient(client)) return {};
@@ -99,15 +99,10 @@ function addressesOf({ addresses }: HostRecord, client: string): Pick<HostFacts,
 type ParsedSeed = Required<Pick<Seed, 'metaData' | 'cache'>>;
 
 const MAX_RECENT = 128;
-/**
- * A `meta-data` is cached only up to this size and 100 values. For a larger file, each request makes the EC2 view anew.
- */
+/** A `meta-data` is cached only up to this size and 100 values. For a larger file, each request builds the EC2 view again. */
 const [MAX_RECENT_BYTES, MAX_RECENT_WEIGHT] = [4096, 100 * VALUE_WEIGHT];
 
-/**
- * Caches the parsed `meta-data` and the EC2 view of the hosts that are booting. cloud-init asks for a dozen paths in a
- * row.
- */
+/** Caches the parsed `meta-data` and the EC2 view of the hosts that are booting. cloud-init requests a dozen paths in a row. */
 class RecentSeeds {
   readonly #byBoot = new Map<Boot, ParsedSeed>();
 
@@ -156,7 +151,7 @@ function parseMetaData(metaData: Buffer): YamlMap {
   return read.value.fields;
 }
 
-/** Returns the file at a source path, made from `seed`: the data that the client sees at `/self/cloud-init`. */
+/** Returns the file at a source path, generated from `seed`: the data that the client sees at `/self/cloud-init`. */
 function findSourceFile(seed: ReadResult, path: string): ReadResult {
   if (seed.type !== 'tree') return MISSING;
   // The data tree has only texts and branches.

@@ -42,8 +42,8 @@ const CHECKS: Readonly<Record<string, Check>> = {
 
 /**
  * Returns warnings about everything in a host's boot files (`user-data` and the other files for cloud-init) that guests
- * would ignore or fail on. Each warning starts with the name of its file, and quotes no value. Warnings are never
- * stored: they are made anew from the files.
+ * would ignore or fail on. Each warning starts with the name of its file, and quotes no value. Warnings are never stored:
+ * they are generated again from the files.
  */
 export function* bootWarnings(files: Files, owner: Owner = NO_HOST): Steps<string[]> {
   return [...(yield* bootWarningsByFile(files, owner)).values()].flat();
@@ -62,7 +62,7 @@ export function* bootWarningsByFile(files: Files, owner: Owner = NO_HOST): Steps
       );
     if (owner === 'profile' && /^(?:user|vendor)-data$/.test(name) && unpackedText(bytes)?.trim() === '')
       found.push(
-        `the file is empty, so new VMs get no ${name} from this profile, and without merge none from earlier profiles either; if that is a mistake, write the intended file`,
+        `the file is empty, so new VMs get no ${name} from this profile, nor from earlier profiles unless merge is on; if that is a mistake, write the intended file`,
       );
     for (const text of check(bytes, files)) {
       if (text !== null) found.push(text);
@@ -90,7 +90,7 @@ function findHostnameFault(metaData: Buffer | undefined, host: string): string |
   const given = textOf(fields.get('local-hostname')) ?? textOf(fields.get('hostname'));
   if (!/^.{65}|[^.]{64}/s.test(given ?? host)) return null;
   const subject = given === undefined ? 'the name of the host is' : 'the host name in this file is';
-  return `${subject} too long for a guest: Linux takes 64 characters, and DNS 63 between dots; set a shorter local-hostname`;
+  return `${subject} too long for a guest: Linux allows 64 characters, and DNS 63 between dots; set a shorter local-hostname`;
 }
 
 function hasStaticAddress(name: string, bytes: Buffer): boolean {
@@ -100,7 +100,7 @@ function hasStaticAddress(name: string, bytes: Buffer): boolean {
 }
 
 export function lostList(key: string): string {
-  return `cloud-init ignores its ${key}, because user-data has that list too; put all entries into one of the two files`;
+  return `cloud-init ignores this file's ${key}, because user-data has that list too; put all entries into one of the two files`;
 }
 
 function* checkVendorData(bytes: Buffer, files: Files): Iterable<string | null> {
@@ -108,7 +108,7 @@ function* checkVendorData(bytes: Buffer, files: Files): Iterable<string | null> 
   const ofUser = new Set(listsIn(files('user-data')));
   for (const key of new Set(listsIn(bytes).filter((one) => ofUser.has(one)))) yield lostList(key);
   if (unpackedText(bytes) === null)
-    yield `OpenStack leaves it out: its JSON takes only UTF-8 text, or gzip with up to ${MAX_UNPACKED_BYTES} bytes of it`;
+    yield `guests that use the OpenStack data source do not get this file: it must be UTF-8 text, or gzip with up to ${MAX_UNPACKED_BYTES} bytes of such text`;
 }
 
 /** Common misspellings of keys, which agents ignore, and the correct key for each. */
@@ -125,17 +125,17 @@ function* checkMetaData(bytes: Buffer): Iterable<string> {
   const { fields, repeated, oddSpace } = read.value;
   const locate = metaDataLocator(bytes);
   if (oddSpace !== null) yield `the file ${oddSpace}`;
-  for (const place of repeated) yield `${place}: occurs twice; only the last one counts`;
+  for (const place of repeated) yield `${place}: occurs twice; only the last one is used`;
   for (const [wrong, right] of MISSPELT)
     if (fields.has(wrong) && !fields.has(right))
-      yield `${locate([wrong])}: agents ignore this key; write ${right}`;
+      yield `${locate([wrong])}: cloud-init and similar agents ignore this key; write ${right}`;
   if (fields.has('local-hostname') && !/^[\w.-]{1,253}$/.test(textOf(fields.get('local-hostname')) ?? ''))
     yield `${locate(['local-hostname'])}: expected a name such as web-1 or web-1.example.com`;
   // NoCloud reads a URL in cloud-init's network stage, which skips a source in the mode `local`.
   if (/^(?:disabled|local)$/.test(textOf(fields.get('dsmode')) ?? ''))
     yield `${locate(['dsmode'])}: this can switch NoCloud off, and cloud-init then applies nothing; remove it`;
   if (valueAt(fields, 'meta', 'dsmode') === 'disabled')
-    yield `${locate(['meta', 'dsmode'])}: this switches OpenStack off, and cloud-init applies nothing; remove it`;
+    yield `${locate(['meta', 'dsmode'])}: this switches the OpenStack data source off, and cloud-init applies nothing; remove it`;
   yield* checkKeys(fields, locate);
   yield* ec2Warnings(fields, locate);
   yield* openStackWarnings(fields, locate);
@@ -143,12 +143,12 @@ function* checkMetaData(bytes: Buffer): Iterable<string> {
 
 function* checkKeys(metaData: YamlMap, locate: Locate): Iterable<string> {
   if (publicKeysIn(metaData).size === MAX_PUBLIC_KEYS)
-    yield `${locate(['public-keys'])}: EC2 and OpenStack get only the first ${MAX_PUBLIC_KEYS}`;
+    yield `${locate(['public-keys'])}: the EC2 and OpenStack data sources get only the first ${MAX_PUBLIC_KEYS} keys`;
   const wrong = findWrongPublicKey(metaData);
   if (wrong !== undefined) yield `${locate(wrong)}: expected a public key such as "ssh-ed25519 AAAA…"`;
   const given = metaData.get('public-keys');
   if ((isList(given) || isYamlMap(given)) && [...given.values()].some(isYamlMap))
-    yield `${locate(['public-keys'])}: under NoCloud, cloud-init takes only a text, a list of keys, or a map of keys or lists`;
+    yield `${locate(['public-keys'])}: with the NoCloud data source, cloud-init accepts only a string, a list of keys, or a map of keys or lists`;
 }
 
 function* checkNetworkData(bytes: Buffer): Iterable<string> {
@@ -156,7 +156,7 @@ function* checkNetworkData(bytes: Buffer): Iterable<string> {
   const [json, effect] = [bytes.toString(), 'so OpenStack guests fail or get no network'];
   const line = findJsonFaultLine(json);
   if (isBlank(bytes))
-    yield 'the file has only white space, and counts as empty: under OpenStack, the guest uses DHCP';
+    yield 'the file has only white space, and is treated as empty: with the OpenStack data source, the guest uses DHCP';
   else if (line !== null) yield `the file is not valid JSON in line ${line}, ${effect}`;
   else if (!Array.isArray(JSON.parse(json)?.links)) yield `the file has no list "links", ${effect}`;
 }

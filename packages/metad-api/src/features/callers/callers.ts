@@ -36,7 +36,7 @@ interface CallerParts {
  * gateways and Neutron's signature. Rules, mappings, session tokens, budgets and long polls see only the resulting client name.
  * A network is a named address space: the same address in two networks is two clients.
  *
- * A request whose headers name a network or an instance is never served as another client. Nothing falls back from one
+ * A request whose headers specify a network or an instance is never served as another client. Nothing falls back from one
  * network to another.
  */
 export class Callers extends AddressCallers {
@@ -71,19 +71,19 @@ export class Callers extends AddressCallers {
     return this.#listeners.has(network);
   }
 
-  /** Whether a gateway may name NICs of this network. It reads the keys of all gateways. */
+  /** Whether a gateway may serve NICs of this network. It reads the keys of all gateways. */
   hasGateway(view: StateView, network: string): boolean {
     return this.#parts.gateways.serves(view, network);
   }
 
   /**
    * Finds the client that sent a request. This is in the path of every read. The first case that applies decides:
-   * - On the connection of a gateway, the client is the NIC that it names. No other connection can name a NIC.
-   * - Neutron's `X-Instance-ID` names a host.
+   * - On the connection of a gateway, the client is the NIC that it specifies. No other connection can specify a NIC.
+   * - Neutron's `X-Instance-ID` specifies a host.
    * - At the listener of a network, the client is the peer.
-   * - `X-Metad-Network` names a network other than the default. The peer must be one of its proxies.
-   * - `X-Forwarded-For` names the client if the peer is a trusted proxy, or a proxy of the default network. A proxy of
-   *   only other networks must name its network.
+   * - `X-Metad-Network` specifies a network other than the default. The peer must be one of its proxies.
+   * - `X-Forwarded-For` specifies the client if the peer is a trusted proxy, or a proxy of the default network. A proxy of
+   *   only other networks must specify its network.
    * - Otherwise the client is the peer.
    */
   override identify(request: Sender): Caller {
@@ -144,9 +144,10 @@ export class Callers extends AddressCallers {
       namedAt,
       fault,
     });
-    if (!NETWORK_NAME.test(network)) return unidentified('X-Metad-Network is not the name of one network');
+    if (!NETWORK_NAME.test(network))
+      return unidentified('X-Metad-Network is not a single valid network name');
     if (!this.#isProxyOf(network, peerAddress))
-      return unidentified(`it is not in the "proxies" of the network ${network}`);
+      return unidentified(`the sender is not in the "proxies" of the network ${network}`);
     // Only the last element: a guest may have the address of a proxy, and may have written the elements before it.
     const address = readAddress(forwardedFor.slice(forwardedFor.lastIndexOf(',') + 1).trim());
     if (address === null) return unidentified('X-Forwarded-For does not end with an address');
@@ -154,8 +155,8 @@ export class Callers extends AddressCallers {
   }
 
   /**
-   * Sets no `namedBy`, although a write can revoke the key. A revoked key closes the connection instead, because an
-   * answer would make the guest believe that it has lost its host.
+   * Sets no `namedBy`, although a write can revoke the key. A revoked key closes the connection instead, because a response
+   * would make the guest believe that it has lost its host.
    */
   #identifyNic(request: Sender, fingerprint: string): Caller {
     const { gateways } = this.#parts;
@@ -176,8 +177,12 @@ export class Callers extends AddressCallers {
       fault,
     });
     if (request.network !== undefined)
-      return unidentified(UNSIGNED, "a network's listener accepts no X-Instance-ID");
-    if (this.#secrets.length === 0) return unidentified(UNSIGNED, 'this node has no neutron_secret');
+      return unidentified(UNSIGNED, "a network's listener does not accept X-Instance-ID");
+    if (this.#secrets.length === 0)
+      return unidentified(
+        UNSIGNED,
+        'this node has no neutron_secret, so it cannot verify X-Instance-ID-Signature',
+      );
     if (!isSigned(request, this.#secrets))
       return unidentified(UNSIGNED, 'X-Instance-ID is not signed with neutron_secret');
     // One transaction: the address may have its next owner a moment later.

@@ -18,7 +18,7 @@ import { errorAnswer } from '../../core/render/error-answer.ts';
 import type { Caller } from '../../core/view/caller.ts';
 import { readNetwork } from '../networks/networks.ts';
 
-// The metadata proxies of Neutron and OVN name the guest in headers that are meant for Nova.
+// The metadata proxies of Neutron and OVN identify the guest in headers that are meant for Nova.
 
 export const INSTANCE_HEADER = 'x-instance-id';
 
@@ -31,9 +31,9 @@ export function isSigned(request: Sender, secrets: readonly string[]): boolean {
 }
 
 /**
- * Returns the client (`ADDRESS` or `ADDRESS@NETWORK`) of the instance that a signed request names: one of its host's
- * IP addresses in a network with `neutron`, if possible the one in `X-Forwarded-For`. The message of a problem is for the
- * log, not for the guest.
+ * Returns the client (`ADDRESS` or `ADDRESS@NETWORK`) of the instance that a signed request specifies: one of its host's IP
+ * addresses in a network with `neutron`, if possible the one in `X-Forwarded-For`. The message of a problem is for the log,
+ * not for the guest.
  */
 export function findInstance(view: StateView, request: Pick<Sender, 'header'>): Checked<string> {
   const registry = view.registry();
@@ -45,7 +45,7 @@ export function findInstance(view: StateView, request: Pick<Sender, 'header'>): 
   if (host === undefined) return unknown('is not registered');
   if (second !== undefined) return unknown('belongs to several hosts');
   if (host.tenant !== '' && host.tenant !== request.header('x-tenant-id'))
-    return unknown('has another tenant');
+    return unknown('is registered for a tenant that does not match X-Tenant-ID');
   const isServed = (client: string) =>
     !isMacClient(client) && readNetwork(view, networkNameOf(client))?.neutron;
   const address = readAddress(request.header('x-forwarded-for') ?? '');
@@ -62,12 +62,12 @@ const NEUTRON_SUBSTITUTES = new Map<number, Problem>([
     { reason: 'forbidden', message: "this client needs a session token, which Neutron's proxy drops" },
   ],
   [STATUS_OF.methodNotAllowed, NOT_FOUND],
-  [STATUS_OF.tooLarge, { reason: 'badRequest', message: 'the answer is too large' }],
+  [STATUS_OF.tooLarge, { reason: 'badRequest', message: 'the response is too large' }],
   [STATUS_OF.pathTooLong, { reason: 'badRequest', message: 'the path is too long' }],
   [STATUS_OF.tooManyRequests, unavailable('this client has too many requests')],
 ]);
 
-/** Adapts an answer to the statuses and content types that Neutron's proxy can pass on. */
+/** Adapts a response to the statuses and content types that Neutron's proxy can pass on. */
 export function adaptForNeutron(answer: Answer, { via }: Caller): Answer {
   if (via !== 'neutron') return answer;
   const substitute = NEUTRON_SUBSTITUTES.get(answer.status);

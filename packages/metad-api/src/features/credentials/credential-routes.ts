@@ -118,7 +118,7 @@ function whoamiRoute(app: PortApp, { freshness, feed }: ManageParts): void {
     request: { query: queryOf(z.object(READ_QUERY)) },
     responses: {
       200: response(
-        "The name is null for the port's own token, and on an open port",
+        "The caller's credential. The name is null for the manage token, and if the port requires no authentication",
         documentContent(OWN_CREDENTIAL),
       ),
     },
@@ -141,7 +141,7 @@ function listRoute(app: PortApp, { freshness, scheduler }: ManageParts): void {
     summary: 'List the credentials, without their tokens',
     ...needs(['admin']),
     request: { query: queryOf(z.object(READ_QUERY)) },
-    responses: { 200: response('All credentials, by name', documentContent(LIST)) },
+    responses: { 200: response('All credentials, sorted by name', documentContent(LIST)) },
   });
   addRoute(app, route, async (c) => {
     const { http, search } = c.var;
@@ -157,11 +157,12 @@ function createCredentialRoute(app: PortApp, parts: ManageParts, hasPortToken: (
     path: CREDENTIAL_PATH,
     operationId: 'createCredential',
     tags: ['credentials'],
-    summary: 'Make a new token, or accept a client certificate. Earlier tokens of the name stay valid',
+    summary:
+      'Create a token, or authorize a client certificate. Existing tokens with the same name stay valid',
     ...needs(['admin']),
     request: {
       query: WRITE_QUERY,
-      // Without an idempotency key: only the answer has the new token, so a repeated request must make another one.
+      // Without an idempotency key: only the response has the new token, so a repeated request must create another one.
       headers: WRITE_HEADERS.omit({ 'idempotency-key': true }),
       body: jsonBody(BODY),
     },
@@ -207,7 +208,8 @@ function revokeRoute(app: PortApp, parts: ManageParts): void {
     path: CREDENTIAL_PATH,
     operationId: 'revokeCredential',
     tags: ['credentials'],
-    summary: 'Revoke all credentials of a name, or with keep=newest only its older tokens',
+    summary:
+      'Revoke all credentials with this name. With keep=newest, revoke only the tokens that are older than the newest token',
     ...needs(['admin']),
     request: {
       query: queryOf(
@@ -242,8 +244,7 @@ function revokeRoute(app: PortApp, parts: ManageParts): void {
 const LOCKED_OUT: Problem = {
   reason: 'conflict',
   message:
-    'this port is open to everybody, and the first credential would close it, to you as well; ' +
-    'start the nodes with --manage_token_file first, and send that token',
+    'this port is open to everybody, and the first credential would turn authentication on and lock you out; start the nodes with --manage_token_file first, and send that token',
 };
 
 const TOO_MANY: Problem = {
@@ -279,7 +280,7 @@ function readCredential(
     scopes[scope] = paths;
   }
   if (Object.keys(scopes).length === 0)
-    return refuse(badRequest(`scopes: name at least one of ${ALL_SCOPES.join(', ')}`));
+    return refuse(badRequest(`scopes: specify at least one of ${ALL_SCOPES.join(', ')}`));
   return ok({ name, scopes, createdAt: now, expiresAt });
 }
 

@@ -38,7 +38,7 @@ import { findRefusals } from './refusals.ts';
 
 const MAX_LISTED_BYTES = 4 * 1024 * 1024;
 
-/** The client's answer when a path has more content than the metadata API sends. */
+/** The client's response when a path has more content than the metadata API sends. */
 const TOO_LARGE = record({ status: 413, document: null, truncated: false });
 
 const EXPECTED_ADDRESS = 'expected an IP address, or ADDRESS@NETWORK';
@@ -85,7 +85,7 @@ const EXPLANATION = z
         } satisfies WideShapeOf<Refusal>),
       )
       .describe(
-        'Why the metadata port may refuse the client. `answer` is for a request that meets none of them',
+        'The reasons for which the metadata port may refuse the client. `answer` is the response if none of them applies',
       ),
     answer: z.object({ status: z.int(), document: z.unknown(), truncated: z.boolean() } satisfies WideShapeOf<
       Explanation['answer']
@@ -121,7 +121,7 @@ function explainRoute(app: PortApp, parts: SessionRouteParts): void {
     },
     responses: {
       200: response(
-        'The branches that the path shows, and the rules that decide',
+        'The branches of the data that the path refers to, and the rules that allow or forbid each value',
         documentContent(EXPLANATION),
       ),
     },
@@ -145,7 +145,7 @@ function explainRoute(app: PortApp, parts: SessionRouteParts): void {
   });
 }
 
-/** Answers exactly like the metadata port would answer the client. */
+/** Responds exactly as the metadata port would respond to the client. */
 function previewRoute(
   app: PortApp,
   path: string,
@@ -157,11 +157,11 @@ function previewRoute(
     path,
     operationId,
     tags: ['clients'],
-    summary: 'Read a path of the metadata port as a client does',
+    summary: 'Read a path of the metadata port as a given client would see it',
     ...needs(['read', 'rules']),
     request: { query: queryOf(CLIENT_QUERY) },
     // Not tied: the response is a value or a tree of any shape, so the schema matches no type of the typed client.
-    responses: { 200: response('The answer that the client gets', contentOf(z.unknown())) },
+    responses: { 200: response('The response that the client gets', contentOf(z.unknown())) },
   });
   addRoute(app, route, async (c) => {
     const { http, path, search, form } = c.var;
@@ -276,12 +276,14 @@ function reason(
   { ruling, isBehindSelf, shadowedBy }: LeafVisibility,
   entitlement: Entitlement,
 ): Record<string, Document> {
-  if (shadowedBy !== undefined) return { shadowedBy, reason: 'a later layer shadows it' };
+  if (shadowedBy !== undefined) return { shadowedBy, reason: 'a later layer of the mapping overrides it' };
   if (isBehindSelf) return { reason: "this client's mapping replaces /self" };
   if (ruling === null) {
     const { access, hasRules } = entitlement;
     if (access === null) return { reason: 'this client has neither rules nor a mapping' };
-    return { reason: hasRules ? 'no rule allows it' : 'no target of the mapping contains it' };
+    return {
+      reason: hasRules ? 'no rule allows it' : "it is outside the paths that the client's mapping points to",
+    };
   }
   const { path, allows, index } = ruling;
   if (index === BY_PROFILE) return { target: record({ key: PROFILE_KEY, path }) };
@@ -299,7 +301,7 @@ function keyOfTarget({ mapping }: Entitlement, index: number): string {
   return '';
 }
 
-/** The client's answer, from the same read as on the metadata port. A long tree is truncated. */
+/** The client's response, from the same read as on the metadata port. A long tree is truncated. */
 function previewDocument(found: ReadResult, limit: number): Document {
   switch (found.type) {
     case 'missing':

@@ -37,12 +37,12 @@ async function lagRefusal(
   const limit = `the network ${network} allows a lag of ${seconds} s`;
   const reason = certain
     ? `${limit}, and this node is further behind`
-    : `from a node that is further behind or has no quorum: ${limit}`;
+    : `if the node is too far behind the leader or has no quorum: ${limit}`;
   return { cause: 'maxLag', status: STATUS_OF.unavailable, certain, reason };
 }
 
 /**
- * Checks whether a request can count as this client's at all. It must arrive through a listener or a proxy of the
+ * Checks whether a request can be attributed to this client at all. It must arrive through a listener or a proxy of the
  * client's network, or through Neutron's proxy. If the client is a MAC address, it must come from a gateway.
  */
 function networkRefusal(
@@ -53,7 +53,7 @@ function networkRefusal(
   const network = networkNameOf(client);
   if (isMacClient(client)) {
     if (parts.callers.hasGateway(view, network)) return null;
-    const reason = `no gateway serves the network ${network}, and only a gateway can ask for a MAC address`;
+    const reason = `no gateway serves the network ${network}, and only a gateway can request metadata for a MAC address`;
     return { cause: 'network', status: STATUS_OF.notFound, certain: true, reason };
   }
   const { proxies = [], neutron = false } = parts.networks.get(network) ?? {};
@@ -66,8 +66,8 @@ function networkRefusal(
   }
   if (isReachableWithoutNeutron) return null;
   const reason = neutron
-    ? `unless it asks through Neutron's proxy: the network ${network} has no other proxy, and no listener on this node`
-    : `the network ${network} has no proxy, and no listener on this node, so no request counts as one of this address`;
+    ? `unless the request comes through Neutron's proxy: the network ${network} has no other proxy, and no listener on this node`
+    : `the network ${network} has no proxy, and no listener on this node, so no request can be attributed to this address`;
   return { cause: 'network', status: STATUS_OF.notFound, certain: !neutron, reason };
 }
 
@@ -78,12 +78,18 @@ function neutronRefusal(
   { callers, needsToken }: SessionRouteParts & { readonly needsToken: boolean },
 ): Pick<Refusal, 'status' | 'reason'> | null {
   if (!callers.hasNeutronSecret)
-    return { status: STATUS_OF.forbidden, reason: 'this node has no neutron_secret' };
+    return {
+      status: STATUS_OF.forbidden,
+      reason: "this node has no neutron_secret, so it cannot verify the proxy's signature",
+    };
   const registry = view.registry();
   const name = registry.binding(client)?.host;
   const host = name === undefined ? undefined : registry.host(name);
   if (host === undefined)
-    return { status: STATUS_OF.notFound, reason: 'Neutron names an instance, and no host has this address' };
+    return {
+      status: STATUS_OF.notFound,
+      reason: "Neutron identifies a guest by its host's instance id, but no host has this address",
+    };
   const headers: Readonly<Record<string, string>> = {
     [INSTANCE_HEADER]: host.instanceId,
     'x-tenant-id': host.tenant,
@@ -91,7 +97,7 @@ function neutronRefusal(
   };
   const found = findInstance(view, { header: (header) => headers[header] });
   if (found.type === 'problem') return { status: STATUS_OF.notFound, reason: found.problem.message };
-  const dropped = 'it needs a session token, which that proxy drops';
+  const dropped = 'the client needs a session token, which that proxy drops';
   return needsToken ? { status: STATUS_OF[TOKEN_NEEDED.reason], reason: dropped } : null;
 }
 

@@ -49,7 +49,7 @@ const REMOVED = 1;
  */
 export function* readChangePage(view: StateView, query: ChangeQuery): Steps<Checked<Page<Document>>> {
   const { from } = query;
-  // The history of a restored cluster lacks the versions that were lost, so it can't say how they were taken back.
+  // The history of a restored cluster does not have the versions that were lost, so it can't say how they were reverted.
   if (from > view.version() || Math.floor(from / VERSION_STEP) < Math.floor(view.version() / VERSION_STEP))
     return mustListAgain(`the cluster was restored or replaced since version ${from}`);
   if (from < view.historyStart()) return mustListAgain(`version ${from} is no longer kept`);
@@ -83,7 +83,9 @@ function* collect(view: StateView, { scope, from, limit }: ChangeQuery): Steps<C
       for (const edit of newest.values()) edit.successor = 'unknown';
       if (page.changes.length > 0) break;
       // The damaged node may have sent wrong changes, or versions that the cluster has used for others.
-      return isRepair(entry) ? mustListAgain('a damaged node was repaired') : tooLargeToList(entry.version);
+      return isRepair(entry)
+        ? mustListAgain('a damaged node was repaired, so changes that were listed earlier may be wrong')
+        : tooLargeToList(entry.version);
     }
     const edits: Edit[] = [];
     for (const change of entry.changes ?? []) {
@@ -181,6 +183,7 @@ function tooLargeToList(version: Version): Refused {
 }
 
 function mustListAgain(message: string): Refused {
-  const advice = 'ask without "from" for the present version, list anew, and follow from that version';
+  const advice =
+    'omit "from" to get the current version, read the data again, and follow the changes from that version';
   return refuse(advised({ reason: 'noLongerKept', message } as const, advice, 'listAnew'));
 }

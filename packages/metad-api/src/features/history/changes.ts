@@ -96,8 +96,8 @@ export function* entriesWithUndoable(view: StateView): Generator<HistoryEntry, v
 }
 
 /**
- * Whether this is the version that follows a repair of damaged data. It names no changed path, so only the history of
- * the root lists it.
+ * Whether this is the version that follows a repair of damaged data. It lists no changed path, so only the history of the
+ * root lists it.
  */
 export function isRepair({ author, changes }: Pick<HistoryEntry, 'author' | 'changes'>): boolean {
   return author === REPAIR_AUTHOR && changes?.length === 0;
@@ -126,7 +126,7 @@ export interface PriorValue {
 export function erasedFrom(version: Version, { path, changedAt }: PriorValue): Problem {
   return {
     reason: 'noLongerKept',
-    message: `version ${version} is not available here: the value that ${path} had before version ${changedAt} was erased`,
+    message: `version ${version} is not available for this path: the value that ${path} had before version ${changedAt} was erased`,
   };
 }
 
@@ -184,14 +184,17 @@ export function priorDocument(kind: ChangedPath['kind'], before: string | null):
 }
 
 /**
- * The cost of showing a change, in the unit of `StepMeter`. A boot file counts as a whole step, because it must be
+ * The cost of showing a change, in the unit of `StepMeter`. A boot file is treated as a whole step, because it must be
  * hashed and its size is unknown until it is read.
  */
 export function costOf({ kind }: ChangedPath): number {
   return kind === 'file' ? MAX_STEP_LEAVES : QUERY_COST;
 }
 
-const LAYERS = z.array(z.string()).optional().describe('The mapping target as a list, if it has layers');
+const LAYERS = z
+  .array(z.string())
+  .optional()
+  .describe("The mapping key's target paths (layers), if the key merges several paths");
 const VALUES = { path: z.string(), before: z.unknown(), after: z.unknown().optional() } satisfies WideShapeOf<
   Omit<RecordChange, 'kind'>
 >;
@@ -261,7 +264,7 @@ export function isSameDocument(a: Document, b: Document): boolean {
   return writeJson(a, COMPACT) === writeJson(b, COMPACT);
 }
 
-/** The approximate number of characters in an answer. */
+/** The approximate number of characters in a response. */
 export function lengthOf(document: Document): number {
   return typeof document === 'string' ? document.length : writeJson(document, COMPACT).length;
 }

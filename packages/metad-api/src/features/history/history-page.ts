@@ -30,16 +30,16 @@ interface HistoryQuery {
   readonly before: Version | null;
   readonly limit: number;
   /**
-   * For a sender whose credential is limited to some paths: the branches of the data that it asks for and may read.
-   * Null for a sender that may read everything. A version with too many changes to list is left out unless it changed
-   * one of these branches, because the sender must not learn of changes elsewhere.
+   * For a sender whose credential is limited to some paths: the branches of the data that it requests and may read. Null
+   * for a sender that may read everything. A version with too many changes to list is left out unless it changed one of
+   * these branches, because the sender must not learn of changes elsewhere.
    */
   readonly branches: readonly string[] | null;
-  /** The name of that limited credential. `branches` never excludes a version that this credential has made. */
+  /** The name of that limited credential. `branches` never excludes a version that this credential has created. */
   readonly name: string | null;
   /** Only versions whose author contains this text are listed. It is in lower case. */
   readonly author: string;
-  /** Whether each version names the hosts of the addresses whose mappings or rules it has changed. */
+  /** Whether each version lists the hosts of the addresses whose mappings or rules it has changed. */
   readonly namesOwners: boolean;
 }
 
@@ -245,8 +245,8 @@ function isOutsideBranches(view: StateView, entry: HistoryEntry, { branches, nam
 }
 
 /**
- * Returns the branches that contain the changes of a version with too many changes to list, as far as the sender may
- * know of them. If no such branch is within those that it has `asked` for, returns the asked branches that have
+ * Returns the branches that contain the changes of a version with too many changes to list, as far as the sender may know
+ * of them. If no such branch is within those that it has requested (`asked`), returns the requested branches that have
  * changed.
  */
 function changedBranches(

@@ -12,10 +12,7 @@ import type { HistoryScope } from './changes.ts';
 export const HISTORY_TREES = ['data', 'mapping', 'rule', 'host', 'range', 'network', 'profile'] as const;
 type Tree = (typeof HISTORY_TREES)[number];
 
-/**
- * The part of the history that a client asks for. Without `tree`, the path is one of the data, and the root means all
- * trees.
- */
+/** The part of the history that a client requests. Without `tree`, the path is one of the data, and the root means all trees. */
 interface HistoryRequest {
   readonly identity: Identity;
   readonly tree: Tree | undefined;
@@ -48,10 +45,7 @@ export function findHistoryLack({ identity, tree = 'data', path }: HistoryReques
   return findReadLack(identity, tree === 'data' ? 'data' : 'rule', path);
 }
 
-/**
- * Returns a filter for the changes that a request asks for and may read. Filters with equal keys select the same
- * changes.
- */
+/** Returns a filter for the changes that a request requests and may read. Filters with equal keys select the same changes. */
 export function readScope(
   { identity, tree, path }: HistoryRequest,
   treeKinds: TreeKinds,

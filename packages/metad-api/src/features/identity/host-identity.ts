@@ -11,14 +11,14 @@ const RESERVED_JWT_CLAIMS = ['iss', 'sub', 'aud', 'exp', 'nbf', 'iat', 'jti', 'n
 const EXPECTED_AUDIENCE = 'expected 1 to 255 visible ASCII characters';
 const EXPECTED_AUDIENCES = `expected a list of 1 to ${MAX_AUDIENCES} audiences`;
 const EXPECTED_NAME = 'expected a letter, then up to 127 letters, digits, "_", ".", ":", "/" and "-"';
-const EXPECTED_VALUE = 'expected a text of up to 255 printable characters';
+const EXPECTED_VALUE = 'expected a string of up to 255 printable characters';
 
 export const AUDIENCE = z.string(EXPECTED_AUDIENCE).regex(/^[!-~]{1,255}$/, EXPECTED_AUDIENCE);
 
 /** For the OpenAPI document. */
 export const IDENTITY_SHAPE = z.object({
-  audiences: z.array(z.string()).describe('The host may ask for a token for each of these'),
-  claims: z.record(z.string(), z.string()).describe('Further claims of its tokens'),
+  audiences: z.array(z.string()).describe('The audiences for which the guest may request identity tokens'),
+  claims: z.record(z.string(), z.string()).describe("Additional JWT claims in the host's identity tokens"),
 });
 
 function findJwtClaimsFault(claims: unknown): string | null {
@@ -32,9 +32,8 @@ function findJwtClaimsFault(claims: unknown): string | null {
 }
 
 /**
- * The schema of a host's identity in a write: the audiences for which its guest may get identity tokens (JWTs), and
- * further JWT claims. The lengths are checked first, because zod would make an error for each wrong item of a huge
- * list.
+ * The schema of a host's identity in a write: the audiences for which its guest may get identity tokens (JWTs), and further
+ * JWT claims. The lengths are checked first, because zod would create an error for each wrong item of a huge list.
  */
 export const HOST_IDENTITY = z.strictObject({
   audiences: z

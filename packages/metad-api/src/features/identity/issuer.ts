@@ -16,8 +16,8 @@ import type { Problem } from '../../core/http/problem.ts';
 // The manage port serves the documents. On the metadata port, any path may be a path of the data. There the documents
 // would hide data below `/.well-known`, or such data could pose as the key set.
 //
-// Each request for the documents passes a read barrier. So every node that answers lists a key before that key signs,
-// and no node lists a withdrawn key.
+// Each request for the documents passes a read barrier. So every node that responds lists a key before that key signs, and
+// no node lists a withdrawn key.
 
 export const CONFIGURATION_PATH = '/.well-known/openid-configuration';
 export const KEY_SET_PATH = '/.well-known/jwks.json';
@@ -45,16 +45,12 @@ function findUrlFault(text: string): string | null {
   return text === normal ? null : `the URL is not in its normal form; write ${normal}`;
 }
 
-/**
- * Warns if the issuer URL has a path. That is no error: a proxy or exported files may serve it, which a node can't
- * check.
- */
+/** Warns if the issuer URL has a path. That is not an error: a proxy or exported files may serve it, which a node can't check. */
 export function issuerWarnings(url: string): string[] {
   const { pathname } = new URL(url);
   if (pathname === '/') return [];
   return [
-    `a manage port serves only /.well-known/, but verifiers will ask for ${pathname}/.well-known/; ` +
-      'serve that with a proxy or with metadctl identity export, or use an issuer without a path',
+    `a manage port serves only /.well-known/, but verifiers will request ${pathname}/.well-known/; serve that path with a proxy or with metadctl identity export, or use an issuer without a path`,
   ];
 }
 
@@ -71,17 +67,17 @@ export const ISSUER = z
     issuer: z
       .string('expected an https:// or http:// URL')
       .refine((text) => findUrlFault(text) === null, { error: ({ input }) => findUrlFault(String(input)) })
-      .describe('The claim "iss"'),
+      .describe('The issuer\'s URL, which tokens contain in the JWT claim "iss"'),
     algorithms: z
       .array(ALGORITHM)
       .min(1)
       .max(SIGNING_ALGORITHMS.length)
       .default(['RS256'])
-      .describe('A host may ask for each of these. The first one is the default'),
-    lifetime: seconds(5, 3600).default(300).describe('Of a token, in seconds'),
+      .describe('The signing algorithms that a guest may request. The first one is the default'),
+    lifetime: seconds(5, 3600).default(300).describe('The lifetime of a token, in seconds'),
     rotation: seconds(5, MAX_ROTATION_SECONDS)
       .default(30 * DAY_SECONDS)
-      .describe('Seconds for which a key signs'),
+      .describe('How long a signing key is used before it is replaced, in seconds'),
   })
   .refine(({ lifetime, rotation }) => rotation >= lifetime, {
     path: ['rotation'],

@@ -4,7 +4,7 @@ import { type Issuer, networkNameOf, type SigningAlgorithm } from '@metad/kv-sto
 import { backdatingSeconds } from '../../client/backdating.ts';
 import { type Checked, ok, type Problem, REASSIGNED, refuse } from '../../core/http/problem.ts';
 
-/** `POST` makes an identity token here: a JWT that names the guest's host. `GET` reads data, like everywhere. */
+/** `POST` creates an identity token here: a JWT that identifies the guest's host. `GET` reads data, like everywhere. */
 export const IDENTITY_PATH = '/identity/token';
 
 /** A guest's request for an identity token, as a node hands it to its signer or forwards it to a voter. */
@@ -40,12 +40,13 @@ const EARLY_SECONDS = 60;
 
 export const NO_IDENTITY: Problem = {
   reason: 'forbidden',
-  message: 'this client has no identity for that audience; an admin can run metadctl host edit --audience',
+  message:
+    'this client may not get identity tokens for that audience; an admin can run metadctl host edit --audience',
 };
 
 /**
- * Returns the JWT claims of the requested token, or a problem if the host has lost the address or lacks the audience.
- * They come only from the host's record, which no guest can write. `now` is in ms since 1970.
+ * Returns the JWT claims of the requested token, or a problem if the host has lost the address or does not have the
+ * audience. They come only from the host's record, which no guest can write. `now` is in ms since 1970.
  */
 export function readTokenClaims(
   view: StateView,

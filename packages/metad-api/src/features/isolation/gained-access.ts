@@ -46,7 +46,7 @@ export function grantChangesIn(change: AccessChange): GrantChange[] {
       after: grant,
     };
   });
-  // In a network where the host has no address, the grant of its next address counts. That reader's name is empty.
+  // In a network where the host has no address, the grant of its next address applies. That reader's name is empty.
   const networksWithoutAddress = after.networks.filter(
     (network) => !present.some((one) => one.network === network),
   );

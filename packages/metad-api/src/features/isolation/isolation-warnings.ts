@@ -18,7 +18,7 @@ const MAX_WARNINGS = 10;
 const GRANT_COST = 16;
 
 const UNCHECKED =
-  'the old values of this write are not kept, so nothing has checked whom it shows more; see metadctl explain';
+  'the old values of this write are not kept, so metad could not check whether it exposes data to more clients; check with metadctl explain';
 
 /**
  * A change of who owns the data at `/nodes/NAME`: the name has a new host, or its host leaves a network or changes its
@@ -43,11 +43,11 @@ interface CheckContext {
 }
 
 /**
- * Finds the isolation warnings of a write: it shows a host's data or boot files to another network or tenant, or it
- * drops a restriction. A warning never refuses a write. `write/write-review.ts` adds them to the response.
+ * Finds the isolation warnings of a write: it shows a host's data or boot files to another network or tenant, or it drops a
+ * restriction. A warning never refuses a write. `features/write-review/write-review.ts` adds them to the response.
  *
- * A reader is an address or a range. It is foreign to a host if it is outside the host's networks, or lacks the tenant
- * that the host has. Its grant is its mapping with its rules.
+ * A reader is an address or a range. It is foreign to a host if it is outside the host's networks, or does not have the
+ * tenant that the host has. Its grant is its mapping with its rules.
  *
  * The checks look at the rows that the version has changed, not at its commands. So every route, an undo and a preview
  * get the same warnings. They run after the write, because a check before it would miss a concurrent write.
@@ -96,7 +96,10 @@ export class IsolationWarnings {
       });
       for (const warning of found) warnings.add(warning);
       if (warnings.size > MAX_WARNINGS)
-        return [...[...warnings].slice(0, MAX_WARNINGS), 'this write shows more than these warnings say'];
+        return [
+          ...[...warnings].slice(0, MAX_WARNINGS),
+          'this write may expose more data than these warnings list; check with metadctl explain',
+        ];
       if (meter.shouldYieldAfter(GRANT_COST * (1 + gainsOfChange.length))) yield;
     }
     return [...warnings];

@@ -151,7 +151,9 @@ function ofSiblings(reader: string, before: HostAccess, nextBefore: Grant, nextA
   ];
   const path = allowedPaths(nextAfter).find((one) => formerPaths.has(one) && !accessBefore.allows(one));
   if (path === undefined) return [];
-  return [`this lets ${reader} read ${quote(path.replaceAll(ANY, '*'))}, which the last one could not`];
+  return [
+    `this lets ${reader} read ${quote(path.replaceAll(ANY, '*'))}, which the removed address could not`,
+  ];
 }
 
 /** Warns if a session token was required, and is not any more. */
@@ -195,5 +197,5 @@ function* ofNetwork(change: Extract<AccessChange, { type: 'network' }>, view: St
   if ((before.session ?? defaultMode) === 'required' && (after.session ?? defaultMode) !== 'required')
     yield `this lets the network ${change.name} read without a session token, which was required`;
   if (before.maxLag !== null && after.maxLag === null)
-    yield `this lets stale nodes serve the network ${change.name}, which had a maximum lag`;
+    yield `this lets stale nodes serve the network ${change.name}, because its maximum lag is removed`;
 }

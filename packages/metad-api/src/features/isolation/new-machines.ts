@@ -12,15 +12,14 @@ import { describeNetworks, describeOwner, type NamedWarning } from './warning-te
 export function* newMachines(change: AccessChange, state: StateAfterWrite): Iterable<string | NamedWarning> {
   if (change.type === 'restored') {
     const { name, after } = change;
-    yield `this lets the host ${quote(name)} (${describeOwner(after)}) read values at ${quote(dataPathOf(name))} that are older than its last change`;
+    yield `this lets the host ${quote(name)} (${describeOwner(after)}) read values at ${quote(dataPathOf(name))} that were restored from before the host's last change; check that they are meant for this host`;
   }
   if (change.type !== 'host' || change.after === null) return;
   const { name, before, after } = change;
   for (const [address] of after.addresses) {
     const { id = after.id, tenant = '' } = state.formerOwner(address) ?? {};
     if (id === after.id || tenant === '' || tenant === after.tenant) continue;
-    yield `this lets a machine of the tenant ${quote(tenant)} read the data and boot files of the host ${quote(name)} ` +
-      `for as long as it uses ${address}; disconnect it`;
+    yield `this lets a machine of the tenant ${quote(tenant)} read the data and boot files of the host ${quote(name)} for as long as it uses ${address}; disconnect that machine`;
   }
   if (before?.id !== after.id) return;
   const addedNetworks = after.networks.filter((network) => !before.networks.includes(network));

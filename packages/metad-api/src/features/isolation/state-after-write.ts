@@ -103,7 +103,7 @@ export class StateAfterWrite {
 
   /**
    * Whether a machine in this network and tenant is foreign to any host. If there are too many hosts to compare their
-   * tenants, a machine with a tenant counts as foreign, and one without is compared with a sample.
+   * tenants, a machine with a tenant is treated as foreign, and one without is compared with a sample.
    */
   hasForeignHosts(view: StateView, machine: NetworkAndTenant): boolean {
     const key = `${machine.network} ${machine.tenant}`;

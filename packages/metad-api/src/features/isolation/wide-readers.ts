@@ -17,8 +17,8 @@ const MAX_CHANGED = 100_000;
 const KINDS = ['address', 'unnamed', 'range'] as const;
 
 /**
- * An index of the wide readers: addresses and ranges that can read the data of a host other than their own. Most
- * clusters have few. The isolation warnings ask it when a host's data get another owner.
+ * An index of the wide readers: addresses and ranges that can read the data of a host other than their own. Most clusters
+ * have few. The isolation warnings query it when a host's data get another owner.
  *
  * The index is built at its first use, and then follows the change feed. It is only in memory, so it adds nothing to
  * the stored format.
@@ -75,7 +75,7 @@ export class WideReaders {
 
   /**
    * Notes which readers must be indexed again: the clients whose mapping, rules or host has changed, or all ranges if a
-   * network's settings or ranges have changed. After a reset of the state, or too many changes, the index starts anew.
+   * network's settings or ranges have changed. After a reset of the state, or too many changes, the index starts again.
    */
   #markOutdated(change: Change): void {
     if (change.type === 'data') return;

@@ -58,7 +58,7 @@ export function networkShape(defaults: NetworkSettings) {
   const fields = NETWORK_SETTINGS.map(([name, { type, description, since }]) => {
     const schema: z.ZodType = SCHEMAS[type];
     const field = name in defaults ? schema.default(defaults[name]) : schema.optional();
-    const note = `. Shown only if ${type === 'switch' ? 'true' : 'set'}. A write that omits it keeps it. Needs feature level ${since?.level}`;
+    const note = `. Shown only if ${type === 'switch' ? 'true' : 'set'}. If a write omits this setting, it stays unchanged. Needs feature level ${since?.level}`;
     return [name, field.describe(since ? description + note : description)];
   });
   return Object.fromEntries(fields) as ShapeOf<NetworkSettings>;
@@ -74,7 +74,7 @@ export function parseNetwork(text: string | null): Network {
   return text === null ? UNSET_NETWORK : { ...UNSET_NETWORK, ...JSON.parse(text) };
 }
 
-/** Whether this peer may name the network in a request. */
+/** Whether this peer may specify the network in a request. */
 export function isProxyOf(network: Network | undefined, peerAddress: string): boolean {
   return isAmong(peerAddress, network?.proxies ?? []);
 }
@@ -94,8 +94,8 @@ export function findSessionProblem(
 }
 
 /**
- * The conflict between Neutron's proxy and session tokens. `holder` names the client, host or network that has the
- * session mode `required`, or would get it.
+ * The conflict between Neutron's proxy and session tokens. `holder` is the client, host or network that has the session
+ * mode `required`, or would get it.
  */
 export function tokensDropped(network: string, holder: string, advice = ''): Problem {
   return {

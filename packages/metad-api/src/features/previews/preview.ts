@@ -27,10 +27,10 @@ export const PREVIEW_QUERY = queryOf(
   z.object({
     ...FORMAT_QUERY,
     reach: SWITCH.describe(
-      'Find whom the write reaches, who would be refused, and what changed mappings and rules show',
+      'Also report which hosts the write affects, how many guests would be refused afterwards, and which values would become readable or unreadable',
     ),
     brief: SWITCH.describe(
-      'Without `reach`: the node may leave out the changes of a write that only adds hosts and their data',
+      'Allow the node to omit the list of changes if the write only adds hosts and their data. Ignored with `reach`',
     ),
   }),
 );
@@ -40,13 +40,17 @@ const REACH = z.object({
   addresses: z.int(),
   ranges: z.int(),
   exact: z.boolean(),
-  refused: z.int().describe('The guests that asked in the last 24 hours, and would be refused'),
-  refusedExact: z.boolean().describe('False: requests may be missing, so `refused` may be too low'),
+  refused: z
+    .int()
+    .describe(
+      'The number of guests that sent a request in the last 24 hours, and that would be refused after the write',
+    ),
+  refusedExact: z.boolean().describe('False if the request logs are incomplete, so `refused` may be too low'),
 } satisfies ShapeOf<Reach>);
 const VALUES = z.object({
   count: z.int(),
-  paths: z.array(z.string()).describe('The first 50'),
-  exact: z.boolean().describe('False: there may be more'),
+  paths: z.array(z.string()).describe('The paths of the first 50 values'),
+  exact: z.boolean().describe('False if the node has not checked all values, so `count` may be too low'),
 } satisfies ShapeOf<ValueList>);
 const NAME = z.string().nullable();
 const EFFECT = z.object({
@@ -63,25 +67,34 @@ export const PREVIEW_RESPONSES = {
     documentContent(
       z
         .object({
-          changes: z.array(CHANGE).describe('As far as the sender may read them'),
+          changes: z
+            .array(CHANGE)
+            .describe('The changes that the write would make, limited to those that the caller may read'),
           records: RECORDS,
           truncated: z.boolean().describe('Whether there are more changes than these'),
           warnings: z.array(z.string()),
           warningDetails: z
             .array(z.union([DETAILS, z.null()]))
             .optional()
-            .describe('One item for each warning. Absent if none has details'),
+            .describe('The details of each item in `warnings`. Absent if no warning has details'),
           undo: z.boolean().describe('Whether the write could be undone'),
-          reach: REACH.optional().describe('With `reach=true`, if the sender may read hosts and rules'),
+          reach: REACH.optional().describe(
+            'How many hosts, addresses and ranges the write affects. Present with `reach=true`, if the caller may read hosts and rules',
+          ),
           effects: z
             .array(EFFECT)
             .optional()
-            .describe('With `reach`: the present values that changed mappings and rules would show or hide'),
-          effectsTruncated: z.boolean().optional().describe('Whether more of them change than were compared'),
+            .describe('With `reach`: the existing values that each client would gain or lose access to'),
+          effectsTruncated: z
+            .boolean()
+            .optional()
+            .describe('Whether `effects` is incomplete, because too many mappings and rules change'),
           emptyTargets: z
             .array(z.string())
             .optional()
-            .describe('With `reach`: up to 20 new targets and layers of mappings that have no data'),
+            .describe(
+              'With `reach`: up to 20 paths that mappings would newly point to, but that have no data',
+            ),
         } satisfies WideShapeOf<WritePreviewBody>)
         .meta({ id: 'WritePreview' }),
     ),
@@ -120,7 +133,11 @@ export async function preview(
   return request.findWithdrawal() ?? documentAnswer(document, request.form, { version });
 }
 
-const NO_PREVIEWS = { type: 'refused', reason: 'notFound', message: 'this node has no previews' } as const;
+const NO_PREVIEWS = {
+  type: 'refused',
+  reason: 'notFound',
+  message: 'this node does not support previews of writes',
+} as const;
 
 /** Builds the response of a preview. It lists only the changes that the identity may read. */
 function* previewDocument(

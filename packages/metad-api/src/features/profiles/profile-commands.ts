@@ -21,16 +21,18 @@ import { PROFILE } from '../networks/networks.ts';
 export const PROFILE_INPUT = z
   .strictObject({
     cloudInit: HOST_INPUT.shape.cloudInit,
-    data: z.unknown().optional().describe('Replaces /profiles/NAME'),
+    data: z.unknown().optional().describe("Replaces the profile's data at /profiles/NAME"),
     tenant: z
       .string()
       .optional()
-      .describe('Giving the profile to a host of another tenant warns; empty for none'),
+      .describe(
+        "The profile's owner; empty for none. Giving the profile to a host of another tenant causes a warning",
+      ),
     merge: z
       .boolean()
       .optional()
       .describe(
-        'Its user-data and vendor-data add to those of earlier profiles. Needs the scope "admin", and feature level 8',
+        'Whether the profile\'s user-data and vendor-data are merged with those of a host\'s earlier profiles, instead of replacing them. Needs the scope "admin", and feature level 8',
       ),
   } satisfies WideShapeOf<Untyped<ProfileBody, 'cloudInit'>>)
   .meta({ id: 'ProfileInput' });

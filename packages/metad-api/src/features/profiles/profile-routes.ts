@@ -45,10 +45,15 @@ const PROFILE = z
     merge: z
       .boolean()
       .optional()
-      .describe('Its user-data and vendor-data add to those of earlier profiles. Shown only if set'),
+      .describe(
+        "Whether the profile's user-data and vendor-data are merged with those of a host's earlier profiles. Shown only if set",
+      ),
     files: z.array(z.string()),
-    hosts: z.int().describe('The number of hosts that have it. /v1/hosts?profile=NAME lists them'),
-    warnings: z.array(z.string()).optional().describe('About its boot files. Not in lists'),
+    hosts: z.int().describe('The number of hosts that use the profile. /v1/hosts?profile=NAME lists them'),
+    warnings: z
+      .array(z.string())
+      .optional()
+      .describe("Warnings about the profile's boot files. Omitted in lists of profiles"),
   } satisfies WideShapeOf<ManagedProfile>)
   .meta({ id: 'Profile' });
 const PAGE = z
@@ -79,8 +84,7 @@ const PUT = createRoute({
   ...SHOW,
   method: 'put',
   operationId: 'putProfile',
-  summary:
-    'Create or change a profile. Parts that are left out stay as they are. Boot files need the scope "admin"',
+  summary: 'Create or change a profile. Omitted fields stay unchanged. Boot files need the scope "admin"',
   ...needs(['rules', 'write'], { byPath: true }),
   request: {
     query: WRITE_QUERY,
@@ -93,10 +97,15 @@ const DELETE = createRoute({
   ...PUT,
   method: 'delete',
   operationId: 'deleteProfile',
-  summary: 'Remove a profile that no host has, with its boot files',
+  summary: 'Remove a profile and its boot files. Fails if a host uses the profile',
   ...needs(['rules']),
   request: {
-    query: queryOf(z.object({ data: SWITCH.describe('Remove /profiles/NAME, too'), ...FORMAT_QUERY })),
+    query: queryOf(
+      z.object({
+        data: SWITCH.describe("Also remove the profile's data at /profiles/NAME"),
+        ...FORMAT_QUERY,
+      }),
+    ),
     headers: CONDITIONAL_HEADERS,
   },
 });

@@ -108,7 +108,8 @@ const SET = createRoute({
   ...DELETE,
   method: 'put',
   operationId: 'putRange',
-  summary: 'Set the mapping and the rules for the addresses of a range that have none of their own',
+  summary:
+    'Set the mapping and the rules of a range. They apply to each address in the range that has none of its own',
   request: {
     ...DELETE.request,
     body: jsonBody(

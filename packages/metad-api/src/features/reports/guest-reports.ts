@@ -57,7 +57,7 @@ const POST_INTERVAL_MS = 3000;
 
 const REPORTS_OFF: Problem = {
   ...methodNotAllowed('GET, HEAD'),
-  message: 'only the hosts of a network with "reports": true can report',
+  message: 'only the hosts of a network with "reports": true can report their boot or password',
 };
 const RELAYED: Problem = {
   reason: 'forbidden',
@@ -65,14 +65,18 @@ const RELAYED: Problem = {
 };
 const OTHER_INSTANCE: Problem = {
   reason: 'conflict',
-  message: 'instance_id is not that of the host which has this address',
+  message: 'instance_id does not match the instance id of the host that has this address',
 };
 const REPORTED: Problem = {
   reason: 'conflict',
-  message: 'this host has already reported; an operator can run metadctl host reset-report',
+  message:
+    'this host has already reported, and a report cannot be replaced; an operator can run metadctl host reset-report',
 };
-const NOT_PASSED_ON: Problem = { reason: 'forbidden', message: 'this node may not pass on reports' };
-const TOO_OFTEN = tooManyRequests(`a host can post a report every ${POST_INTERVAL_MS / 1000} seconds`);
+const NOT_PASSED_ON: Problem = {
+  reason: 'forbidden',
+  message: "this node may not forward guests' reports to the leader; send the report to a voter",
+};
+const TOO_OFTEN = tooManyRequests(`a host can post a report only every ${POST_INTERVAL_MS / 1000} seconds`);
 
 interface ReportParts {
   readonly replica: Replica;
@@ -186,10 +190,11 @@ export class GuestReports {
       stored = this.#readStored(request, reporter, part);
       // The outcome's own message describes the cluster, which a guest must not learn about.
       if (outcome.type !== 'applied' && stored.type === 'ok' && stored.value === null)
-        return unavailable('the report may not be stored; send it again');
+        return unavailable('the report may not have been stored; send it again');
     }
     if (stored.type === 'problem') return stored.problem;
-    if (stored.value === null) return unavailable('the report was reset; send it again');
+    if (stored.value === null)
+      return unavailable('the report was reset while it was being stored; send it again');
     return stored.value === value ? null : REPORTED;
   }
 

@@ -29,14 +29,14 @@ import { readNetwork } from '../networks/networks.ts';
 import type { BootReport } from './report-body.ts';
 
 /**
- * A page is small, because it is read in one turn of the event loop. Reads in several turns share their answers among
+ * A page is small, because it is read in one turn of the event loop. Reads in several turns share their responses among
  * requests at the same version. That would be wrong here, because a new report does not change the version.
  */
 const MAX_PAGE = 100;
 
 const ORIGIN = {
   time: z.iso.datetime(),
-  address: z.string().describe('The address that sent it'),
+  address: z.string().describe('The address that sent the report'),
 } satisfies ShapeOf<Pick<NonNullable<HostReport['boot']>, 'time' | 'address'>>;
 const REPORT = z
   .object({
@@ -65,7 +65,7 @@ const LIST = createRoute({
   path: '/v1/reports',
   operationId: 'listReports',
   tags: ['hosts'],
-  summary: 'List the hosts that have reported, in byte order of their names',
+  summary: 'List the reports that guests have posted after booting, in byte order of the host names',
   ...needs(['read', 'rules']),
   request: { query: queryOf(PAGE_QUERY) },
   responses: {
@@ -85,7 +85,7 @@ const SHOW = createRoute({
   ...LIST,
   path: '/v1/reports/:name',
   operationId: 'getReport',
-  summary: 'Read what a host has reported. Missing parts are null',
+  summary: "Read the SSH host keys and the password that a host's guest has posted. Missing parts are null",
   request: { query: queryOf(z.object(READ_QUERY)) },
   responses: { 200: response('The report', documentContent(REPORT)) },
 });
@@ -93,7 +93,8 @@ const RESET = createRoute({
   ...SHOW,
   method: 'delete',
   operationId: 'deleteReport',
-  summary: 'Remove the report of a host, so that it can report again',
+  summary:
+    "Remove the SSH host keys and the password that a host's guest has posted, so that the guest can post them again",
   ...needs(['rules']),
   middleware: refuseConditions,
   request: { query: WRITE_QUERY, headers: WRITE_HEADERS },

@@ -28,13 +28,22 @@ const MAX_TEXT_CHARACTERS = 1024;
 const EXPECTED_TEXT = `expected a text of 1 to ${MAX_TEXT_CHARACTERS} characters`;
 const TEXT = z.string(EXPECTED_TEXT).max(MAX_TEXT_CHARACTERS, EXPECTED_TEXT);
 const PAGE_QUERY = z.object({ limit: LIMIT.optional(), cursor: z.string().optional(), ...READ_QUERY });
-const NAMES_QUERY = PAGE_QUERY.extend({ prefix: TEXT.optional().describe('The start of the names') });
-const SEARCH_QUERY = PAGE_QUERY.extend({ text: TEXT.describe('The text to find, in upper or lower case') });
+const NAMES_QUERY = PAGE_QUERY.extend({
+  prefix: TEXT.optional().describe('List only the names that start with this text'),
+});
+const SEARCH_QUERY = PAGE_QUERY.extend({ text: TEXT.describe('The text to find, ignoring case') });
 
-const CURSOR = z.string().nullable().describe('Null on the last page. Other pages may be empty');
+const CURSOR = z
+  .string()
+  .nullable()
+  .describe(
+    'The cursor for the next page; null on the last page. A page may be empty even if more pages follow',
+  );
 const NAME_PAGE = z
   .object({
-    names: z.array(z.string()).describe('Branches end with a slash'),
+    names: z
+      .array(z.string())
+      .describe("The names of the path's children. A name ends with a slash if it has children of its own"),
     cursor: CURSOR,
   } satisfies ShapeOf<NamePage>)
   .meta({ id: 'NamePage' });
@@ -43,7 +52,12 @@ const MATCH_PAGE = z
     matches: z
       .record(z.string(), z.string())
       .describe('Values by path. The path of a branch ends with a slash, and its value is empty'),
-    hidden: z.array(z.string()).optional().describe('The matches that are hidden values, if there are any'),
+    hidden: z
+      .array(z.string())
+      .optional()
+      .describe(
+        'The paths of the matches that are hidden values (such as /a while /a/b exists), if there are any',
+      ),
     cursor: CURSOR,
   } satisfies ShapeOf<MatchPage>)
   .meta({ id: 'MatchPage' });
@@ -52,7 +66,7 @@ const HIDDEN_PAGE = z
     values: z
       .record(z.string(), z.string().nullable())
       .describe(
-        'By path. The first page also has those above the path: null if the sender may not read them',
+        'The hidden values by path. The first page also lists those above the requested path, as null if the caller may not read them',
       ),
     cursor: CURSOR,
   } satisfies ShapeOf<HiddenPage>)
@@ -75,7 +89,10 @@ export function searchRoutes(app: PortApp, parts: ManageParts): void {
       summary: 'List the names directly below a path of the data',
       request: { query: queryOf(NAMES_QUERY) },
       responses: {
-        200: response('A page of names; none for a missing path or a value', documentContent(NAME_PAGE)),
+        200: response(
+          'A page of names. It is empty if the path does not exist, or holds a single value',
+          documentContent(NAME_PAGE),
+        ),
       },
     });
     addRoute(app, names, (c) => {
@@ -109,7 +126,8 @@ export function searchRoutes(app: PortApp, parts: ManageParts): void {
       ...common,
       path: `/v1/hidden${pathSuffix}`,
       operationId: `listHidden${idSuffix}`,
-      summary: 'List the values above, at and below a path of the data that values below them hide',
+      summary:
+        'List the hidden values above, at and below a path. A value such as /a is hidden while a value such as /a/b exists',
       request: { query: queryOf(PAGE_QUERY) },
       responses: { 200: response('A page of hidden values', documentContent(HIDDEN_PAGE)) },
     });
@@ -118,8 +136,8 @@ export function searchRoutes(app: PortApp, parts: ManageParts): void {
 }
 
 /**
- * Answers `/v1/hidden`. The first page also names the hidden values above the path, because a deletion by the sender
- * could make them visible again. It has their content only if the sender may read them.
+ * Serves `/v1/hidden`. The first page also lists the hidden values above the path, because a deletion by the sender could
+ * make them visible again. It has their content only if the sender may read them.
  */
 function answerHidden(
   c: PortContext,
@@ -129,7 +147,7 @@ function answerHidden(
   const above: string[] = [];
   for (let up = parentOf(c.var.path); up !== null; up = parentOf(up)) above.unshift(up);
   const readable = above.filter((path) => findReadLack(c.var.identity, 'data', path) === null);
-  // Requests with equal keys share the answer, so the key says how many of the paths above are readable.
+  // Requests with equal keys share the response, so the key says how many of the paths above are readable.
   return answerPage(c, { key: `hidden ${readable.length}`, query }, parts, function* (view, page) {
     const hiddenAbove = (yield* hiddenAmong(view, page.after === null ? above : [])).map(
       (path) => [path, readable.includes(path) ? (view.value('data', path) ?? null) : null] as const,

@@ -20,8 +20,8 @@ interface PermitParts {
 }
 
 /**
- * The permits (the rights to an answer) of all open requests and streams. It ends a request promptly when its session
- * token expires, the session policy changes, or its address gets another owner. After a change it checks only the
+ * The permits (the rights to a response) of all open requests and streams. It terminates a request promptly when its
+ * session token expires, the session policy changes, or its address gets another owner. After a change it checks only the
  * clients that the change concerns.
  *
  * Safety does not depend on this class: each holder checks its permit before it sends anything.
@@ -31,8 +31,8 @@ export class OpenPermits implements PermitWatch {
   /** By client, so that a change of one client costs the others nothing. */
   readonly #permits = new Groups<string | null, Permit>();
   /**
-   * The permits of clients that were identified by an instance id. Any host may get or lose that id, and the change
-   * does not name the client.
+   * The permits of clients that were identified by an instance id. Any host may get or lose that id, and the change does
+   * not specify the client.
    */
   readonly #ofInstances = new Set<Permit>();
   /** The permits that must be checked again. This may take some turns of the event loop. */
@@ -80,7 +80,7 @@ export class OpenPermits implements PermitWatch {
 
   /**
    * Marks the permits that the changes may have ended, and checks them. A new policy or a reset concerns all permits, a
-   * change of a network its clients and the unidentified ones, and any other change the clients that it names.
+   * change of a network its clients and the unidentified ones, and any other change the clients that it lists.
    */
   #onChanges(changes: readonly Change[]): void {
     // The store reports a write of settings as a change of data without paths.

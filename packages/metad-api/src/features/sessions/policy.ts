@@ -12,8 +12,8 @@ import { z } from 'zod';
 import { keyOf, newKey } from './token.ts';
 
 /**
- * How the metadata port treats a read without a valid session token. `off`: like any other. `reported`: it is answered
- * and counted. `required`: it is refused.
+ * How the metadata port treats a read without a valid session token. `off`: like any other. `reported`: it is served and
+ * counted. `required`: it is refused.
  */
 export const MODE = z.enum(SESSION_MODES);
 export type Mode = z.output<typeof MODE>;

@@ -24,7 +24,7 @@ import {
 } from './policy.ts';
 import { expiryOf, isValidToken, keyOf, makeToken, newKey } from './token.ts';
 
-/** `PUT` makes a session token here. `GET` reads data, like everywhere. */
+/** `PUT` creates a session token here. `GET` reads data, like everywhere. */
 export const TOKEN_PATH = '/latest/api/token';
 
 /** Each header also has the name that clients of Amazon EC2 send. */
@@ -35,7 +35,7 @@ export const EC2_TTL_HEADER = 'X-aws-ec2-metadata-token-ttl-seconds';
 const TTL_HEADERS = ['X-Metad-Token-TTL-Seconds', EC2_TTL_HEADER] as const;
 const MAX_TTL_SECONDS = 6 * 60 * 60;
 /**
- * A token with more time left is refused: it was made while the cluster's time was ahead. The margin is for nodes of
+ * A token with more time left is refused: it was created while the cluster's time was ahead. The margin is for nodes of
  * older releases, which use their own clocks.
  */
 const MAX_LEFT_MS = (MAX_TTL_SECONDS + 600) * 1000;
@@ -64,18 +64,18 @@ const INVALID_TTL = badOption(
 const FORWARDED: Problem = {
   reason: 'forbidden',
   message:
-    'a forwarded request gets no session token; ask without a proxy, or start the nodes with --xff and name the proxy in --trusted_proxies',
+    'a forwarded request gets no session token; send it without a proxy, or start the nodes with --xff and list the proxy in --trusted_proxies',
 };
 
 /** No setting of the nodes helps here: a gateway trusts no proxy in a guest. */
 const FORWARDED_BY_GUEST: Problem = {
   reason: 'forbidden',
-  message: 'a forwarded request gets no session token; ask without a proxy',
+  message: 'a forwarded request gets no session token; send it without a proxy',
 };
 
 /**
- * The right of an admitted request to its answer. It is checked before each response or event. It ends when a new
- * request like it would be refused, or would be from another guest.
+ * The right of an admitted request to its response. It is checked before each response or event. It ends when a new request
+ * like it would be refused, or would be from another guest.
  *
  * An open request keeps the first address lease that it meets, and ends with that lease. A lease lasts while one host
  * has the address. Lease ids never repeat, so an equal id after the read proves that the data are those of the same
@@ -248,8 +248,8 @@ export class Sessions implements PermitIssuer {
   }
 
   /**
-   * Answers a request for a token. Null if the request must be refused like any other PUT: it came through Neutron's
-   * proxy, or sessions were never set up and it is not in EC2's form.
+   * Handles a request for a token. Null if the request must be refused like any other PUT: it came through Neutron's proxy,
+   * or sessions were never set up and it is not in EC2's form.
    */
   #issue(request: Sender, caller: Caller): Checked<Answer> | null {
     // Neutron's proxy would drop the token.

@@ -7,7 +7,7 @@ const SIGNATURE_BYTES = 32;
 /** A token is written in base64url without padding. */
 const TOKEN_LENGTH = Math.ceil(((EXPIRY_BYTES + SIGNATURE_BYTES) * 4) / 3);
 
-/** Makes the text of a random key. All nodes sign and check tokens with the same key. */
+/** Generates the text of a random key. All nodes sign and check tokens with the same key. */
 export function newKey(): string {
   return randomBytes(KEY_BYTES).toString('base64url');
 }
@@ -17,7 +17,7 @@ export function keyOf(text: string): KeyObject {
 }
 
 /**
- * Makes a session token: its expiry, and an HMAC of the expiry and the client. The client is part of the signature, not
+ * Creates a session token: its expiry, and an HMAC of the expiry and the client. The client is part of the signature, not
  * of the token. So the token is useless to any other client.
  */
 export function makeToken(
@@ -29,7 +29,7 @@ export function makeToken(
   return Buffer.concat([expiry, sign(key, client, expiry)]).toString('base64url');
 }
 
-/** Whether the token was made with this key, for this client, and has not expired. */
+/** Whether the token was signed with this key, for this client, and has not expired. */
 export function isValidToken(
   token: string,
   key: KeyObject,

@@ -36,7 +36,7 @@ export function warningsOf(operations: Operations): Warning[] {
 }
 
 function describeLosingRule({ owner, forbidden, allowed, part }: LosingRule): string {
-  return `${owner} can read ${quote(part)}: forbid ${quote(forbidden)} loses to allow ${quote(allowed)}, as an exact name beats "*"; add a rule for the first path`;
+  return `${owner} can read ${quote(part)}: forbid ${quote(forbidden)} loses to allow ${quote(allowed)}, because an exact name takes precedence over "*"; add a rule that forbids the readable path`;
 }
 
 function* checkOperation(operation: Operations[number]): Checks {
@@ -65,12 +65,12 @@ function* checkRules(rules: readonly AccessRule[]): Checks {
 function findPartialWildcard({ path }: AccessRule): string | null {
   if (!path.includes('*') || !segmentsOf(path).some((name) => name !== '*' && name.includes('*')))
     return null;
-  return `the rule ${quote(path)} matches only a name with a literal "*"; a wildcard must be a whole name, as in /nodes/*/key`;
+  return `the rule ${quote(path)} matches only a name with a literal "*"; a wildcard must be a whole path segment, as in /nodes/*/key`;
 }
 
 function findSelfRule({ path, mode }: AccessRule): string | null {
   if (mode === ALLOW || !path.startsWith('/self/')) return null;
-  return `forbid ${quote(path)} hides nothing that a mapping shows: rules name paths of the data, not paths below /self`;
+  return `forbid ${quote(path)} does not hide mapped values: rules apply to paths in the data, not to paths below /self; forbid the mapping's target path instead`;
 }
 
 function findStarredTarget(value: string): string | null {

@@ -22,7 +22,7 @@ import { warningsOf } from './warnings.ts';
 
 /** Replaces the isolation warnings for a sender that may not read hosts and rules. */
 const SHOWS_MORE =
-  'this lets a machine read what was forbidden, or data of another network or tenant; an operator can check it with metadctl explain';
+  'this lets a machine read previously forbidden data, or data of another network or tenant; an operator can check it with metadctl explain';
 
 interface ReviewParts extends DeliveryParts {
   readonly isolationWarnings: IsolationWarnings;

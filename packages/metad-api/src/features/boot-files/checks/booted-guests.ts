@@ -8,7 +8,7 @@ import type { GatewayContacts, Vm } from '../../gateways/status/gateway-contacts
 import { type BootOffer, describeVms, offerOf, PROTECTION } from '../../gateways/status/reboots.ts';
 import { areSameFiles, readerOf, WrittenFiles } from './written-files.ts';
 
-// Warns the sender of a write if a guest has already booted: it will ignore the new boot files, or set itself up anew.
+// Warns the sender of a write if a guest has already booted: it will ignore the new boot files, or set itself up again.
 
 /** A write does not wait longer for the request logs of other members. */
 const PEER_PATIENCE_MS = 500;
@@ -94,12 +94,12 @@ export async function warningsOfBootedGuests(
 }
 
 const IS_RUNNING =
-  'the VM is already running, and may have stopped waiting, as Debian 12 does; reboot it, unless it fetches its boot files within a minute';
+  'the VM is already running, and may have stopped waiting for its boot files, as Debian 12 does; reboot it, unless it fetches them within a minute';
 const IGNORES_CHANGE =
-  'a guest that has booted does not apply this change; to set it up anew, with new SSH host keys, run cloud-init clean --reboot in it';
+  'a guest that has booted does not apply this change; to provision it again, with new SSH host keys, run cloud-init clean --reboot in it';
 const NEVER_ASKS =
-  'the VM boots from its cloud-init drive, and never asks for boot files; give it the snippet of docs/operations/drives.md';
-const SETS_ITSELF_UP = `a guest that has booted with another instance id sets itself up anew at its next boot, with new SSH host keys, unless you follow ${PROTECTION}; that boot needs the cluster`;
+  'the VM boots from its cloud-init drive, and never requests boot files from metad; add the snippet described in docs/operations/drives.md';
+const SETS_ITSELF_UP = `a guest that has booted with another instance id is provisioned again at its next boot, with new SSH host keys, unless you follow ${PROTECTION}; that boot needs the cluster to be up`;
 
 function describe(
   { after, before }: BootChange,
@@ -108,16 +108,17 @@ function describe(
 ): string[] {
   const vm = mayReadVms ? describeVms(vms, after) : null;
   if (vm?.drive === 'plain') return [NEVER_ASKS];
-  // The snippet asks only at the first boot, so a reboot does not help.
+  // The snippet fetches the boot files only at the first boot, so a reboot does not help.
   if (vm?.drive === 'snippet') return [IGNORES_CHANGE];
-  // A remedy may name the UUID of its VM. With many hosts, their different warnings would not fit into the response.
+  // A remedy may contain the UUID of its VM. With many hosts, their different warnings would not fit into the response.
   const remedy = isAlone ? vm?.remedy : 'metadctl host list --reboot at-risk lists these hosts';
   const risk =
     vm?.reboot === 'at-risk'
-      ? [`a reboot of cloud-init depends on the cluster, because ${vm.cause}; ${remedy}`]
+      ? [`cloud-init needs the cluster at every reboot, because ${vm.cause}; ${remedy}`]
       : [];
   if (before === null) return vm === null ? [] : [IS_RUNNING, ...risk];
-  // If cloud-init can reboot without the cluster (`safe`), it does not ask again, and so misses a new instance id too.
+  // If cloud-init can reboot without the cluster (`safe`), it does not request metadata again, and so misses a new instance
+  // id too.
   const earlier = describeVms(vms, { ...after, instanceId: before.instanceId });
   if (earlier?.reboot === 'safe') return [IGNORES_CHANGE, ...risk];
   const mayNeverAsk = earlier === null && UUID.test(before.instanceId.toLowerCase());

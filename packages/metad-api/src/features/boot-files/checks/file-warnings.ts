@@ -25,7 +25,7 @@ type Check = (host: Host) => Steps<string[]>;
 /**
  * Returns up to `MAX_WARNINGS` warnings about the boot files in a write. For a host, it also checks the files that come
  * from its profiles, if the sender may read them. If the write has files of several owners (hosts or profiles), each
- * warning names its owner.
+ * warning mentions its owner.
  */
 export function warningsOfFiles(
   operations: Operations,
@@ -92,7 +92,7 @@ export function* findFileWarnings<File extends OwnedFile>(
 
 type OwnedFile = Readonly<Record<'name' | 'owner', string>>;
 
-/** Checks each file that is joined by itself, so that a warning names its owner and its own lines. */
+/** Checks each file that is joined by itself, so that a warning mentions its owner and its own lines. */
 function* checkJoined(files: readonly (OwnedFile & { readonly bytes: Buffer })[]): Steps<FileWarning[]> {
   const joined = files.filter((file) => files.some((one) => one !== file && one.name === file.name));
   if (joined.length === 0) return [];
@@ -118,8 +118,8 @@ function joinWarnings(name: string, bytes: Buffer): string[] {
   const obstacle = findJoinObstacle(bytes);
   return [
     obstacle === null
-      ? 'because of its merge_how or merge_type, cloud-init may apply the files in reverse order; remove that key'
-      : `the file can't be joined, so the host loses a part of its ${name}: ${obstacle}`,
+      ? "because of this file's merge_how or merge_type, cloud-init may apply the merged files in reverse order; remove that key"
+      : `the file can't be joined with the host's other files, so the host loses a part of its ${name}: ${obstacle}`,
   ];
 }
 
@@ -128,7 +128,7 @@ function* checkEmptyKeys(files: readonly (OwnedFile & { readonly bytes: Buffer }
   const byKey = new Map<string, FileWarning | null>();
   for (const { name, owner, bytes } of files) {
     for (const key of emptyKeysIn(bytes).filter((one) => byKey.has(one))) {
-      const text = `${name}: its empty ${key} drops the entries of the earlier files; remove the key, or write null if you mean that`;
+      const text = `${name}: the empty key ${key} drops the entries that earlier profiles have for that key; remove the key, or write null if this is intended`;
       byKey.set(key, { owner, text });
     }
     for (const path of listsIn(bytes)) byKey.set(path.replace(/\..*/, ''), null);
@@ -137,13 +137,13 @@ function* checkEmptyKeys(files: readonly (OwnedFile & { readonly bytes: Buffer }
   return [...byKey.values()].filter((one) => one !== null).slice(0, MAX_WARNINGS_PER_FILE);
 }
 
-/** The text of a warning for a host. One about a profile's file names the profile. */
+/** The text of a warning for a host. One about a profile's file mentions the profile. */
 export function namingProfile({ owner = '', text }: FileWarning): string {
   const profile = profileNameOf(owner);
   return profile === null ? text : `${text} (from the profile ${JSON.stringify(profile)})`;
 }
 
-/** Warns of stored network files that lack the MAC addresses in a write, if the sender may read those files. */
+/** Warns of stored network files that do not have the MAC addresses in a write, if the sender may read those files. */
 export function warningsOfNewMacs(
   operations: Operations,
   feed: ChangeFeed,

@@ -16,7 +16,10 @@ export interface FileContent {
 
 type Files = readonly Omit<FileContent, 'owner'>[];
 
-/** Tells which boot files a host or a profile has before and after a write. What the write does not name is read from the state. */
+/**
+ * Tells which boot files a host or a profile has before and after a write. What the write does not specify is read from the
+ * state.
+ */
 export class WrittenFiles {
   readonly #files = new Map<string, Files>();
   readonly #profiles = new Map<string, readonly string[]>();

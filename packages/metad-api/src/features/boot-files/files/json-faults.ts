@@ -1,6 +1,6 @@
 import { lineOf } from './places.ts';
 
-// The message of `JSON.parse` quotes the text around a mistake, which may be a secret, and often lacks its position.
+// The message of `JSON.parse` quotes the text around a mistake, which may be a secret, and often omits its position.
 
 const TOKEN =
   // biome-ignore lint/suspicious/noControlCharactersInRegex: JSON forbids them in a string.

@@ -33,7 +33,7 @@ export function pathOf(parent: string, step: string | number): string {
   return parent === '' ? step : `${parent}.${step}`;
 }
 
-/** A key that the file lacks is shown as it is, with the line of its parent. */
+/** A key that the file does not have is shown as it is, with the line of its parent. */
 export function locator(root: Value, places: Places): Locate {
   return (key) => {
     let [value, path, line]: [Value | undefined, string, number | undefined] = [root, '', undefined];

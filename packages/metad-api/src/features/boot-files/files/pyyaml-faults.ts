@@ -111,7 +111,7 @@ function findTagFault(node: Node): NodeFault {
   const fits = isScalar(node)
     ? takes?.(node.source ?? '')
     : (isSeq(node) ? /^(?:seq|omap|pairs)$/ : /^(?:map|set)$/).test(name);
-  return fits ? null : ['a value that does not fit its tag', 'correct it, or remove the tag'];
+  return fits ? null : ['a value that does not match its YAML tag', 'correct it, or remove the tag'];
 }
 
 function findPlainFault(

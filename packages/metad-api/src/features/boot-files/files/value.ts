@@ -24,7 +24,7 @@ export function isList(value: Value | undefined): value is readonly Value[] {
   return Array.isArray(value);
 }
 
-/** Makes a map from an object, and leaves out undefined fields. */
+/** Creates a map from an object, and leaves out undefined fields. */
 export function yamlMapOf(fields: Readonly<Record<string, Value | undefined>>): YamlMap {
   return new Map(Object.entries(fields).filter((entry): entry is [string, Value] => entry[1] !== undefined));
 }

@@ -32,7 +32,7 @@ export type YamlFile =
       readonly type: 'read';
       /** An empty map for a file without content. */
       readonly value: Value;
-      /** The places of the keys that occur twice in a map. The last one counts. */
+      /** The places of the keys that occur twice in a map. The last one is used. */
       readonly repeated: readonly string[];
       readonly locate: Locate;
       /**
@@ -53,7 +53,7 @@ interface ReadFailure {
   readonly reason: string;
 }
 
-const QUOTE = 'if it is text, add quotes';
+const QUOTE = 'if you meant literal text, add quotes';
 
 /** Our own words for the library's errors. Its messages quote the file. */
 const CAUSES: Partial<Record<ErrorCode, string>> = {
@@ -150,7 +150,9 @@ function parse(text: string, maxTokens: number) {
       uniqueKeys: false,
       lineCounter,
     }),
-    oddSpace: line ? `has a no-break space or the like in line ${line}; type an ordinary space` : null,
+    oddSpace: line
+      ? `has a no-break space or a similar character in line ${line}; type an ordinary space`
+      : null,
   };
 }
 

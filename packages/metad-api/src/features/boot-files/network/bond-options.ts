@@ -70,7 +70,10 @@ function valueOfOption(option: string, field: Field): string | number | boolean 
   if (option === 'primary' || !(field.value instanceof Literal)) {
     // Only netplan understands a unit.
     return /^\d+m?s$/.test(textOf(field.value) ?? '')
-      ? field.findings.gap(field.key, 'OpenStack needs milliseconds without a unit, and leaves it out')
+      ? field.findings.gap(
+          field.key,
+          'omitted from the OpenStack network data, which needs milliseconds without a unit',
+        )
       : field.text();
   }
   return /^\d/.test(field.value.json) ? field.number() : field.flag();

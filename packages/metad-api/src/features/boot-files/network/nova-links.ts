@@ -45,7 +45,7 @@ function nic(link: Link, findings: Findings): NovaLink {
   if (mac === undefined)
     findings.gap(
       key,
-      "has no MAC address; under OpenStack, cloud-init finds it by name, but Windows, Talos and Nova's schema need one",
+      "has no MAC address; with the OpenStack data source, cloud-init finds the NIC by name, but Windows, Talos and Nova's schema need a MAC address",
     );
   return { link, item: { id, type: 'phy', name, ethernet_mac_address: mac, mtu } };
 }
@@ -59,12 +59,22 @@ function bond(
   const members = link.members.flatMap(
     (member) =>
       nicOf(member.id) ??
-      findings.gap(member.key, 'OpenStack leaves out this member, which is no NIC there') ??
+      findings.gap(
+        member.key,
+        'this bond member is omitted from the OpenStack network data, because it is not listed there as a physical interface',
+      ) ??
       [],
   );
-  if (members.length === 0) return findings.drop(key, 'OpenStack leaves out a bond without members');
+  if (members.length === 0)
+    return findings.drop(
+      key,
+      'this bond is omitted from the OpenStack network data, because it has no usable members',
+    );
   if (name !== `bond${number}`)
-    findings.gap(key, `under OpenStack, most versions of cloud-init call it bond${number}`);
+    findings.gap(
+      key,
+      `with the OpenStack data source, most versions of cloud-init rename this bond to bond${number}`,
+    );
   const mac = link.mac ?? members.find((member) => member.mac !== undefined)?.mac;
   const options = new Map(link.options);
   if (options.has('primary')) {
@@ -72,7 +82,10 @@ function bond(
     if (primary !== undefined) options.set('primary', primary);
     else {
       options.delete('primary');
-      findings.gap(key, 'OpenStack leaves out "primary", unless that member has a fixed name');
+      findings.gap(
+        key,
+        '"primary" is omitted from the OpenStack network data, because it does not refer to a bond member with a fixed interface name',
+      );
     }
   }
   const item = {
@@ -94,15 +107,21 @@ function vlan(
 ): NovaLink | undefined {
   const { id, key, mtu, vlanId } = link;
   if (parent === undefined)
-    return findings.drop(key, 'OpenStack leaves it out, because its link is no NIC or bond there');
+    return findings.drop(
+      key,
+      'this VLAN is omitted from the OpenStack network data, because its parent link is not listed there as a NIC or a bond',
+    );
   const name = `${parent.name ?? 'NIC'}.${vlanId}`;
   if (name.length > MAX_NAME_CHARACTERS)
     findings.gap(
       key,
-      'under OpenStack, cloud-init calls it LINK.ID, which is too long for Linux; shorten the name of its link',
+      'with the OpenStack data source, cloud-init names this VLAN LINK.ID, which is too long for Linux; shorten the name of its parent link',
     );
   else if (parent.name === undefined || name !== link.name)
-    findings.gap(key, 'under OpenStack, cloud-init names it after its link and its id, as in eth0.7');
+    findings.gap(
+      key,
+      'with the OpenStack data source, cloud-init names this VLAN after its parent link and its VLAN id, as in eth0.7',
+    );
   // cloud-init fails without the field `vlan_mac_address`, but takes null.
   const mac = link.mac ?? parent.mac ?? null;
   return {

@@ -3,7 +3,7 @@ import { type Address, contains, defaultDestination, netmaskOf, type Prefix } fr
 import { type Dns, hasDns, type Link, type Route } from './link.ts';
 import type { Findings } from './section.ts';
 
-/** An item of `networks` in `network_data.json`. Nova's schema lacks `gateway`, `metric` and `dns_*`, but allows them. */
+/** An item of `networks` in `network_data.json`. Nova's schema does not have `gateway`, `metric` and `dns_*`, but allows them. */
 interface NovaNetwork {
   type: string;
   ip_address?: string;
@@ -17,7 +17,7 @@ interface NovaNetwork {
   dns_search?: readonly string[];
 }
 
-/** One address of a link, and the item of `networks` that is made for it. */
+/** One address of a link, and the item of `networks` that is generated for it. */
 interface LinkAddress {
   /** Undefined for a dynamic address. */
   readonly prefix: Prefix | undefined;
@@ -25,7 +25,7 @@ interface LinkAddress {
 }
 
 const NEEDS_STATIC =
-  'under OpenStack, cloud-init with netplan and cloudbase-init ignore it without a static address';
+  'with the OpenStack data source, cloud-init with netplan and cloudbase-init ignore this setting unless the link has a static address';
 
 /** Translates the addresses of a link, with its routes and name servers. */
 export function novaNetworks(link: Link, findings: Findings): object[] {
@@ -52,7 +52,10 @@ export function novaNetworks(link: Link, findings: Findings): object[] {
 function checkedNetmask(prefix: Prefix, key: Key, findings: Findings): string {
   const netmask = netmaskOf(prefix);
   if (netmask === '255.255.255.255')
-    findings.gap(key, "guests get the netmask of a single address, although Nova's schema does not allow it");
+    findings.gap(
+      key,
+      "the OpenStack network data will have the netmask 255.255.255.255, although Nova's schema does not allow it",
+    );
   return netmask;
 }
 
@@ -67,13 +70,16 @@ function addRoute(
 ): undefined {
   const family = to.address.kind();
   if (via !== undefined && via.kind() !== family)
-    return findings.gap(key, 'OpenStack leaves out a route whose gateway is in another address family');
+    return findings.gap(
+      key,
+      'this route is omitted from the OpenStack network data, because its gateway is in another address family',
+    );
   const inGatewaySubnet = linkAddresses.find(({ prefix }) => prefix && via && contains(prefix, via));
   const chosen = inGatewaySubnet ?? linkAddresses.find(({ network }) => network.type.startsWith(family));
   if (chosen === undefined)
     return findings.gap(
       key,
-      `OpenStack leaves this route out, because the link has no ${family.replace('ip', 'IP')} address`,
+      `this route is omitted from the OpenStack network data, because the link has no ${family.replace('ip', 'IP')} address`,
     );
   const { prefix, network } = chosen;
   if (prefix === undefined) findings.gap(key, NEEDS_STATIC);
@@ -83,10 +89,10 @@ function addRoute(
       network.gateway = String(via);
       return findings.gap(
         key,
-        'under OpenStack, cloudbase-init gets no on-link gateway outside of the subnet',
+        'with the OpenStack data source, cloudbase-init does not get this on-link gateway, because it is outside of the subnet',
       );
     }
-    findings.gap(key, "OpenStack's format has no on-link, so the guest may refuse this route");
+    findings.gap(key, "OpenStack's format has no on-link flag, so the guest may refuse this route");
   }
   network.routes.push({
     network: String(to.address),
@@ -103,7 +109,10 @@ function isLinkLocal(address: Address): boolean {
 function addDns(dns: Dns, [first]: readonly LinkAddress[], findings: Findings): undefined {
   if (!hasDns(dns)) return;
   if (first === undefined)
-    return findings.gap(dns.key, 'OpenStack leaves it out, because the link has no address');
+    return findings.gap(
+      dns.key,
+      'these DNS settings are omitted from the OpenStack network data, because the link has no address',
+    );
   if (first.prefix === undefined) findings.gap(dns.key, NEEDS_STATIC);
   const { network } = first;
   network.services = servicesOf(dns);
@@ -129,7 +138,7 @@ function checkAdvertisements(
   if (acceptsUnderOpenStack === false && acceptsRa !== false)
     findings.gap(
       key,
-      'under OpenStack, its static IPv6 address turns router advertisements off; add "accept-ra: false" if you want that',
+      'with the OpenStack data source, this link\'s static IPv6 address turns router advertisements off; add "accept-ra: false" if you want that',
     );
   else if (acceptsRa !== undefined && acceptsUnderOpenStack !== acceptsRa)
     findings.gap([...key, 'accept-ra']);

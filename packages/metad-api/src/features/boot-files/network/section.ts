@@ -37,7 +37,7 @@ export class Findings {
     else
       this.drop(
         key,
-        `OpenStack leaves it out, because the lists of the file have more than ${MAX_ITEMS} items`,
+        `this list is omitted from the OpenStack network data, because the lists of the file have more than ${MAX_ITEMS} items in total`,
       );
     return isWithinLimit;
   }
@@ -46,7 +46,10 @@ export class Findings {
     this.faults.push(`${this.#locate(key)}: ${text}`);
   }
 
-  gap(key: Key, text = "OpenStack's format can't express it, so only NoCloud gets it"): undefined {
+  gap(
+    key: Key,
+    text = "OpenStack's format can't express this setting, so only guests that use NoCloud get it",
+  ): undefined {
     this.gaps.push(`${this.#locate(key)}: ${text}`);
   }
 
@@ -83,7 +86,7 @@ export class Field {
   }
 
   text(): string | undefined {
-    return this.parse(`a text of up to ${MAX_TEXT_CHARACTERS} characters`, (text) => text);
+    return this.parse(`a string of up to ${MAX_TEXT_CHARACTERS} characters`, (text) => text);
   }
 
   oneOf(choices: readonly string[]): string | undefined {
@@ -112,11 +115,17 @@ export class Field {
   /** `isAwaited`: whether cloud-init waits for a NIC with exactly this text, to rename it. */
   mac(isAwaited = false): string | undefined {
     if (isAwaited && /[A-F]/.test(textOf(this.value) ?? ''))
-      this.findings.fault(this.key, 'under NoCloud, cloud-init fails unless this is in lower case');
+      this.findings.fault(
+        this.key,
+        'with the NoCloud data source, cloud-init fails unless this MAC address is in lower case',
+      );
     if (this.value instanceof Literal && this.value.text.includes(':'))
       this.findings.fault(this.key, 'cloud-init reads this MAC address as a number; add quotes');
     if (/^(?:[\da-f]{2}:){19}[\da-f]{2}$/i.test(textOf(this.value) ?? ''))
-      return this.findings.gap(this.key, "OpenStack's format has no InfiniBand addresses");
+      return this.findings.gap(
+        this.key,
+        "OpenStack's format has no InfiniBand addresses, so this address is omitted from the OpenStack network data",
+      );
     return this.parse('a MAC address', (text) =>
       /^(?:[\da-f]{2}:){5}[\da-f]{2}$/i.test(text) ? text.toLowerCase() : undefined,
     );

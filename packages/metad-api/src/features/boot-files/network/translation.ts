@@ -34,7 +34,7 @@ export interface Translation {
  */
 export const translateNetwork = cachedByContent(translate, (translated) => JSON.stringify(translated).length);
 
-const USES_DHCP = 'under OpenStack, the guest gets no network_data.json and uses DHCP';
+const USES_DHCP = 'with the OpenStack data source, the guest gets no network_data.json and uses DHCP';
 
 function translate(bytes: Buffer): Translation {
   const file = readYaml(bytes, MAX_YAML_TOKENS);
@@ -50,7 +50,7 @@ function translate(bytes: Buffer): Translation {
   else if (file.value.size > 0) {
     const fault = file.findCloudInitFault() ?? file.oddSpace;
     if (fault !== null) faults.push(`the file ${fault}`);
-    for (const place of file.repeated) faults.push(`${place}: occurs twice; only the last one counts`);
+    for (const place of file.repeated) faults.push(`${place}: occurs twice; only the last one is used`);
     networkData = translateRoot(file.value, findings);
   }
   return { networkData, faults, gaps, macs };
@@ -81,7 +81,7 @@ function networkDataOf(network: Network, findings: Findings): string | undefined
   const links = translated.map(({ link }) => link);
   const networks = links.flatMap((link) => novaNetworks(link, findings));
   if (networks.length === 0 && findings.isIncomplete) {
-    findings.gaps.unshift(`no address is left, so ${USES_DHCP}`);
+    findings.gaps.unshift(`no address can be translated, so ${USES_DHCP}`);
     return undefined;
   }
   const services = sharedServices({ links, dns: network.dns }, findings);
@@ -99,7 +99,11 @@ function sharedServices({ links, dns }: Network, findings: Findings): object[] {
     return links.some(wouldInherit) ? [] : servicesOf(joinDns(links.map((link) => link.dns)));
   }
   const [first, ...others] = servicesOf(dns);
-  if (first === undefined) findings.gap(dns.key, 'OpenStack leaves out search domains without a name server');
+  if (first === undefined)
+    findings.gap(
+      dns.key,
+      'these search domains are omitted from the OpenStack network data, because no name server is specified',
+    );
   return first === undefined
     ? []
     : [{ ...first, ...(dns.search.length > 0 && { search: dns.search }) }, ...others];

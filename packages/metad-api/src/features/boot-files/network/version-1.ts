@@ -25,12 +25,12 @@ const DYNAMIC = new Map<string, Dynamic['type']>([
 const SUBNETS = ['static', 'static6', ...DYNAMIC.keys(), 'manual', 'loopback'];
 const ENTRIES = ['physical', 'bond', 'vlan', 'nameserver', 'route', 'bridge', 'infiniband', 'loopback'];
 
-const IGNORED = 'under NoCloud, cloud-init with netplan ignores this entry';
+const IGNORED = 'with the NoCloud data source, cloud-init with netplan ignores this entry';
 
 /**
  * Reads version 1 of `network-config`: cloud-init's own format, a list of entries. Entries of the types `route` and
- * `nameserver` stand outside of the links, so they are collected first. A route then goes to the link whose subnet has
- * its gateway. A name server goes to the link that it names, or to the whole network.
+ * `nameserver` stand outside of the links, so they are collected first. A route then goes to the link whose subnet has its
+ * gateway. A name server goes to the link that it specifies, or to the whole network.
  */
 export function readVersion1(root: Section): Network {
   const { findings } = root;
@@ -58,14 +58,18 @@ export function readVersion1(root: Section): Network {
     if (linkOf(route) === undefined)
       findings.gap(
         route.key,
-        "OpenStack leaves this route out, because no link has an address in its gateway's subnet",
+        "this route is omitted from the OpenStack network data, because no link has an address in its gateway's subnet",
       );
   }
   for (const { dns, link } of servers) {
     if (link === undefined) continue;
     const isKnown = links.some(({ id }) => id === link);
     if (isKnown) findings.fault(dns.key, `${IGNORED}; move it to the dns_nameservers of a subnet`);
-    else findings.gap(dns.key, 'OpenStack leaves it out, because it has no link of that name');
+    else
+      findings.gap(
+        dns.key,
+        'this name server is omitted from the OpenStack network data, because its interface is not listed there',
+      );
   }
   const dnsOf = (id: string | undefined) => servers.filter(({ link }) => link === id).map(({ dns }) => dns);
   const routesOf = Map.groupBy(routes, linkOf);
@@ -82,7 +86,11 @@ export function readVersion1(root: Section): Network {
 function readLink(type: string, entry: Section): Link | undefined {
   const { key, findings } = entry;
   const id = entry.get('name').required().text();
-  if (id === undefined) return findings.drop(key, 'OpenStack leaves it out');
+  if (id === undefined)
+    return findings.drop(
+      key,
+      'this link is omitted from the OpenStack network data, because it has no valid name',
+    );
   if (type === 'physical') return { type, ...readCommon(id, entry) };
   if (type === 'bond') {
     const members = readMembers(entry.get('bond_interfaces').required());
@@ -90,10 +98,17 @@ function readLink(type: string, entry: Section): Link | undefined {
     return { type, members, options, ...readCommon(id, entry) };
   }
   if (type !== 'vlan')
-    return findings.drop(key, "OpenStack's format has no links of this type, so only NoCloud gets it");
+    return findings.drop(
+      key,
+      "OpenStack's format has no links of this type, so only guests that use NoCloud get this link",
+    );
   const parent = entry.get('vlan_link').required().text();
   const vlanId = entry.get('vlan_id').required().number(0, 4094);
-  if (parent === undefined || vlanId === undefined) return findings.drop(key, 'OpenStack leaves it out');
+  if (parent === undefined || vlanId === undefined)
+    return findings.drop(
+      key,
+      'this VLAN is omitted from the OpenStack network data, because vlan_link or vlan_id is missing or invalid',
+    );
   return { type, parent, vlanId, ...readCommon(id, entry) };
 }
 
@@ -121,12 +136,19 @@ function readSubnet(subnet: Section): Addressing | undefined {
   const { key, findings } = subnet;
   const typeField = subnet.get('type').required();
   const type = typeField.oneOf(SUBNETS);
-  if (type === undefined) return findings.drop(key, 'OpenStack leaves it out');
+  if (type === undefined)
+    return findings.drop(
+      key,
+      'this subnet is omitted from the OpenStack network data, because it has no valid type',
+    );
   const dynamic = DYNAMIC.get(type);
   const isStatic = type === 'static' || type === 'static6';
   if (dynamic === undefined && !isStatic) return findings.gap(typeField.key);
   if (type === 'ipv6_dhcpv6-stateless')
-    findings.gap(typeField.key, "Nova's schema lacks this type, so OpenStack gets ipv6_slaac");
+    findings.gap(
+      typeField.key,
+      "Nova's schema does not have this type, so the OpenStack network data has ipv6_slaac instead",
+    );
   const prefix = isStatic ? readPrefix(subnet, subnet.get('address')) : undefined;
   if (isStatic && prefix === undefined) findings.isIncomplete = true;
   const metric = subnet.get('metric').number();

@@ -75,11 +75,11 @@ function readEthernet(id: string, device: Section): Link | undefined {
   if (matched === undefined || /[*?[]/.test(matched) || match.has('macaddress'))
     return findings.drop(
       match.key,
-      'OpenStack finds a NIC only by its MAC address or exact name, and leaves this one out',
+      'this NIC is omitted from the OpenStack network data, which can select a NIC only by its MAC address or exact name',
     );
   match.finish();
   if ((newName.text() ?? matched) !== matched)
-    findings.gap(newName.key, 'OpenStack renames a NIC only if it has match.macaddress');
+    findings.gap(newName.key, 'with the OpenStack data source, the NIC is not renamed; add match.macaddress');
   return { type: 'physical', ...readCommon(device, { id, name: matched, mac }) };
 }
 
@@ -98,7 +98,10 @@ function readVlan(id: string, device: Section): Link | undefined {
     device.get('id').required().number(0, 4094),
   ];
   if (parent === undefined || vlanId === undefined)
-    return device.findings.drop(device.key, 'OpenStack leaves it out');
+    return device.findings.drop(
+      device.key,
+      'this VLAN is omitted from the OpenStack network data, because its link or id is missing or invalid',
+    );
   const mac = device.get('macaddress').mac();
   return { type: 'vlan', parent, vlanId, ...readCommon(device, { id, name: id, mac }) };
 }
@@ -156,7 +159,7 @@ function readAddress(field: Field): Addressing['addresses'][number] | undefined 
   const prefix = written.parse('an address such as 10.0.0.5/24', parsePrefix);
   if (prefix === undefined) findings.isIncomplete = true;
   else if (!/\/\d+$/.test(textOf(written.value) ?? ''))
-    findings.fault(key, 'netplan takes no netmask; write a prefix length such as /24');
+    findings.fault(key, 'netplan does not accept a netmask; write a prefix length such as /24');
   return prefix && { ...prefix, key };
 }
 
@@ -179,11 +182,14 @@ function readGateway(device: Section, family: 4 | 6): Route | undefined {
 
 function readRoute(route: Section): Route | undefined {
   const { key, findings } = route;
-  // OpenStack's format lacks these keys, and without them the route would mean something else.
+  // OpenStack's format does not have these keys, and without them the route would mean something else.
   for (const [name, usual] of Object.entries({ table: '254', type: 'unicast' })) {
     const field = route.get(name);
     if ((field.text() ?? usual) !== usual)
-      return findings.gap(field.key, "OpenStack's format can't express it, and leaves the whole route out");
+      return findings.gap(
+        field.key,
+        "OpenStack's format can't express this setting, so the whole route is omitted from the OpenStack network data",
+      );
   }
   const gateway = route.get('via');
   const via = gateway.address();

@@ -13,15 +13,15 @@ import type { Networks } from '../../networks/networks.ts';
 import { EC2_TTL_HEADER, TOKEN_PATH } from '../../sessions/sessions.ts';
 
 /**
- * HAProxy and nginx retry every 503 on another node, which is useless for an unregistered guest. With this header, a
- * proxy asks for 425 instead, and turns that into a 503 for its guest.
+ * HAProxy and nginx retry every 503 on another node, which is useless for an unregistered guest. With this header, a proxy
+ * requests 425 instead, and turns that into a 503 for its guest.
  */
 const STATUS_HEADER = 'x-metad-unregistered-status';
 const TOO_EARLY = 425;
 
 /**
- * Makes a guest wait that boots before its registration, if its network has `holdUnregistered`. Ignition and Talos take
- * a 404 for "no configuration" and never ask again, but they retry a 503.
+ * Makes a guest wait that boots before its registration, if its network has `holdUnregistered`. Ignition and Talos take a
+ * 404 for "no configuration" and never try again, but they retry a 503.
  *
  * - A guest in a range is held too, because a range serves no boot files.
  * - A host without boot files is not held. It may never get any, and its guest would never finish booting.
@@ -50,14 +50,14 @@ export class UnregisteredGuests {
 export function isBootRequest(request: ApiRequest, path: string): boolean {
   const { method } = request;
   if (method === 'GET' || method === 'HEAD') return isSourcePath(path);
-  // Our own clients ask for a token with another header. In a range, they need it for ordinary data.
+  // Our own clients request a token with another header. In a range, they need it for ordinary data.
   return (
     method === 'PUT' && path === TOKEN_PATH && request.header(EC2_TTL_HEADER.toLowerCase()) !== undefined
   );
 }
 
 /**
- * The answer to a guest that must wait. A stale node sends a plain 503 without `UNREGISTERED_HEADER`, because another
+ * The response to a guest that must wait. A stale node sends a plain 503 without `UNREGISTERED_HEADER`, because another
  * node may know the host.
  */
 export function waitAnswer(request: ApiRequest, node: { version: Version; isStale: boolean }): Answer {

@@ -22,7 +22,7 @@ export function findCloudInitFault(type: string, text: string): string | null {
   if (/^text\/x-shellscript(?:-per-(?:boot|instance|once))?$/.test(type)) return findScriptFault(text);
   if (/^text\/x-include(?:-once)?-url$/.test(type))
     return /^(?![\t ]*(?:#|\/|\w+:\/\/|$))/m.test(text)
-      ? 'has a line that is no URL, on which #include fails'
+      ? 'has a line that is not a URL, so #include fails'
       : null;
   if (type === 'text/part-handler')
     return text.includes('list_types')
@@ -44,7 +44,8 @@ function isMeantAsTemplate(text: string): boolean {
 
 /** cloud-init converts CRLF, and then has Linux run the file. */
 function findScriptFault(text: string): string | null {
-  if (/^#![^\r\n]*\r(?!\n)/.test(text)) return 'has CR line ends, so Linux does not run it; save it with LF';
+  if (/^#![^\r\n]*\r(?!\n)/.test(text))
+    return 'has CR line endings, so Linux does not run it; save it with LF';
   if (/^#![\t ]*[\w.]*\/\S/.test(text)) return null;
   return 'does not run: a script must start with a line such as #!/bin/sh, without a space or an empty line before it';
 }
@@ -75,16 +76,16 @@ function findConfigFault(text: string): string | null {
     if (value.has('machine') && value.get('version') === 'v1alpha1')
       return 'starts with #cloud-config, so Talos ignores it';
     if (valueAt(value, 'network', 'version') !== undefined)
-      return 'has the key network, which cloud-init takes only from network-config';
+      return 'has the key network, which cloud-init ignores here; move these settings to network-config';
     const keys = value.get('ssh_authorized_keys');
     if (isList(keys) && keys.some((key) => !textOf(key)))
       return 'has an entry without a key in ssh_authorized_keys';
     for (const key of ['bootcmd', 'runcmd']) {
       const commands = value.get(key);
       if (isList(commands) && commands.some(isYamlMap))
-        return `has a command with ": " in ${key}, so cloud-init runs none of them; put it in quotes`;
+        return `has a command with ": " in ${key}, so cloud-init runs none of the commands; put that command in quotes`;
     }
-    return repeated === undefined ? null : `has a key twice (${repeated}); only the last one counts`;
+    return repeated === undefined ? null : `has a key twice (${repeated}); only the last one is used`;
   });
 }
 

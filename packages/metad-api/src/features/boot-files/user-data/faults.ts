@@ -56,7 +56,7 @@ export function whyUnknown(text: string): string | null {
     return 'is base64, which NoCloud and OpenStack do not decode; store the decoded file';
   if (/^\s*#+ *template/i.test(text)) return findCloudInitFault('text/jinja2', '');
   if (/^Content-Type: *multipart/i.test(text))
-    return 'lacks the header "MIME-Version: 1.0", so cloud-init ignores it';
+    return 'is missing the header "MIME-Version: 1.0", so cloud-init ignores it';
   return 'has no first line such as #cloud-config or #!/bin/sh, so cloud-init ignores it';
 }
 
@@ -108,7 +108,7 @@ function findPartFault({ type, filename, content, isEncoded }: MimePart): string
       return filename === undefined ? 'has no filename, so cloudbase-init fails on it' : fault;
   }
   if (isTalosConfig(content))
-    return 'is a configuration of Talos, which reads no MIME; store it as the whole file';
+    return 'is a Talos configuration, but Talos does not read MIME; store it as the whole file';
   if (type === 'text/plain') return whyUnknown(text);
   // Python turns characters up to U+00FF into invalid UTF-8. It turns others into escapes, which are harmless only in a
   // comment.

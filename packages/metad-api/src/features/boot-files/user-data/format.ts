@@ -29,7 +29,7 @@ export function unpackedText(bytes: Buffer): string | null {
   return typeof content !== 'string' && isUtf8(content) ? content.toString() : null;
 }
 
-/** The first lines that cloud-init knows, and their MIME types. The first match counts. */
+/** The first lines that cloud-init knows, and their MIME types. The first match is used. */
 const FIRST_LINES = [
   ['#!', 'text/x-shellscript'],
   ['#cloud-config-archive', 'text/cloud-config-archive'],

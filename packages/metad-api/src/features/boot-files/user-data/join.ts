@@ -8,7 +8,7 @@ import { nameParts, originalNameOf, type SplitFile } from './part-names.ts';
 import { hasTopLevelKey } from './top-level-keys.ts';
 
 // Joins the `user-data` or the `vendor-data` of several owners into one multi-part file. cloud-init merges the parts,
-// because only the guest can render their templates. All nodes must make the same bytes.
+// because only the guest can render their templates. All nodes must generate the same bytes.
 
 /** Maximum size of each file that is joined, after unpacking. */
 export const MAX_JOINED_BYTES = 256 * 1024;
@@ -26,7 +26,7 @@ const JOINABLE =
   /^text\/(?:cloud-config|jinja2|cloud-boothook|x-shellscript(?:-per-(?:boot|instance|once))?)$/;
 const TOO_LARGE = `it has more than ${MAX_JOINED_BYTES} bytes when unpacked, or more than ${MAX_PARTS} parts`;
 const OTHER_FORMAT =
-  "only cloud-init's cloud-configs, scripts and boothooks can, unlike Ignition, Talos or #include";
+  "only cloud-init's cloud-configs, scripts and boothooks can be joined, not Ignition, Talos or #include files";
 const OWN_RULES = 'its merge_how or merge_type would change the order of the files';
 
 /** Returns why a file can't be joined with others; null if it can. */

@@ -30,7 +30,7 @@ export function* mimeParts(text: string, depth = 0): Generator<MimePart | string
   const contentType = header('content-type');
   const [written = ''] = contentType.toLowerCase().split(';', 1);
   const type = written.split('/').length === 2 ? written.trim() : 'text/plain';
-  if (depth > MAX_DEPTH) yield `has parts below ${MAX_DEPTH} levels, which are not checked`;
+  if (depth > MAX_DEPTH) yield `has parts nested deeper than ${MAX_DEPTH} levels, which are not checked`;
   else if (type.startsWith('multipart/')) yield* split(body, parameter(contentType, 'boundary'), depth + 1);
   else if (LOST_HEADER.test(body) && (depth > 0 || !body.startsWith('#')))
     yield depth > 0 ? LOST_PART : 'must start with the header "Content-Type: multipart/mixed; boundary=…"';

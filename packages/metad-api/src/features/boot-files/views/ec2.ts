@@ -20,7 +20,7 @@ export function ec2Files(seed: Seed): Folder {
   cache.ec2 ??= metaDataFiles(seed);
   const { metaData, files } = cache.ec2;
   return folder({
-    // Without this document, cloud-init asks again while its network is down, and loses 15 seconds or more.
+    // Without this document, cloud-init retries while its network is down, and loses 15 seconds or more.
     dynamic: folder({ 'instance-identity': folder({ document: () => identityDocument(seed, metaData) }) }),
     'meta-data': files,
     'user-data': () => seed.file('user-data') ?? '',
@@ -64,7 +64,7 @@ function withDefaults(seed: Seed): YamlMap {
 }
 
 /**
- * Names the NICs; cloud-init configures each by DHCP. Only the one that asks has a `device-number`, because cloud-init
+ * Lists the NICs; cloud-init configures each by DHCP. Only the requesting NIC has a `device-number`, because cloud-init
  * sets up policy routing for further numbers. None has `ipv6s`, which would make the guest wait for DHCPv6.
  */
 function nicsOf({ macs }: HostFacts, ipv4: string): { readonly mac?: string; readonly network?: YamlMap } {
@@ -142,13 +142,13 @@ function isListable(key: string): boolean {
   return names.length <= MAX_KEY_NAMES && !names.some((name) => UNLISTABLE.test(name));
 }
 
-/** Names the keys that this view leaves out, or that break its consumers. */
+/** Lists the keys that this view leaves out, or that break its consumers. */
 export function* ec2Warnings(metaData: YamlMap, locate: Locate): Iterable<string> {
   yield* unlistedIn(new Map([...metaData].filter(([name]) => name !== 'public-keys')), [], locate);
   if (isYamlMap(metaData.get('network')) && !isYamlMap(valueAt(metaData, 'network', 'interfaces', 'macs')))
     yield `${locate(['network'])}: cloud-init's EC2 source fails unless this key has interfaces.macs; rename it`;
   if (metaData.has('placement') && !isYamlMap(metaData.get('placement')))
-    yield `${locate(['placement'])}: EC2 leaves it out, because it must be a map such as {availability-zone: a}`;
+    yield `${locate(['placement'])}: this key is omitted from the EC2 meta-data, because it must be a map such as {availability-zone: a}`;
 }
 
 function* unlistedIn(value: Value, parent: Key, locate: Locate): Iterable<string> {
@@ -156,6 +156,7 @@ function* unlistedIn(value: Value, parent: Key, locate: Locate): Iterable<string
   for (const [name, child] of value.entries()) {
     const key = [...parent, name];
     if (isListable(String(name))) yield* unlistedIn(child, key, locate);
-    else yield `${locate(key)}: EC2 leaves it out, because agents can't request this name`;
+    else
+      yield `${locate(key)}: this key is omitted from the EC2 meta-data, because guests can't request this name in a URL`;
   }
 }

@@ -5,7 +5,7 @@ import { type Folder, folder, instanceFactsOf, type Seed } from './seed.ts';
 
 /**
  * The view of cloud-init's NoCloud data source: the files below `/nocloud`. A missing file is served as an empty one,
- * because cloud-init asks ten times for a missing file, once a second.
+ * because cloud-init requests a missing file ten times, once a second.
  */
 export function noCloudFiles(seed: Seed): Folder {
   return folder({

@@ -37,7 +37,7 @@ export function openStackFiles(seed: Seed, asked: string | undefined): Folder {
   // The folders are listed like files, because cloud-init does not recognise a version with a trailing slash.
   if (asked === undefined) return new Map([...DATES, 'latest'].map((name) => [name, '']));
   if (asked !== 'latest' && !/^\d{4}-\d\d-\d\d$/.test(asked)) return folder({});
-  // Talos reads `latest`, and asks for a missing file for minutes. cloud-init reads a date. It uses DHCP if
+  // Talos reads `latest`, and requests a missing file for minutes. cloud-init reads a date. It uses DHCP if
   // `network_data.json` is missing, but an empty one would leave the guest without a network. So only `latest` has the
   // empty fallback.
   const fallback = asked === 'latest' && seed.host !== null ? NO_NETWORK : undefined;
@@ -117,12 +117,12 @@ function metaDataOf(seed: Seed): YamlMap {
   return new Map([...defaults, ...custom, ...overrides]);
 }
 
-/** Names the keys that this view leaves out. */
+/** Lists the keys that this view leaves out. */
 export function openStackWarnings(metaData: YamlMap, locate: Locate): string[] {
   return [...metaData]
     .filter((field) => !fits(field))
     .map(
       ([name]) =>
-        `${locate([name])}: OpenStack leaves it out, because this key has another meaning there; rename it`,
+        `${locate([name])}: this key is omitted from OpenStack's meta_data.json, because it has another meaning there; rename it`,
     );
 }

@@ -2,10 +2,10 @@ import type { HostFacts } from '../../../core/view/boot-views.ts';
 import { textOf, valueAt, type YamlMap } from '../files/value.ts';
 
 /**
- * The input of the views. Each view makes the files of one cloud-init data source: EC2, OpenStack or NoCloud. A seed is
+ * The input of the views. Each view generates the files of one cloud-init data source: EC2, OpenStack or NoCloud. A seed is
  * the boot files of a host (the record of a VM), or the branch of the data that a client maps as `cloud-init`.
  *
- * Only the user's bytes are stored. The views are made when they are read, so a better translation needs no migration.
+ * Only the user's bytes are stored. The views are generated when they are read, so a better translation needs no migration.
  */
 export interface Seed {
   readonly metaData: YamlMap;
@@ -17,18 +17,15 @@ export interface Seed {
    * release.
    */
   readonly host: HostFacts | null;
-  /** The EC2 view may cache here what it has made of `metaData` and `host`, for the guest's next requests. */
+  /** The EC2 view may cache here what it has generated from `metaData` and `host`, for the guest's next requests. */
   readonly cache?: { ec2?: { readonly metaData: YamlMap; readonly files: Folder } };
 }
 
-/**
- * A file or a folder of a view. A function makes a file only when it is requested, and returns undefined if it is
- * missing.
- */
+/** A file or a folder of a view. A function generates a file only when it is requested, and returns undefined if it is missing. */
 export type Entry = string | Buffer | Folder | (() => string | Buffer | undefined);
 export type Folder = ReadonlyMap<string, Entry>;
 
-/** Makes a folder, and leaves out undefined entries. */
+/** Creates a folder, and leaves out undefined entries. */
 export function folder(entries: Readonly<Record<string, Entry | undefined>>): Folder {
   return new Map(Object.entries(entries).filter((entry): entry is [string, Entry] => entry[1] !== undefined));
 }

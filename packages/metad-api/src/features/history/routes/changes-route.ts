@@ -30,13 +30,17 @@ import { MAX_LIMIT, PARTIAL, QUERY, VERSION_CHANGES } from './history-routes.ts'
 type Parts = ManageParts & { readonly historyWaits: HistoryWaits };
 
 const CHANGES_QUERY = QUERY.extend({
-  from: VERSION.optional().describe('List the versions after this one. Default: the present version'),
+  from: VERSION.optional().describe('List the versions after this one. Default: the current version'),
   path: z.string().default('/'),
   partial: PARTIAL,
 });
 const PAGE = z.object({
   changes: z.array(z.object({ ...VERSION_CHANGES.shape, changed: z.array(CHANGE) })),
-  next: z.int().describe('The next "from". It also advances over the changes of others'),
+  next: z
+    .int()
+    .describe(
+      'The value of "from" for the next request. It also advances past versions without matching changes',
+    ),
 } satisfies WideShapeOf<ChangePage>);
 
 /** `/v1/changes`. It is a route of its own, because an older node would ignore a new parameter of `/v1/history`. */
@@ -59,7 +63,12 @@ export function changesRoute(app: PortApp, treeKinds: TreeKinds, parts: Parts): 
         schema: { type: 'number' },
       },
     ],
-    responses: { 200: response('A page of changes. After status 410, list anew', documentContent(PAGE)) },
+    responses: {
+      200: response(
+        'A page of changes. After status 410, get the current version, read the data again, and continue from that version',
+        documentContent(PAGE),
+      ),
+    },
   });
   addRoute(app, route, async (c) => {
     const { http, identity, search } = c.var;
@@ -71,12 +80,12 @@ export function changesRoute(app: PortApp, treeKinds: TreeKinds, parts: Parts): 
     if (refusal !== null) return respond(c, refusal);
     const scope = readScope(asked, treeKinds);
     if (scope.type === 'problem') return respond(c, scope.problem);
-    // An answer at once would make the follower's loop spin.
+    // A response at once would make the follower's loop spin.
     if (search !== null && findIgnoredWait(search) !== null)
       return respond(c, badRequest('wait: expected true or false; pass the seconds as timeout'));
     const waitMs = search !== null && isWait(search) ? readTimeoutMs(search, settings) : ok(0);
     if (waitMs.type === 'problem') return respond(c, waitMs.problem);
-    // Only a read barrier tells a node that lags from a cluster that lacks the version.
+    // Only a read barrier tells a node that lags from a cluster that does not have the version.
     const problem =
       (await freshness.ensure(http, search, 'linearizable')) ??
       ((query.from ?? 0) > feed.version ? await freshness.passBarrier() : null);
@@ -89,7 +98,7 @@ export function changesRoute(app: PortApp, treeKinds: TreeKinds, parts: Parts): 
   });
 }
 
-/** The `next` of each answer without changes. Concurrent requests may share an answer. */
+/** The `next` of each response without changes. Concurrent requests may share a response. */
 const emptyPages = new WeakMap<Answer, Version>();
 
 /** Reads pages until one has changes, or the time is up. */
@@ -100,7 +109,7 @@ async function poll(
   parts: Parts,
 ): Promise<Result> {
   const { clock, freshness, historyWaits } = parts;
-  // The middleware answers a request whose credential is revoked. Its wait must end then, as after a disconnect.
+  // The middleware responds to a request whose credential is revoked. Its wait must end then, as after a disconnect.
   const done = new AbortController();
   request.http.onDone(() => done.abort());
   const waiter = { claimant: request.http.claimant, signal: done.signal, scope: query.scope };

@@ -29,7 +29,7 @@ const BODY = z.strictObject({
     .string('expected a path, such as "/nodes/web-1"')
     .startsWith('/', 'expected a path that starts with "/"')
     .describe(
-      'Of the data. A boot file counts as /nodes/HOST/cloud-init/FILE, or /profiles/NAME/cloud-init/FILE',
+      'A path in the data. For a boot file, use /nodes/HOST/cloud-init/FILE or /profiles/NAME/cloud-init/FILE',
     ),
 } satisfies ShapeOf<EraseBody>);
 
@@ -38,7 +38,8 @@ const ERASE = createRoute({
   path: '/v1/erase',
   operationId: 'erase',
   tags: ['history'],
-  summary: 'Remove the old values at and below a path, for good. Each node then rewrites its files',
+  summary:
+    'Permanently remove the old values at and below a path from the history. Each node then rewrites its database files',
   ...needs(['admin']),
   middleware: refuseConditions,
   request: { query: WRITE_QUERY, headers: WRITE_HEADERS, body: jsonBody(BODY) },
@@ -53,20 +54,28 @@ const PREVIEW = createRoute({
   request: { query: WRITE_QUERY, body: jsonBody(BODY) },
   responses: {
     200: response(
-      'What the state has at and below the path',
+      'A summary of the old and current values at and below the path',
       documentContent(
         z
           .object({
             path: z.string(),
-            versions: z.int().describe('The number of versions with old values there'),
-            present: z.boolean().describe('Whether there are present values, which stay'),
+            versions: z.int().describe('The number of versions with old values at or below the path'),
+            present: z
+              .boolean()
+              .describe('Whether the path has current values. An erase does not remove them'),
             hidden: z
               .object({
                 count: z.int(),
-                erased: z.boolean().describe(`False below feature level ${ERASES_HIDDEN_LEVEL}: they stay`),
+                erased: z
+                  .boolean()
+                  .describe(
+                    `Whether an erase removes the hidden values. False below feature level ${ERASES_HIDDEN_LEVEL}`,
+                  ),
               } satisfies ShapeOf<NonNullable<ErasePreview['hidden']>>)
               .optional()
-              .describe('The values that values below them hide, if there are any'),
+              .describe(
+                'The hidden values, if there are any. A value such as /a is hidden while a value such as /a/b exists',
+              ),
           } satisfies ShapeOf<ErasePreview>)
           .meta({ id: 'ErasePreview' }),
       ),
@@ -79,7 +88,7 @@ const TOO_LOW: Problem = {
   message: `an erase needs feature level ${HOSTS_LEVEL}: upgrade all nodes, and see metadctl status`,
 };
 
-const HIDDEN_STAY = `hidden values at or below the path stay until feature level ${ERASES_HIDDEN_LEVEL}; GET /v1/hidden/PATH lists them`;
+const HIDDEN_STAY = `hidden values at or below the path (such as /a while /a/b exists) cannot be erased until feature level ${ERASES_HIDDEN_LEVEL}; GET /v1/hidden/PATH lists them`;
 
 /**
  * `/v1/erase`: removes old values from the history and from what is kept for undo. From `ERASES_HIDDEN_LEVEL` on, it

@@ -52,8 +52,8 @@ const AUTHOR = z
   .string()
   .max(MAX_AUTHOR_CHARACTERS, `expected at most ${MAX_AUTHOR_CHARACTERS} characters`)
   .optional()
-  .describe('Only versions whose author contains this text, in any case');
-const OWNERS = SWITCH.describe('Name the hosts whose mappings or rules have changed');
+  .describe('List only the versions whose author contains this text, ignoring case');
+const OWNERS = SWITCH.describe('Include the names of the hosts whose mappings or rules have changed');
 const HISTORY_QUERY = QUERY.extend({
   before: VERSION.optional(),
   partial: PARTIAL,
@@ -64,7 +64,7 @@ const DIFF_QUERY = QUERY.extend({
   from: VERSION,
   to: VERSION.optional(),
   path: z.string().default('/'),
-  cursor: z.string().optional().describe('The cursor of the page before'),
+  cursor: z.string().optional().describe('The cursor that the previous page returned'),
 });
 
 export const VERSION_CHANGES = z
@@ -95,7 +95,9 @@ export const VERSION_CHANGES = z
     owners: z
       .record(z.string(), z.string())
       .optional()
-      .describe('For each address in `changed`, the host that has had it from this version until now'),
+      .describe(
+        'For each address in `changed`, the host that has had the address from this version until now',
+      ),
   } satisfies WideShapeOf<HistoryEntry>)
   .meta({ id: 'HistoryEntry' });
 const HISTORY = z.object({
@@ -109,7 +111,7 @@ const DIFF = z.object({
   changes: z.array(CHANGE),
   records: RECORDS,
   truncated: z.boolean(),
-  cursor: z.string().nullable().optional().describe('Leads to the next page; null on the last one'),
+  cursor: z.string().nullable().optional().describe('The cursor for the next page; null on the last page'),
 } satisfies WideShapeOf<Diff>);
 
 /** Routes that list, compare and undo earlier versions. */

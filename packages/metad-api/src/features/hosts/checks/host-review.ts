@@ -110,7 +110,9 @@ function warningsOfProfile(
   if (registry.profile(profile.name) === undefined) {
     const hasData = view.leavesPage('data', path, { after: null, limit: 1 }).length > 0;
     if (!hasData || replacesData(operations, path)) return [];
-    return [`${path} has data from before the profile ${name}; each host that gets the profile reads them`];
+    return [
+      `${path} already contains data; every host that uses the new profile ${name} will be able to read it`,
+    ];
   }
   if (
     (profile.files ?? profile.merge) === undefined ||
@@ -121,7 +123,7 @@ function warningsOfProfile(
   const keepsMerge = files.merges(registry, path) === registry.merges(path);
   if (keepsMerge && areSameFiles(files.before(registry, path), files.after(registry, path))) return [];
   return [
-    `the boot files of ${name} reach only first boots; VMs that have booted follow its data, through the agent`,
+    `the boot files of ${name} apply only at a VM's first boot; to update running VMs, change the profile's data, which metad-agent follows`,
   ];
 }
 
@@ -136,7 +138,7 @@ function findLooseYamlProblem(view: StateView, { name, files }: PutHost): Proble
   if (read.type === 'problem' || !read.value.hasPyYamlOnlyForms) return null;
   return {
     reason: 'conflict',
-    message: `meta-data of ${JSON.stringify(name)} is not strict YAML, which needs feature level ${LOOSE_YAML_LEVEL}; indent the further lines of brackets and quotes, or upgrade all nodes`,
+    message: `meta-data of ${JSON.stringify(name)} is not strict YAML, which needs feature level ${LOOSE_YAML_LEVEL}; indent the continuation lines inside brackets and quotes, or upgrade all nodes`,
   };
 }
 
@@ -164,7 +166,7 @@ function warningsOfLostMode(
   // A mode that all addresses have becomes that of the host.
   if (lost === undefined || presentAddresses.every(requiresToken)) return [];
   return [
-    `only ${lost} requires a session token, and a later address may not; give the host the session mode "required"`,
+    `the removed address ${lost} required a session token, but the host's next address may not; to keep the requirement, give the host the session mode "required"`,
   ];
 }
 
@@ -185,17 +187,17 @@ function* warningsAbout(
     instanceId !== undefined &&
     registry.hostsBy('instance', instanceId, { limit: 2 }).some((other) => other !== name)
   )
-    yield `another host has the instance id of ${host}; Neutron's proxy finds neither of them`;
+    yield `another host has the instance id of ${host}, so neither is served through Neutron's proxy; give each host its own instance id`;
   const mappedInstanceId =
     addresses.length === 0 || (files ?? registry.files(name)).length > 0
       ? undefined
       : registry.seededInstanceId(addresses);
   if (mappedInstanceId === undefined) return;
   if (profiles?.length)
-    yield `${host} maps a branch as cloud-init, and gets none of it while a profile has boot files; give it "cloudInit" files`;
+    yield `${host} boots from the data at its mapping key cloud-init, which is ignored while one of its profiles has boot files; give the host "cloudInit" files instead`;
   if (registry.bootFiles(name, profiles).some(({ owner }) => owner !== name)) return;
   if ((instanceId ?? mappedInstanceId) !== mappedInstanceId)
-    yield `${host} boots from the branch that it maps as cloud-init, and gets the instance-id there until it has "cloudInit" files`;
+    yield `${host} boots from the data at its mapping key cloud-init, so the guest gets the instance-id in that data, not the new id, until the host has "cloudInit" files`;
   const branch = bootPathOf(name);
   const removesBranch = (one: ContentCommand) =>
     one.type === 'replace' &&
@@ -203,5 +205,5 @@ function* warningsAbout(
     isAtOrBelow(branch, one.path) &&
     !one.leaves.some(([path]) => isAtOrBelow(path, branch));
   if (view.value('data', `${branch}/meta-data/instance-id`) !== undefined && operations.some(removesBranch))
-    yield `the new data of ${host} replace the cloud-init branch from which it boots; give it "cloudInit" files, or undo this version`;
+    yield `the new data of ${host} removes the cloud-init subtree from which the guest boots; give the host "cloudInit" files, or undo this version`;
 }

@@ -55,7 +55,7 @@ function listOf<Item extends z.ZodType>(item: Item, what: string, most = MAX_HOS
 
 const FILE = z.union(
   [z.string(), z.strictObject({ base64: z.string() } satisfies ShapeOf<EncodedFile>)],
-  'expected a text, or {"base64": "…"}',
+  'expected a string, or {"base64": "…"}',
 );
 
 export const CLOUD_INIT = z.partialRecord(z.enum(BOOT_FILES), FILE).optional();
@@ -64,12 +64,14 @@ HOST_IDENTITY.shape satisfies ShapeOf<HostIdentity> & NoExtras<typeof HOST_IDENT
 
 const HOST_BODY = z.strictObject({
   addresses: listOf(z.string(), 'addresses').describe(
-    'IP addresses, each as ADDRESS or ADDRESS@NETWORK. Only a body with "macs" may lack it',
+    'IP addresses, each as ADDRESS or ADDRESS@NETWORK. Required in a PUT, unless the body has "macs"',
   ),
   macs: listOf(z.string(), 'MAC addresses').optional().describe('MAC addresses, each as MAC or MAC@NETWORK'),
   networks: listOf(z.string().regex(NETWORK_NAME, EXPECTED_NETWORK), 'networks')
     .optional()
-    .describe('Further networks in which the scope "addresses" may give the host an address'),
+    .describe(
+      'Additional networks in which a credential with the scope "addresses" may add an address to the host',
+    ),
   mapping: JSON_PART,
   rules: JSON_PART,
   next: z
@@ -90,19 +92,22 @@ const HOST_BODY = z.strictObject({
   profiles: listOf(PROFILE, 'profiles', MAX_HOST_PROFILES)
     .refine((names) => new Set(names).size === names.length, 'a profile occurs twice')
     .optional()
-    .describe('Replaces its profiles, of which later ones win'),
+    .describe("Replaces the host's list of profiles. Later profiles override earlier ones"),
   ...(mapMembers(({ type }) => MEMBER_SCHEMAS[type].optional()) as ShapeOf<HostMemberChanges>),
   identity: HOST_IDENTITY.nullish(),
   reattach: z
     .strictObject({
       uuid: z.string().regex(UUID, 'expected a UUID in lower case'),
-      proof: z.string().regex(PROOF, "expected the proof in a host's condition").optional(),
+      proof: z
+        .string()
+        .regex(PROOF, "expected a VM fingerprint, as shown in the host's condition.vm.proof")
+        .optional(),
     })
     .optional()
     .describe(
-      'Makes an enrolled host serve the VM with this UUID. Needs the scope "admin", and feature level 8',
+      'Attaches an enrolled host record to the VM with this UUID. Needs the scope "admin", and feature level 8',
     ),
-  takeOver: z.boolean().optional().describe('Take the addresses from their present owners'),
+  takeOver: z.boolean().optional().describe('Reassign the addresses to this host if they are already in use'),
 } satisfies WideShapeOf<Untyped<HostBody, 'mapping' | 'rules' | 'next' | 'data'>>);
 
 /** The body as the OpenAPI document describes it. `PUT_BODY` and `PATCH_BODY` check the requests. */
@@ -110,23 +115,26 @@ export const HOST_INPUT = HOST_BODY.extend({
   mapping: GRANT.mapping.optional(),
   rules: GRANT.rules.optional(),
   next: NEXT_GRANTS.optional(),
-  data: z.unknown().optional().describe('Replaces /nodes/NAME'),
+  data: z.unknown().optional().describe("Replaces the host's data at /nodes/NAME"),
   cloudInit: z
     .record(z.string(), z.unknown())
     .optional()
-    .describe(`Replaces the boot files ${BOOT_FILES.join(', ')}. Each is a text, or {"base64": "…"}`),
+    .describe(`Replaces the boot files ${BOOT_FILES.join(', ')}. Each is a string, or {"base64": "…"}`),
   ...describedMembers<HostMemberChanges>('request'),
   identity: IDENTITY_SHAPE.partial({ claims: true })
     .nullish()
     .describe(
-      'Lets the host ask for identity tokens; null for none. Only an admin may change a host that has one',
+      'Lets the guest request identity tokens; null turns this off. Only an admin may change a host that has this setting',
     ),
 });
 HOST_INPUT.shape satisfies WideShapeOf<Untyped<HostBody, 'cloudInit'>> &
   NoExtras<typeof HOST_INPUT, HostBody>;
 
 const NO_DIFFERENCES = z
-  .strictObject({}, 'the addresses of this host differ; leave this member out to make them equal')
+  .strictObject(
+    {},
+    'the addresses of this host differ in their mappings or rules; omit this field to give all addresses the same mapping and rules',
+  )
   .optional();
 
 /** A host that was read can be written back: the fields that only the server sets are ignored. */
@@ -307,7 +315,9 @@ function instanceIdIn(metaData: Buffer, given: string | undefined): Checked<stri
   if (!MEMBER_SCHEMAS.id.safeParse(instanceId).success)
     return refuse(badRequest('meta-data: expected an instance-id of 1 to 255 printable characters'));
   if ((given ?? instanceId) === instanceId) return ok(instanceId);
-  return refuse(badRequest('meta-data has another instance-id than "instanceId"; give one of them'));
+  return refuse(
+    badRequest('meta-data has an instance-id that differs from "instanceId"; specify only one of them'),
+  );
 }
 
 /** Returns the command that binds an address to a host, or that releases it if `bind` is null. */

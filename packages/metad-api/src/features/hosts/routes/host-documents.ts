@@ -42,12 +42,18 @@ IDENTITY_SHAPE.shape satisfies ShapeOf<HostIdentity> & NoExtras<typeof IDENTITY_
 export const ENROLLED = z
   .object({
     network: z.string(),
-    uuid: z.string().describe('Through gateways, the host serves only the VM with this UUID'),
-    vm: z.string().describe("The VM's name at that time. Its owner has chosen it, and it need not be unique"),
+    uuid: z.string().describe("Through gateways, only the VM with this UUID gets the host's metadata"),
+    vm: z
+      .string()
+      .describe(
+        "The VM's name when it was enrolled. The VM's owner chose the name, and it need not be unique",
+      ),
     proof: z
       .string()
       .optional()
-      .describe("The hypervisor's id for the VM, which outlasts its NICs and its UUID"),
+      .describe(
+        "The VM's fingerprint: an id from the hypervisor that stays the same when the VM's NICs or UUID change",
+      ),
     fqdn: z.boolean().optional().describe('True if the guest gets `vm` as its FQDN'),
   } satisfies ShapeOf<Enrolled>)
   .meta({ id: 'Enrolled' });
@@ -61,17 +67,19 @@ export const CONDITION = z
     vm: z
       .object({
         gateway: z.string(),
-        name: z.string().describe('Its present name. Any text'),
+        name: z.string().describe("The VM's current name, which can be any text"),
         uuid: z.string(),
         proof: z.string(),
         nics: z.array(z.string()),
         own: z
           .boolean()
-          .describe('False if it could be another VM that has copied a MAC address or the UUID'),
+          .describe("False if this could be another VM that has copied the host's MAC address or UUID"),
         drive: z
           .enum(DRIVE_STATES)
           .optional()
-          .describe('Its cloud-init drive. Absent if it has none, or is stopped'),
+          .describe(
+            "The state of the VM's cloud-init drive. Absent if the VM has no such drive, or is stopped",
+          ),
       })
       .nullable(),
   } satisfies ShapeOf<HostCondition>)
@@ -81,38 +89,53 @@ export const CONDITION = z
 export const HOST = z
   .object({
     name: z.string(),
-    id: z.string().describe('Of this life of the host. No other host ever gets it'),
+    id: z
+      .string()
+      .describe(
+        'The unique id of this host record. It is never reused, not even for a new host with the same name',
+      ),
     ...describedMembers<HostMembers>('response'),
     instanceId: z.string(),
     identity: IDENTITY_SHAPE.optional(),
     enrolled: ENROLLED.optional(),
     condition: CONDITION.optional(),
-    addresses: z.array(z.string()).describe('Its IP addresses'),
-    macs: z.array(z.string()).optional().describe('Its MAC addresses, if it has any'),
-    networks: z.array(z.string()).describe('Those of its IP addresses, and those that a write has named'),
+    addresses: z.array(z.string()).describe("The host's IP addresses"),
+    macs: z.array(z.string()).optional().describe("The host's MAC addresses, if it has any"),
+    networks: z
+      .array(z.string())
+      .describe("The networks of the host's IP addresses, and the networks that were added explicitly"),
     ...GRANT,
     next: NEXT_GRANTS.optional(),
-    profiles: z.array(z.string()).optional().describe('Later ones win'),
+    profiles: z
+      .array(z.string())
+      .optional()
+      .describe("The host's profiles. Later profiles override earlier ones"),
     profileFiles: z
       .record(z.string(), z.array(z.string()))
       .optional()
-      .describe('The boot files that come from profiles, each with the names of these. Not in lists'),
-    files: z.array(z.string()).describe('The names of its boot files'),
+      .describe(
+        'The boot files that the host inherits, each with the profiles that provide it. Omitted in lists of hosts',
+      ),
+    files: z.array(z.string()).describe("The names of the host's own boot files"),
     warnings: z
       .array(z.string())
       .optional()
-      .describe('About its boot files. Only for a single host, and if the sender may read the files'),
+      .describe(
+        "Warnings about the host's boot files. Omitted in lists of hosts, and if the caller may not read the files",
+      ),
     macWarnings: z
       .array(z.string())
       .optional()
-      .describe('Like `warnings`, about files that name none of its MAC addresses'),
+      .describe("Warnings about network configuration files that contain none of the host's MAC addresses"),
     differs: z
       .record(z.string(), NAMED_GRANT)
-      .describe('The IP addresses whose mapping or rules are not those of the first address'),
+      .describe("The IP addresses whose mapping or rules differ from those of the host's first address"),
     macsDiffer: z
       .record(z.string(), NAMED_GRANT)
       .optional()
-      .describe('The same for MAC addresses, if any differs'),
+      .describe(
+        "The MAC addresses whose mapping or rules differ from those of the host's first address, if there are any",
+      ),
   } satisfies WideShapeOf<ManagedHost>)
   .meta({ id: 'Host' });
 
@@ -185,7 +208,7 @@ export class HostReader {
     if (!this.#leaves.isOverLimit && this.#characters <= LIMITS.maxBytes) return ok(grant);
     return refuse(
       tooLarge(
-        `with ${address}, the mappings and rules exceed ${LIMITS.maxBytes / 1024 / 1024} MiB; read /v1/mapping and /v1/rule`,
+        `at ${address}, the mappings and rules in this response exceed ${LIMITS.maxBytes / 1024 / 1024} MiB; read /v1/mapping and /v1/rule instead`,
       ),
     );
   }
@@ -198,8 +221,8 @@ export class HostReader {
 }
 
 /**
- * Returns the document of a host that this write has registered, and takes its mapping and rules from the command
- * instead of reading them back. Returns null if the command lacks them, if another version has made or changed the
+ * Returns the document of a host that this write has registered, and takes its mapping and rules from the command instead
+ * of reading them back. Returns null if the command does not have them, if another version has created or changed the
  * record, or if the host has boot files or profiles, whose warnings need a full read.
  *
  * The other parts come from the state, not from the command. If this write changed nothing, `written` is the version of

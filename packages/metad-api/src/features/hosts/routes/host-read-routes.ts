@@ -74,9 +74,9 @@ export const PAGE_QUERY = z.object({
 });
 const TEXT = z.string().max(MAX_SEARCH_CHARACTERS, `expected at most ${MAX_SEARCH_CHARACTERS} characters`);
 const HOST_QUERY = PAGE_QUERY.extend({
-  prefix: z.string().optional().describe('The start of the name'),
+  prefix: z.string().optional().describe('List only the hosts whose name starts with this text'),
   search: TEXT.optional().describe(
-    "Any part of the name, an address, or an enrolled VM's name, UUID or default host name, in any case",
+    "Text to find, ignoring case, in a host's name or addresses, or in an enrolled VM's name, UUID or default host name",
   ),
   network: z.string().regex(NETWORK_NAME, EXPECTED_NETWORK).optional(),
   address: z
@@ -91,7 +91,7 @@ const HOST_QUERY = PAGE_QUERY.extend({
   id: z.string().optional(),
   instance_id: z.string().optional(),
   conditions: SWITCH.describe(
-    'Add the `condition` of each host: how it compares with what the gateways report',
+    "Include each host's `condition`: how the host record compares with the VMs that the gateways report",
   ),
 });
 const CLIENT_QUERY = PAGE_QUERY.extend({ macs: SWITCH.describe('List MAC addresses too') });
@@ -158,13 +158,15 @@ export function fileRoutes(app: PortApp, owner: 'Host' | 'Profile', parts: Deliv
     tags: [collection],
     summary: 'Read a boot file as it was stored',
     ...needs(['read'], { byPath: true }),
-    responses: { 200: response('The bytes', { [BYTES]: z.string().meta({ format: 'binary' }) }) },
+    responses: {
+      200: response('The content of the file', { [BYTES]: z.string().meta({ format: 'binary' }) }),
+    },
   });
   const earlier = createRoute({
     ...present,
     path: `${present.path}/sha256/:hash`,
     operationId: `get${owner}FileByHash`,
-    summary: 'Read the content of a boot file that has this hash, now or in the history',
+    summary: 'Read the current or an earlier content of a boot file by its SHA-256 hash',
   });
   for (const route of [present, earlier])
     addRoute(app, route, async (c) =>
@@ -175,7 +177,7 @@ export function fileRoutes(app: PortApp, owner: 'Host' | 'Profile', parts: Deliv
 /** The routes that read hosts and their boot files, and `/v1/clients`, which lists the addresses without a host. */
 export function hostReadRoutes(app: PortApp, parts: DeliveryParts): void {
   const { scheduler, gatewayContacts } = parts;
-  // The gateways' reports change without a new version, so an answer that uses them is not shared.
+  // The gateways' reports change without a new version, so a response that uses them is not shared.
   const keyOf = (query: Filter) =>
     (query.conditions ?? query.search) ? randomUUID() : JSON.stringify(query);
   const ifReadable = async (
@@ -197,7 +199,7 @@ export function hostReadRoutes(app: PortApp, parts: DeliveryParts): void {
   fileRoutes(app, 'Host', parts);
 }
 
-/** Answers with the host that the path names. */
+/** Responds with the host that the path specifies. */
 export function showHost(
   { http, form, path, identity }: RequestVariables,
   { feed, scheduler }: DeliveryParts,

@@ -36,12 +36,12 @@ const PUT = createRoute({
   path: '/v1/hosts/:name',
   operationId: 'putHost',
   tags: ['hosts'],
-  summary: 'Register or change a host. Parts that are left out stay as they are',
+  summary: 'Register or change a host. Omitted fields stay unchanged',
   ...needs(['rules']),
   request: { ...request, body: jsonBody(jsonDescribedBy(HOST_INPUT.meta({ id: 'HostInput' }))) },
   responses: {
     200: response(
-      'The host. Only a confirmation if the sender may not read hosts, or if the host has ended since',
+      'The host. The response is only a confirmation if the caller may not read hosts, or if the host was removed after the write',
       documentContent(
         HOST.partial().meta({ id: 'WrittenHost' }) satisfies WideSchemaOf<Partial<ManagedHost>>,
       ),
@@ -52,7 +52,7 @@ const PATCH = createRoute({
   ...PUT,
   method: 'patch',
   operationId: 'patchHost',
-  summary: 'Change parts of a host that exists',
+  summary: 'Change some fields of an existing host',
   ...needs(['rules', 'write'], { byPath: true }),
   request: { ...request, body: jsonBody(jsonDescribedBy(HOST_INPUT.partial().meta({ id: 'HostPatch' }))) },
 });
@@ -63,7 +63,9 @@ const DELETE = createRoute({
   summary: 'Remove a host with its mappings, rules and boot files',
   request: {
     ...request,
-    query: queryOf(z.object({ data: SWITCH.describe('Remove /nodes/NAME, too'), ...FORMAT_QUERY })),
+    query: queryOf(
+      z.object({ data: SWITCH.describe("Also remove the host's data at /nodes/NAME"), ...FORMAT_QUERY }),
+    ),
   },
   responses: WRITE_RESPONSES,
 });
@@ -71,7 +73,7 @@ const RELEASE = createRoute({
   ...DELETE,
   path: '/v1/hosts/:name/addresses/:address{[^]+}',
   operationId: 'releaseAddress',
-  summary: 'Take an address from a host, if it still has it',
+  summary: 'Remove an address from a host, if the host still has that address',
   ...needs(['rules', 'addresses'], { byPath: true }),
   request,
 });
@@ -79,11 +81,14 @@ const BIND = createRoute({
   ...RELEASE,
   method: 'put',
   operationId: 'bindAddress',
-  summary: 'Give a host a further address',
+  summary: 'Add an address to a host',
   request: {
     ...request,
     query: queryOf(
-      z.object({ take_over: SWITCH.describe('Take it from its present owner'), ...FORMAT_QUERY }),
+      z.object({
+        take_over: SWITCH.describe('Reassign the address to this host if it is already in use'),
+        ...FORMAT_QUERY,
+      }),
     ),
   },
 });

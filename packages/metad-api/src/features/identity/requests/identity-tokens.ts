@@ -38,15 +38,17 @@ const BODY = z.strictObject(
 
 const OFF: Problem = {
   ...methodNotAllowed('GET, HEAD'),
-  message: 'identity is off; an admin can run metadctl identity setup',
+  message:
+    'identity is off, so the cluster issues no identity tokens; an admin can run metadctl identity setup',
 };
 const RELAYED: Problem = {
   reason: 'forbidden',
-  message: 'only the machine itself gets its token, not a web page or a client of an unknown proxy',
+  message:
+    'an identity token must be requested by the machine itself, not by a web page or through an unknown proxy',
 };
 const NOT_JSON = badRequest('expected the header Content-Type: application/json');
 const TOO_OFTEN = tooManyRequests(
-  `a host gets ${RATE_LIMIT.burst} tokens at once, then ${1000 / RATE_LIMIT.intervalMs} a second; keep a token until it expires`,
+  `too many requests: a host may request ${RATE_LIMIT.burst} identity tokens at once, then ${1000 / RATE_LIMIT.intervalMs} per second; reuse a token until it expires`,
 );
 
 interface TokenParts {
@@ -60,10 +62,10 @@ interface TokenParts {
 }
 
 /**
- * Answers `POST /identity/token`, with which a guest gets a JWT that names its host (the record of the VM). It notes
- * the address lease (`Binding.tenure`) when the request arrives, passes a read barrier, and identifies the caller
- * again. A different lease means that the address has changed hands meanwhile. Then the node's `TokenSigner` signs the
- * token: this package has no private key.
+ * Serves `POST /identity/token`, with which a guest gets a JWT that identifies its host (the record of the VM). It notes
+ * the address lease (`Binding.tenure`) when the request arrives, passes a read barrier, and identifies the caller again. A
+ * different lease means that the address has changed hands meanwhile. Then the node's `TokenSigner` signs the token: this
+ * package has no private key.
  */
 export class IdentityTokens {
   readonly #parts: TokenParts;

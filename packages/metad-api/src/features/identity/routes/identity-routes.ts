@@ -58,7 +58,7 @@ const IDENTITY = z
         rotation: z.int(),
       } satisfies ShapeOf<NonNullable<IdentityState['settings']>>)
       .nullable()
-      .describe('null: identity is off'),
+      .describe("The issuer's settings. null if identity tokens are turned off"),
     keys: z.array(
       z.object({
         id: z.string(),
@@ -67,7 +67,7 @@ const IDENTITY = z
         state: z.enum(['next', 'signing', 'retired']),
         published: z.iso.datetime(),
         signsUntil: z.iso.datetime(),
-        expires: z.iso.datetime().describe('When it leaves the key set'),
+        expires: z.iso.datetime().describe('When the key is removed from the published key set'),
       } satisfies ShapeOf<ManagedKey>),
     ),
   } satisfies ShapeOf<IdentityState>)
@@ -89,7 +89,7 @@ const TURN_OFF = createRoute({
   path: '/v1/identity',
   operationId: 'deleteIdentity',
   tags: ['identity'],
-  summary: 'Turn identity off, and withdraw all keys',
+  summary: 'Turn identity tokens off, and withdraw all signing keys',
   ...needs(['admin']),
   middleware: refuseConditions,
   request,
@@ -100,35 +100,40 @@ const SET = createRoute({
   ...TURN_OFF,
   method: 'put',
   operationId: 'putIdentity',
-  summary: 'Turn identity on, or replace its settings',
+  summary: "Turn identity tokens on, or replace the issuer's settings",
   request: { ...request, body: jsonBody(ISSUER) },
   'x-max-body-values': FEW_VALUES,
 });
 const ROTATION = z.strictObject({
   after: seconds(0, MAX_ROTATION_SECONDS)
     .default(60)
-    .describe('Seconds for which the present keys may still sign'),
+    .describe('How many more seconds the current keys may be used for signing'),
 } satisfies ShapeOf<RotationBody>);
 const ROTATE = createRoute({
   ...SET,
   method: 'post',
   path: '/v1/identity/rotate',
   operationId: 'rotateKeys',
-  summary: 'Replace all signing keys. Their tokens stay valid',
+  summary: 'Replace all signing keys. Tokens that were already issued stay valid',
   request: { ...request, body: jsonBody(ROTATION) },
 });
 const WITHDRAW = createRoute({
   ...TURN_OFF,
   path: '/v1/identity/keys/:id',
   operationId: 'withdrawKey',
-  summary: 'Remove a key from the key set, or every key for "all". Their tokens become invalid',
+  summary:
+    'Withdraw a signing key, or all keys if the id is "all". Tokens signed with a withdrawn key become invalid',
 });
 
-const OFF: Problem = { reason: 'notFound', message: 'identity is off' };
+const OFF: Problem = {
+  reason: 'notFound',
+  message:
+    'identity is off, so the cluster issues no identity tokens; an admin can run metadctl identity setup',
+};
 
 /**
- * `/v1/identity`: the settings and signing keys of the issuer, which is the cluster in its role of signing identity
- * tokens (JWTs that name a host). Also adds the documents with which others verify those tokens.
+ * `/v1/identity`: the settings and signing keys of the issuer, which is the cluster in its role of signing identity tokens
+ * (JWTs that identify a host). Also adds the documents with which others verify those tokens.
  */
 export function identityRoutes(app: PortApp, parts: ManageParts): void {
   const { freshness, feed, replica } = parts;
@@ -199,8 +204,8 @@ function discoveryRoutes(app: PortApp, { freshness, feed, replica }: ManageParts
       responses,
     });
     addRoute(app, route, async (c) => {
-      // The read barrier brings this node up to date. So its answer has each key that has signed a token, and no key
-      // that was withdrawn.
+      // The read barrier brings this node up to date. So its response has each key that has signed a token, and no key that
+      // was withdrawn.
       const problem = await freshness.passBarrier();
       if (problem !== null) return respond(c, problem);
       const keySet = feed.read(readKeySet);

@@ -52,7 +52,10 @@ const RECORDS_PER_STEP = 128;
 const NAMED_NETWORK = z
   .object({ name: z.string(), ...networkShape(UNSET_NETWORK) } satisfies ShapeOf<ManagedNetwork>)
   .meta({ id: 'Network' });
-const NAME = z.string().optional().describe('The name in the path');
+const NAME = z
+  .string()
+  .optional()
+  .describe("The network's name. If present, it must match the name in the URL");
 const BODY = z.strictObject({ ...networkShape(UNSET_NETWORK), name: NAME });
 const PATCH_BODY = z.strictObject({ ...networkShape({}), name: NAME });
 const PAGE = z
@@ -63,7 +66,7 @@ const PAGE = z
 const PAGE_QUERY = z.object({
   ...READ_QUERY,
   limit: wholeNumber({ min: 1, max: 1000 }, 'expected 1 to 1000 networks').optional(),
-  cursor: z.string().regex(NETWORK_NAME, 'expected the cursor of the page before').optional(),
+  cursor: z.string().regex(NETWORK_NAME, 'expected the cursor of the previous page').optional(),
   // The `export` of metadctl 0.5.0 refuses a setting that it does not know.
   hold: SWITCH.describe('Also show the setting `holdUnregistered`'),
 });
@@ -84,7 +87,7 @@ function listRoute(app: PortApp, parts: SessionRouteParts): void {
     summary: 'List the networks that have settings',
     ...needs(['read', 'rules']),
     request: { query: queryOf(PAGE_QUERY) },
-    responses: { 200: response('One page, by name', documentContent(PAGE)) },
+    responses: { 200: response('A page of networks, sorted by name', documentContent(PAGE)) },
   });
   addRoute(app, route, async (c) => {
     const problem = await ensureReadable(c.var, parts);
@@ -159,7 +162,7 @@ function writeRoutes(app: PortApp, parts: SessionRouteParts): void {
     method: 'patch',
     operationId: 'patchNetwork',
     summary: 'Change some settings of a network',
-    description: `The others stay, or get their defaults if the network has no settings. Needs feature level ${NETWORK_MERGE_LEVEL}.`,
+    description: `Omitted settings stay unchanged, or get their defaults if the network has no settings. Needs feature level ${NETWORK_MERGE_LEVEL}.`,
     request: { ...request, body: jsonBody(PATCH_BODY) },
   });
   const remove = createRoute({

@@ -40,7 +40,7 @@ const SESSIONS = z
 const CLIENT = z.string().refine((text) => clientInAnySpelling(text.trim()) !== null);
 const CHANGE = z.strictObject({
   default: MODE.optional().describe(
-    'The mode of clients that have none in "clients", from their host or from their network',
+    'The default session mode. It applies unless the client, its host or its network has its own mode',
   ),
   clients: z
     .record(CLIENT, MODE.nullable(), {
@@ -48,8 +48,13 @@ const CHANGE = z.strictObject({
         code === 'invalid_key' ? 'expected an IP address, or ADDRESS@NETWORK' : undefined,
     })
     .default({})
-    .describe('Modes by client. null removes one. Other clients keep theirs'),
-  newKey: z.boolean().default(false).describe('Whether to make all present tokens invalid'),
+    .describe(
+      "Session modes by client address. null removes a client's mode. Unlisted clients stay unchanged",
+    ),
+  newKey: z
+    .boolean()
+    .default(false)
+    .describe('Whether to replace the signing key, which invalidates all existing session tokens'),
 } satisfies ShapeOf<SessionChange>);
 
 /**
@@ -66,7 +71,12 @@ export function sessionRoutes(app: PortApp, parts: SessionRouteParts): void {
     summary: 'Show which clients need a session token, and which ones this node has seen without one',
     ...needs(['admin']),
     request: { query: queryOf(z.object(READ_QUERY)) },
-    responses: { 200: response('The modes and the clients', documentContent(SESSIONS)) },
+    responses: {
+      200: response(
+        'The session modes, and the clients that were seen without a valid token',
+        documentContent(SESSIONS),
+      ),
+    },
   });
   addRoute(app, read, async (c) => {
     const { http, search, form } = c.var;
@@ -111,14 +121,16 @@ async function setSessions(
   parts: SessionRouteParts,
 ): Promise<Response> {
   const { freshness, sessions } = parts;
-  // This node may not know the present signing key yet. Making a second one would invalidate all tokens.
+  // This node may not know the present signing key yet. Generating a second one would invalidate all tokens.
   const problem = await freshness.ensure(c.var.http, null, 'linearizable');
   if (problem !== null) return respond(c, problem);
   const { key, clients, standard } = sessions.policy;
   const change = changeOf(body, { hasKey: key !== null });
   const names = new Set([...clients.keys(), ...change.clients.map(([client]) => client)]);
   if (names.size > MAX_CLIENTS) {
-    const excess = tooLarge(`at most ${MAX_CLIENTS} clients can have a mode of their own; change "default"`);
+    const excess = tooLarge(
+      `at most ${MAX_CLIENTS} clients can have a session mode of their own; change "default" instead`,
+    );
     return respond(c, excess);
   }
   const conflict = findConflict(change, parts);
