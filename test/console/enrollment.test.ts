@@ -97,7 +97,7 @@ describe('enrollment in the console', NEEDS_CHROMIUM, () => {
       expect.stringMatching(
         /clone .*not enrolled: its MAC address is enrolled .* metadctl host show vm-\w+$/,
       ),
-      expect.stringMatching(/surplus .*not enrolled: the network has its limit .* --enroll-limit N$/),
+      expect.stringMatching(/surplus .*not enrolled: the network has reached its limit .* --enroll-limit N$/),
     ];
     await tab.go('#/');
     await tab.shows(tab.rows('Unknown addresses'), reasons.toReversed());

@@ -175,7 +175,7 @@ describe('addresses without a registered host', () => {
     [
       'a lease that ends with its mapping',
       [[sibling], [{ post: `/v1/mapping/${RED}`, value: { node: '/nodes/h' } }], [unmap(RED)]],
-      /next address .* "\/roles\/web", which the last one could not/,
+      /next address .* "\/roles\/web", which the removed address could not/,
     ],
   ])('warn of %s, in the preview too', async ([, writes, warning]) => {
     const port = ManagePort.open(4);
@@ -271,7 +271,7 @@ describe('an undo of a deletion', () => {
     const { site, undo } = await afterDeletion(3);
     const output = await site.must('host remove db', 'host add db --network blue', undo);
     expect(output).toMatch(
-      /warning: this lets the host "db" \(network blue\) read values .* older than its last change/,
+      /warning: this lets the host "db" \(network blue\) read values .* restored from before the host's last change/,
     );
   });
 });

@@ -218,7 +218,7 @@ test('the plan lists all refusals with their files, and nothing is written', asy
       1,
       'metadctl: the plan has several errors:',
       '  cloud-init/a/meta-data is neither JSON nor YAML: line 2: a bracket is not closed',
-      '  cloud-init/b/meta-data has a no-break space or the like in line 1; type an ordinary space',
+      '  cloud-init/b/meta-data has a no-break space or a similar character in line 1; type an ordinary space',
       expect.stringContaining('  hosts.yaml:6: meta-data must be YAML'),
       '  data/site.yaml:2: the value of /site/logo is larger than 1048576 bytes',
       '  cloud-init/c/user-data is larger than 1048576 bytes',

@@ -36,7 +36,7 @@ test('hosts share the files and the data of profiles, and the commands say so', 
   const dry = await site.must(
     `profile set web --cloud-init ${fileOf(site, 'a', config('runcmd: [b]'))} --dry-run`,
   );
-  expect(warningsIn(dry)).toEqual([expect.stringContaining('only first boots')]);
+  expect(warningsIn(dry)).toEqual([expect.stringContaining("only at a VM's first boot")]);
   expect(dry).toContain('1 host');
   expect(await site.must('profile set web')).toContain('Nothing to change');
 

@@ -180,7 +180,7 @@ describe('a change of boot files', () => {
     await site.must(`host add web ${NIC} --cloud-init ${file('sh')}`);
     await gateway.report([guideVm(NIC)]);
     expect(await warningsOf(`host edit web --instance-id ${VM_UUID}`)).toEqual([
-      expect.stringContaining('sets itself up anew at its next boot'),
+      expect.stringContaining('is provisioned again at its next boot'),
     ]);
     expect(await warningsOf('host edit web --instance-id i-2')).toEqual([
       IGNORED,

@@ -11,8 +11,8 @@ export function networkFlows(stage: Stage): void {
     await tab.go('#/networks');
     await tab.button('Edit plum').click();
     await tab.field('Proxies').fill('nonsense');
-    await tab.field('Its hosts may report their boot and password').check();
-    await tab.field('A guest without a host waits for its boot files').check();
+    await tab.field('Guests may report their boot, SSH host keys and password').check();
+    await tab.field('An unregistered guest waits for its boot files').check();
     await tab.expectAccessible();
     await tab.button('Review changes').click();
     await tab.sees('expected an IP address');

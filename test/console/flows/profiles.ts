@@ -85,7 +85,7 @@ export function profileFlows(stage: Stage): void {
     await tab.link('app-2').waitFor();
     await tab.button('Edit user-data').click();
     await tab.field('user-data').fill('#cloud-config\nruncmd: [second]\n');
-    await save('Save', 'reach only first boots');
+    await save('Save', "apply only at a VM's first boot");
     const history = tab.region('History');
     await history.getByText('changed user-data of the profile web').click();
     await history.getByText('runcmd: [second]').waitFor();

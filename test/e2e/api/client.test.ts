@@ -222,7 +222,7 @@ describe('the client library', () => {
         const { version } = await cluster.client(others).data.merge('/hosts/here/state', 'after');
         for (const change of changes)
           expect((await change).value).toEqual({ found: true, value: 'after', version });
-        expect(left).toEqual(changes.map(() => expect.stringContaining('silent')));
+        expect(left).toEqual(changes.map(() => expect.stringContaining('unresponsive')));
       } finally {
         cluster.resume(hung);
       }

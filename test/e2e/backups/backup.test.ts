@@ -119,7 +119,9 @@ describe('a backup', () => {
     const refused = await metadctl('backup', file, '--force', '--local', ...endpoint(8));
     expect(refused).toEqual({
       code: 5,
-      output: expect.stringMatching(/^metadctl: .*answered 503: this node has nothing to back up.*\n$/),
+      output: expect.stringMatching(
+        /^metadctl: .*returned status 503: this node has nothing to back up.*\n$/,
+      ),
     });
     expect(readFileSync(file).equals(found)).toBe(true);
     await cluster.stop(8);
@@ -319,7 +321,7 @@ describe('a cluster of three', () => {
     );
     expect(await metadctl('backup', `${to}.first`, ...three.endpoints(3))).toEqual({
       code: 0,
-      output: expect.stringMatching(/warning: this is a local backup: .*answered 503/),
+      output: expect.stringMatching(/warning: this is a local backup: .*returned status 503/),
     });
     await three.kill9(3);
     three.launch(3, '--cluster_token_file', tokenFile);

@@ -225,7 +225,7 @@ describe('enrollment on a hypervisor', { ...skipFor(whyNoHypervisor()), timeout:
   test("a VM with another's name and UUID gets nothing", async () => {
     await startProxmoxVm(4, { uuid: 2 });
     await expectHeld('vm4');
-    expect(await ctl('requests --unknown')).toContain('not enrolled: a host has its UUID');
+    expect(await ctl('requests --unknown')).toContain("not enrolled: an existing host has the VM's UUID");
   });
 
   test('a stopped VM and a migrated one survive pruning', async () => {

@@ -117,7 +117,7 @@ async function enrollLate(
   };
   const [older, newer] = programs;
   expect(await bootBehind(older)).toMatchObject({ status: 404 });
-  expect(await ctl('requests --unknown')).toContain('upgrade a gateway of 0.6.0');
+  expect(await ctl('requests --unknown')).toContain('upgrade the gateway if it runs 0.6.0');
   expect(await bootBehind(newer)).toEqual({ status: 200, body: '#!base' });
   await mixed.converged();
   expect(await bootBehind(older)).toMatchObject({ status: 404 });

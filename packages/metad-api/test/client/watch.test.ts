@@ -280,7 +280,7 @@ describe('the spare of a watch', () => {
   const untilHeld = (...nodes: Holding[]) =>
     waitFor(() => expect(nodes.map(({ state }) => state.held)).not.toContain(0), { interval: 2 });
   const silence = ({ node }: Holding) => [
-    { endpoint: `${node.url}/`, reason: expect.stringContaining('silent'), retryMs: 0 },
+    { endpoint: `${node.url}/`, reason: expect.stringContaining('unresponsive'), retryMs: 0 },
   ];
 
   /** Only a spare can leave a silent node within the limit of a test. */

@@ -146,7 +146,7 @@ describe('a credential', () => {
 
   test.each([
     ['ci', {}, /scopes/],
-    ['ci', { scopes: {} }, /name at least one of read, write/],
+    ['ci', { scopes: {} }, /specify at least one of read, write/],
     ['ci', { scopes: { reed: true } }, /reed/],
     ['ci', { scopes: { read: ['apps'] } }, /expected true, or a list of paths that start with "\/"/],
     ['ci', { scopes: { read: [] } }, /expected true, or a list of paths/],

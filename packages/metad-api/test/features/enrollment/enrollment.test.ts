@@ -58,25 +58,29 @@ test.for<[string, TestVm, RegExp, object?]>([
     vm(9, { nics: [nic(9), nic(1)] }),
     /00:01@\S+ is enrolled .* ENROLLED; .*host show ENROLLED$/,
   ],
-  ['a host and no UUID', vm(1, { uuid: '' }), /ENROLLED serves only the VM with its UUID.*gateway of 0.6.0$/],
+  [
+    'a host and no UUID',
+    vm(1, { uuid: '' }),
+    /ENROLLED serves only the VM with its UUID.*gateway if it runs 0.6.0$/,
+  ],
   [
     'a NIC of a host',
     vm(9, { nics: [nic(9), nic(2)] }),
-    /the VM has a host; .* show db-\S+ A metadctl host bind without/,
+    /the VM is already registered; .* show db-\S+ Check before metadctl host bind/,
   ],
-  ['a new NIC', vm(1, { nics: [nic(9), nic(1)] }), /the VM has a host; .* show ENROLLED/],
+  ['a new NIC', vm(1, { nics: [nic(9), nic(1)] }), /the VM is already registered; .* show ENROLLED/],
   [
     'a NIC with rules',
     vm(9, { nics: [nic(9), nic(3)] }),
-    /03@\S+ has a mapping or rules; .*host add with --profile$/,
+    /03@\S+ already has a mapping or rules; .*host add with --profile$/,
   ],
   [
     "an admin's instance id",
     vm(9, { uuid: uuidOf(2) }),
-    /a host has its UUID; .* show db-\S+ A metadctl host bind without/,
+    /an existing host has the VM's UUID; .* show db-\S+ Check before metadctl host bind/,
   ],
-  ["another VM's UUID", vm(9, { uuid: uuidOf(1) }), /a host has its UUID; .* show ENROLLED/],
-  ['no UUID', vm(9, { uuid: '' }), /names no UUID for the VM; .*host add with --profile$/],
+  ["another VM's UUID", vm(9, { uuid: uuidOf(1) }), /an existing host has the VM's UUID; .* show ENROLLED/],
+  ['no UUID', vm(9, { uuid: '' }), /reports no UUID for the VM; .*host add with --profile$/],
   ['a full network', vm(9), /its limit of 1 enrolled hosts; .*--enroll-limit N$/, { enrollLimit: 1 }],
 ])('a VM with %s is refused, and only operators are told why', async ([, refused, expected, settings]) => {
   const { cluster, enrolled } = await populated();
@@ -114,7 +118,7 @@ test('tags that choose too many profiles are a reason too', async () => {
   });
   await cluster.write('PATCH', '/v1/networks/red', { enrollChoices: tags });
   expect((await cluster.ask(vmOf(1, { tags }))).status).toBe(404);
-  const reason = 'not enrolled: its tags choose more than 16 profiles; remove some';
+  const reason = 'not enrolled: its tags select more than 16 profiles; remove some tags from the VM';
   expect(await cluster.unknown()).toMatchObject([
     { reason, notEnrolled: { cause: 'tooManyProfiles', limit: 16 } },
   ]);

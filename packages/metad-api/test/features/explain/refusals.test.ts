@@ -71,7 +71,7 @@ test.for<[string, Case, number, boolean, RegExp]>([
     { network: { neutron: true } },
     404,
     false,
-    /unless it asks through Neutron/,
+    /unless the request comes through Neutron/,
   ],
   ['Neutron without a secret', { ...NEUTRON, secrets: [] }, 403, true, /no neutron_secret/],
 ])('%s', async ([, given, status, certain, reason]) => {

@@ -157,7 +157,7 @@ test('giving profiles to a host that boots from the data warns', async () => {
     data,
   });
   expect(await warnings({ patch: HOST, value: { profiles: ['base'] } })).toContainEqual(
-    expect.stringContaining('gets none of it'),
+    expect.stringContaining('is ignored while one of its profiles'),
   );
 });
 
@@ -212,7 +212,7 @@ test('writes warn of what sharing does', async () => {
     matching(/"b" has the tenant "bank".*"web" of the tenant "shop"/),
   );
   expect(await put(WEB, { cloudInit: { 'user-data': 'a: b' } })).toEqual(
-    matching(/only first boots/, /^user-data: /),
+    matching(/only at a VM's first boot/, /^user-data: /),
   );
   const faulty = { put: '/v1/profiles/faulty', value: { cloudInit: { 'user-data': 'a: b' } } };
   const user = (name: string) => ({
@@ -234,7 +234,7 @@ test('writes warn of what sharing does', async () => {
     );
   }
   await must('PUT /v1/data/profiles/old', { a: '1' });
-  expect(await put('/v1/profiles/old', {})).toEqual(matching(/data from before/));
+  expect(await put('/v1/profiles/old', {})).toEqual(matching(/already contains data/));
   const network = 'version: 2\nethernets: {eth0: {addresses: [10.0.0.5/24]}}';
   expect(await put('/v1/profiles/new', { cloudInit: { 'network-config': network } })).toContainEqual(
     expect.stringMatching(/static address/),
@@ -243,7 +243,7 @@ test('writes warn of what sharing does', async () => {
     cloudInit: { 'vendor-data': config('runcmd:\n  # first\n  - a\npackages: [a]') },
   });
   const cloudInit = { 'user-data': `## template: jinja\n${config('runcmd: [b]')}` };
-  const clash = matching(/^vendor-data: cloud-init ignores its runcmd.*\(from the profile "base"\)$/);
+  const clash = matching(/^vendor-data: cloud-init ignores this file's runcmd.*\(from the profile "base"\)$/);
   expect(await put('/v1/hosts/c', { addresses: [], profiles: ['base'], cloudInit })).toEqual(clash);
   await must(`PATCH ${HOST}`, { cloudInit });
   expect((await get(HOST)).warnings).toEqual(clash);

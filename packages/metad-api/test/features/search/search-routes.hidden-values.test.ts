@@ -81,7 +81,7 @@ test('below feature level 4, an erase says that hidden values stay', async () =>
   });
   const warningFor = async (path: string) =>
     (await must('POST /v1/erase', { path })).headers.get('x-metad-warning');
-  expect(await warningFor('/r')).toContain('stay until feature level 4');
+  expect(await warningFor('/r')).toContain('cannot be erased until feature level 4');
   expect(await warningFor('/r/key-2')).toBeNull();
   expect((await get('/v1/hidden')).values).toEqual({ '/r/key': 'secret' });
 });

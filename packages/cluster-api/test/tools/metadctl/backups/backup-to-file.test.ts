@@ -157,9 +157,9 @@ test('after an interrupt no file is left', async () => {
 });
 
 test.each([
-  [503, '{"message":"another backup"}', /answered 503: another backup$/],
+  [503, '{"message":"another backup"}', /returned status 503: another backup$/],
   [400, '{"message":"no such thing"}', /^no such thing$/],
-  [404, 'not here', /answered 404$/],
+  [404, 'not here', /returned status 404$/],
 ])('an answer with status %i is reported with its reason', async (status, text, reason) => {
   const url = await port((_, response) => response.writeHead(status).end(text));
   await expect(run(url)).rejects.toThrow(reason);

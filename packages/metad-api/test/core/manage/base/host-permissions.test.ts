@@ -154,7 +154,7 @@ test('an invalid identity is refused', async () => {
     [withClaims(['a']), /expected an object/],
     [withClaims(Object.fromEntries(names(17).map((name) => [name, '']))), /at most 16 claims/],
     [withClaims(JSON.parse('{"__proto__": "a"}')), /expected a letter/],
-    [withClaims({ a: 1 }), /expected a text/],
+    [withClaims({ a: 1 }), /expected a string/],
     [withClaims({ a: 'a'.repeat(256) }), /up to 255/],
     ...['iss', 'sub', 'aud', 'exp', 'nbf', 'iat', 'jti', 'name', 'network'].map(
       (name) => [withClaims({ [name]: 'a' }), /the cluster sets the claim/] as const,

@@ -20,9 +20,9 @@ async function stacked() {
 }
 
 test.for<[reason: RegExp, file: unknown]>([
-  [/unlike Ignition/, IGNITION],
-  [/unlike Ignition/, '#include\nfile:///etc/more'],
-  [/unlike Ignition/, '#ps1\necho 1'],
+  [/can be joined, not Ignition/, IGNITION],
+  [/can be joined, not Ignition/, '#include\nfile:///etc/more'],
+  [/can be joined, not Ignition/, '#ps1\necho 1'],
   [/byte order mark/, `\ufeff${FIRST}`],
   [/no first line/, 'packages: [first]'],
   [/is base64/, btoa(FIRST)],

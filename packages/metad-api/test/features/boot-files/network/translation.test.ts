@@ -135,8 +135,11 @@ test('name servers are shared only if no other link would inherit them', () => {
 });
 
 test.for<[string, string]>([
-  [lan('dhcp4: true, nameservers: {addresses: [10.0.0.2]}'), 'lan.nameservers: .* without a static address'],
-  [lan('dhcp4: true, gateway4: 10.0.0.1'), 'lan.gateway4: .* without a static address'],
+  [
+    lan('dhcp4: true, nameservers: {addresses: [10.0.0.2]}'),
+    'lan.nameservers: .* unless the link has a static address',
+  ],
+  [lan('dhcp4: true, gateway4: 10.0.0.1'), 'lan.gateway4: .* unless the link has a static address'],
   [lan(`${STATIC}, routes: [{to: "::/0", via: "fe80::1"}]`), 'routes.0.: .* no IPv6 address'],
   [lan(`${STATIC}, routes: [{to: 10.9.0.0/16, via: 10.7.0.1, on-link: true}]`), 'routes.0.: .* no on-link'],
   [lan(`${STATIC}, routes: [{to: default, via: 10.0.0.1, mtu: 1400}]`), 'routes.0..mtu: '],
@@ -144,8 +147,11 @@ test.for<[string, string]>([
   [lan('accept-ra: false'), 'lan.accept-ra: '],
   [lan('dhcp4: true, addresses: [10.0.0.300/24]'), 'addresses.0.: expected an address such as'],
   [lan('dhcp4: true, addresses: [10.0.0.5]'), 'addresses.0.: expected'],
-  [lan(`${STATIC}, link-local: []`), 'lan.link-local: .* only NoCloud'],
-  [lan(`${STATIC}, link-local: [ipv6], ipv6-privacy: true`), 'lan.ipv6-privacy: .* only NoCloud'],
+  [lan(`${STATIC}, link-local: []`), 'lan.link-local: .* only guests that use NoCloud'],
+  [
+    lan(`${STATIC}, link-local: [ipv6], ipv6-privacy: true`),
+    'lan.ipv6-privacy: .* only guests that use NoCloud',
+  ],
   [lan(`${STATIC}, gateway: 10.0.0.1`), 'lan.gateway: netplan .* refuses'],
   [lan(`${STATIC}, gateway4: "fe80::1"`), 'lan.gateway4: expected an IPv4 address'],
   [lan('dhcp4: maybe'), 'lan.dhcp4: expected true or false'],
@@ -156,8 +162,8 @@ test.for<[string, string]>([
   [lan('mtu: 1, mtu: 2'), 'lan.mtu: occurs twice'],
   [lan('mtu:\t1500'), 'has a tab'],
   [lan(STATIC, 'bridges: {br0: {}}'), '^line 3: bridges: '],
-  [lan(STATIC, 'vlans: {v: {id: 1, link: wan}}'), 'vlans.v: .* no NIC or bond'],
-  [lan('set-name: lan', 'vlans: {v: {id: 1, link: lan}}'), 'vlans.v: .* after its link'],
+  [lan(STATIC, 'vlans: {v: {id: 1, link: wan}}'), 'vlans.v: .* not listed there as a NIC or a bond'],
+  [lan('set-name: lan', 'vlans: {v: {id: 1, link: lan}}'), 'vlans.v: .* after its parent link'],
   [lan(STATIC, 'bonds: {up: {interfaces: [lan]}}'), 'bonds.up: .* bond0'],
   [lan(STATIC, 'bonds: {bond0: {interfaces: [lan], parameters: {up-delay: 1s}}}'), 'parameters.up-delay: '],
   [lan(STATIC).replace(`"${MAC}"`, '52:54:00:12:34:56'), 'macaddress: .* add quotes'],
@@ -167,8 +173,14 @@ test.for<[string, string]>([
   [lan(STATIC, `bonds: {${'x'.repeat(256)}: {}}`), 'up to 255 characters'],
   [entries('{type: Physical}'), 'type: expected one of physical'],
   [entries('{type: bridge, name: br0}'), 'config.1.: .* no links of this type'],
-  [entries('{type: route, destination: 10.9.0.0/16, gateway: 10.0.0.9}'), 'config.1.: under NoCloud'],
-  [entries('{type: nameserver, address: 10.0.0.2, interface: lan}'), 'config.1..address: under NoCloud'],
+  [
+    entries('{type: route, destination: 10.9.0.0/16, gateway: 10.0.0.9}'),
+    'config.1.: with the NoCloud data source',
+  ],
+  [
+    entries('{type: nameserver, address: 10.0.0.2, interface: lan}'),
+    'config.1..address: with the NoCloud data source',
+  ],
   [entries('', 'type: static, address: 10.0.0.5'), 'address: .* assumes /24'],
 ])('warns: %j', ([text, warning]) => {
   const { document, warnings } = translate(text);
@@ -177,7 +189,7 @@ test.for<[string, string]>([
 });
 
 test.for<[string, string]>([
-  ['version: 2\nethernets: {all: {match: {name: "en*"}, dhcp4: true}}', 'no address is left'],
+  ['version: 2\nethernets: {all: {match: {name: "en*"}, dhcp4: true}}', 'no address can be translated'],
   [lan('adresses: [10.0.0.5/24]'), 'lan.adresses: netplan'],
   ['version: 2\nethernet: {eth0: {dhcp4: true}}', 'ethernet: netplan'],
   ['version: 3', 'version: expected a number from 1 to 2'],

@@ -178,7 +178,12 @@ test('tells tenants apart, and lists a request that names nobody under its proxy
   expect((await node.requests('unknown=true')).requests).toMatchObject([
     { address: '10.0.0.9', reason: expect.stringContaining('not a trusted proxy') },
     { address: '192.0.2.1', identified: false, reason: 'the instance i-1 is not registered' },
-    { address: WEB, identified: false, host: null, reason: 'it is not in the "proxies" of the network red' },
+    {
+      address: WEB,
+      identified: false,
+      host: null,
+      reason: 'the sender is not in the "proxies" of the network red',
+    },
     { address: `${WEB}@red`, identified: true, host: null },
   ]);
   expect((await node.requests('host=web')).requests).toMatchObject([{ status: 200, count: 1 }]);

@@ -127,7 +127,7 @@ test('simultaneous requests of one VM make one write at each node, and one host'
   const names = await Promise.all(asking);
   expect(await cluster.hosts()).toMatchObject([...new Set(names)].map((name) => ({ name })));
   expect((await Promise.all(rivals)).map((one) => `${one.status} ${reasonIn(one)}`)).toEqual([
-    expect.stringMatching(/^404 not enrolled: a host has its UUID/),
+    expect.stringMatching(/^404 not enrolled: an existing host has the VM's UUID/),
     expect.stringMatching(/^404 not enrolled: its MAC address is enrolled for another VM/),
   ]);
   expect(proposals).toHaveBeenCalledTimes(3);
@@ -146,7 +146,7 @@ test('a node that cannot pass a barrier sends the gateway on, but serves the hos
   await cluster.boot(vmOf(1));
   cluster.replica.barrier = { type: 'unavailable', message: 'node 7 does not answer' };
   for (const path of [USER_DATA, '/self'])
-    await expectToWait(cluster, await cluster.ask(vmOf(2), path), /reaches no quorum/);
+    await expectToWait(cluster, await cluster.ask(vmOf(2), path), /cannot reach a quorum/);
   await cluster.boot(vmOf(1));
 });
 
@@ -157,7 +157,7 @@ test('a stale node does not even try', async () => {
   const barriers = cluster.replica.barriers;
   const answer = await cluster.ask(vmOf(1));
   expect(cluster.replica.barriers).toBe(barriers);
-  await expectToWait(cluster, answer, /reaches no quorum/);
+  await expectToWait(cluster, answer, /cannot reach a quorum/);
   await cluster.boot(vmOf(1), { at: 2 });
 });
 

@@ -145,7 +145,10 @@ describe('a host', () => {
     [{ addresses: [], mapping: { config: Array(17).fill('/a') } }, /config/],
     [{ addresses: [], cloudInit: { userdata: '' } }, /userdata/],
     [{ addresses: [], cloudInit: { 'user-data': { base64: '#cloud' } } }, /user-data.*base64/],
-    [{ addresses: [], cloudInit: { 'meta-data': 'instance-id: a' }, instanceId: 'b' }, /another instance/],
+    [
+      { addresses: [], cloudInit: { 'meta-data': 'instance-id: a' }, instanceId: 'b' },
+      /instance-id that differs/,
+    ],
     [{ addresses: [], instanceId: 'a\nb' }, /instanceId/],
   ] as const)('is refused with a message that matches $1', ([body, message]) =>
     hostNode().refused(400, message, 'PUT /v1/hosts/web', body),
