@@ -10,8 +10,11 @@ import { read } from './markdown.ts';
 
 const INTRODUCTION = `# The client's methods and options
 
-This page is generated from the sources. [Node.js client](client.md) explains the client, and the package's TypeScript declarations have the exact types.
-Here \`client\` is a \`MetadClient\`, and \`manage\` a \`MetadManageClient\`.`;
+This page lists the methods and options of the [Node.js client](client.md), and is generated from the source code. For
+the exact types, see the package's TypeScript declarations.
+
+On this page, \`client\` is an instance of \`MetadClient\`, which reads from the metadata port. \`manage\` is an instance of
+\`MetadManageClient\`, which reads and writes through the manage port.`;
 
 const FOLDER = 'packages/metad-api/src/client';
 const sources = globSync(`${FOLDER}/*.ts`, { cwd: ROOT }).sort().map(read).join('\n');

@@ -9,30 +9,34 @@ import { ROOT } from '../parts.ts';
 //     vitest run --config test/vitest.config.ts test/manual/metadctl.test.ts -u
 
 const EXIT_MEANINGS: Record<keyof typeof EXIT, string> = {
-  done: 'done',
-  failed: 'failed',
-  usage: 'invalid arguments',
-  notFound: 'not found',
-  conflict: 'conflict',
-  unavailable: 'unavailable',
-  differs: 'the cluster differs from the files',
+  done: 'The command succeeded.',
+  failed: 'The command failed for a reason that has no code of its own.',
+  usage: 'The arguments are invalid.',
+  notFound: 'The requested item was not found.',
+  conflict: 'The command conflicts with the current state.',
+  unavailable: 'The cluster or another required service is unavailable.',
+  differs: '`apply --dry_run --exit_code` found changes, or a backup does not match `--checksum`.',
 };
 
 const INTRODUCTION = `# metadctl
 
-This page is generated from the program. \`metadctl COMMAND --help\` shows the same, often with notes and examples. An option can have hyphens or underscores:
-\`--dry-run\` is \`--dry_run\`.
+This page lists the commands and options of \`metadctl\`, and is generated from the program. \`metadctl COMMAND --help\`
+shows the same information, often with additional notes and examples. Hyphens and underscores are interchangeable within
+option names, so \`--dry-run\` is the same as \`--dry_run\`.
 
-Exit codes: ${Object.entries(EXIT_MEANINGS)
-  .map(([name, meaning]) => `${EXIT[name as keyof typeof EXIT]} ${meaning}`)
-  .join(', ')}.
+| Exit code | Meaning |
+| --- | --- |
+${Object.entries(EXIT_MEANINGS)
+  .map(([name, meaning]) => `| ${EXIT[name as keyof typeof EXIT]} | ${meaning} |`)
+  .join('\n')}
 
 ## Similar commands
 
-The commands of the middle column use only the API or local files, and leave starting and stopping nodes to you. Those on the right also change the machines over SSH.
-Prefer them if \`metadctl init\` made the cluster.
+Some tasks have two commands. The commands in the middle column use only the API or local files, so you must start and
+stop the nodes yourself. The commands in the right column also configure the machines over SSH. Prefer the SSH commands
+if you created the cluster with \`metadctl init\`.
 
-| to | on nodes that you run yourself | over SSH |
+| task | on nodes that you run yourself | over SSH |
 | --- | --- | --- |
 | add a voter | \`member add\` | \`init --add\` |
 | add a learner | \`member add --learner\`, or \`member invite\` | \`cluster add-learner\` |
@@ -43,7 +47,8 @@ Prefer them if \`metadctl init\` made the cluster.
 
 ## Connect
 
-Commands that talk to a cluster take these options. A [context](#setup) saves a connection under a name.`;
+Commands that connect to a cluster accept the following options. To avoid repeating the connection options, save them
+under a name with [\`metadctl context\`](#setup).`;
 
 const commands = listedCommands();
 

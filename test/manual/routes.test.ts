@@ -14,12 +14,20 @@ import { read } from './markdown.ts';
 
 const INTRODUCTION = `# Routes
 
-This page is generated. The OpenAPI descriptions of the [metadata](openapi/metadata.yaml), [manage](openapi/manage.yaml) and [cluster](openapi/cluster.yaml) ports have all
-parameters, bodies and responses. [API](api.md) explains the conventions, and [the tutorial](tutorial.md) has examples.
+This page lists the HTTP routes of a node. It is generated from the OpenAPI descriptions of the
+[metadata](openapi/metadata.yaml), [manage](openapi/manage.yaml) and [cluster](openapi/cluster.yaml) ports, which also
+describe all parameters, request bodies and responses. [API](api.md) explains the conventions, and
+[the tutorial](tutorial.md) has examples.
 
-A [credential](operations/credentials.md) needs one of the listed scopes, or \`admin\`. A credential that is limited to paths or networks
-can send only the requests marked with \\*. In a batch, an undo or the history, \`rules\` covers everything but data. The history shows a
-boot file only with \`read\` for \`/nodes/NAME/cloud-init\`.`;
+The scope column shows which [credentials](operations/credentials.md) can use a route:
+
+- The credential must have one of the listed scopes, or the scope \`admin\`. "any" means that every credential is
+  accepted, and "none" means that the route requires no credential.
+- A scope that is limited to a path or a network, such as \`read=/apps\`, applies only to the routes marked with \\*.
+- For batches, undo and the history, the required scope depends on the content. The scope \`rules\` covers mappings,
+  access rules, hosts and other records, but data requires \`read\` or \`write\`.
+- The history shows changes to the boot files of the host \`NAME\` only if the credential has the scope \`read\` for
+  \`/nodes/NAME/cloud-init\`.`;
 
 interface Declared {
   readonly summary: string;
@@ -98,7 +106,7 @@ test('docs/routes.md lists every route with its scopes and its effect', async ()
   const page = [
     INTRODUCTION,
     '## The metadata port',
-    'These requests need no credential: the node knows a client by its address.',
+    'These requests need no credential, because the node identifies each client by its address.',
     metadataTable(),
     '## The manage port',
     tableOf(manage),

@@ -2,7 +2,8 @@ import { SETTING_TABLE } from './settings.ts';
 
 const INTRODUCTION = `# Configuration
 
-Each setting can be a flag, an environment variable or a key in a file:
+This page lists the settings of a metad node. You can specify each setting as a flag, as an environment variable, or as
+a key in a configuration file:
 
 | Where | Example |
 | --- | --- |
@@ -10,10 +11,11 @@ Each setting can be a flag, an environment variable or a key in a file:
 | environment | \`METAD_LISTEN_MANAGE=127.0.0.1:9611\` |
 | YAML file, given with \`--config\` | \`listen_manage: 127.0.0.1:9611\` |
 
-Flags override the environment, and the environment overrides the file. An unknown flag or key is an error. An unknown variable
-is a warning in the log. A flag can have hyphens in place of underscores, and a path may start with \`~/\`.
+Flags override environment variables, and environment variables override the file. An unknown flag or an unknown key in
+the file prevents the node from starting. An unknown \`METAD_\` variable only causes a warning in the log.
 
-Write sizes as \`64MiB\` or \`2GB\`, and times as \`100ms\`, \`1.5s\` or \`1m30s\`. A time without a unit is in milliseconds.
+In flag names, you can use hyphens instead of underscores. A path may start with \`~/\` for the home directory. Write
+sizes as \`64MiB\` or \`2GB\`, and durations as \`100ms\`, \`1.5s\` or \`1m30s\`. A duration without a unit is in milliseconds.
 `;
 
 /** Generates docs/configuration.md: a table of settings for each section. */
