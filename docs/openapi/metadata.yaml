@@ -4,11 +4,12 @@ info:
   title: "metad: metadata port"
   version: "1"
   description: |
-    A guest reads its data and its boot files here. The node identifies the guest by its address.
+    Guests read their data and boot files from this port. The node identifies each guest by its address.
+    A host is metad's record of a guest, and a mapping defines which data the guest sees below `/self`.
 
     - The parameter `path` may contain slashes.
     - `HEAD` works wherever `GET` does. A method that is not listed gets 405.
-    - Any request can also get 414 or 431 if it exceeds a limit, and 500 after a fault of the node.
+    - Any request can also get 414 or 431 if it exceeds a size limit, and 500 after an internal error.
 servers:
   - url: http://169.254.169.254
 security:
@@ -29,7 +30,7 @@ components:
         - type: object
           additionalProperties: { $ref: "#/components/schemas/Value" }
     Envelope:
-      description: The body with `envelope=true`
+      description: The response body if the request has `envelope=true`
       type: object
       required: [version, stale, value]
       properties:
@@ -37,7 +38,7 @@ components:
         stale: { type: boolean }
         access: { type: string, enum: [own, range, forbidden, none, changed] }
         value:
-          description: Null with status 404
+          description: The requested value, or null if the status is 404
           anyOf:
             - $ref: "#/components/schemas/Value"
             - type: "null"
@@ -57,39 +58,53 @@ components:
     path: &path
       - { name: path, in: path, required: true, schema: { type: string } }
     headers: &headers
-      X-Metad-RequestID: { description: Names the request in the node's log, schema: { type: string } }
+      X-Metad-RequestID: { description: The ID of the request in the node's log, schema: { type: string } }
       X-Metad-Version:
         {
-          description: The version that the response shows. An error repeats the one that the request names,
+          description: The version of the data in the response. Errors other than 404 and 413 normally repeat the version that the request specified,
           schema: { type: string },
         }
       X-Metad-Stale:
-        { description: '"true" if the node is out of touch with the leader', schema: { type: string } }
+        {
+          description: "`true` if the node could not confirm with the leader that its data is up to date",
+          schema: { type: string },
+        }
       X-Metad-Port:
         {
-          description: '"metadata" if the path begins with /v1/, like those of the manage port',
+          description: "`metadata` if the path begins with /v1/, so that a client of the manage API can detect that it uses the wrong port",
           schema: { type: string },
         }
       X-Metad-Warning:
         {
-          description: A JSON list with a message if a long poll has an invalid prev_version,
+          description: A JSON array with a warning message. Sent if a long poll has an invalid `prev_version`,
           schema: { type: string },
         }
       X-Metad-Last-State:
-        { description: '"true" if the node has had no leader since its start', schema: { type: string } }
+        {
+          description: "`true` if the node is serving its last stored state, because it has found no leader since it started",
+          schema: { type: string },
+        }
     readHeaders: &readHeaders
       <<: *headers
-      ETag: { description: For If-None-Match. It is valid on every node, schema: { type: string } }
-      X-Metad-Envelope: { description: '"true" if the body is an Envelope', schema: { type: string } }
+      ETag:
+        {
+          description: The value to send in `If-None-Match`. An ETag is valid on every node,
+          schema: { type: string },
+        }
+      X-Metad-Envelope: { description: "`true` if the body is an Envelope", schema: { type: string } }
     error: &error
       content: *text
       headers:
         <<: *headers
-        X-Metad-Error: { description: "The reason, for programs", required: true, schema: { type: string } }
+        X-Metad-Error:
+          { description: A machine-readable error code, required: true, schema: { type: string } }
         X-Metad-Unregistered:
-          { description: '"true" if the guest must wait for its registration', schema: { type: string } }
+          {
+            description: "`true` if the guest is not registered yet and should retry",
+            schema: { type: string },
+          }
         Retry-After: { description: Seconds after which a retry may succeed, schema: { type: string } }
-        WWW-Authenticate: { description: With status 401, schema: { type: string } }
+        WWW-Authenticate: { description: Sent with status 401, schema: { type: string } }
     needsSession: &needsSession
       <<: *error
       description: The session token is missing, has expired, or belongs to another client
@@ -98,19 +113,19 @@ components:
       description: The request comes from a web page or through an unknown proxy
     noQuorum: &noQuorum
       <<: *error
-      description: The node has no quorum, or the address got a new owner during the request. Try again
+      description: The node cannot reach a quorum, or the client's address was reassigned during the request. Retry the request
     unregistered: &unregistered
       <<: *error
-      description: Replaces the 503 for an unregistered guest, if the request has `X-Metad-Unregistered-Status`
+      description: The guest is not registered yet. Returned instead of 503 if the request has `X-Metad-Unregistered-Status`
 
     readParameters: &readParameters
       - name: Accept
         in: header
-        description: The format of the response. Without this header it is text. Boot files ignore all but `text/event-stream`
+        description: The format of the response. Without this header, the response is plain text. For boot files, the node ignores every value except `text/event-stream`
         schema: { type: string, default: application/json }
       - name: pretty
         in: query
-        description: Indent JSON
+        description: Indent a JSON response
         schema: { type: boolean }
       - name: envelope
         in: query
@@ -118,11 +133,11 @@ components:
         schema: { type: boolean }
       - name: consistency
         in: query
-        description: "`linearizable` shows every acknowledged write, and needs a quorum. An explicit `local` also spares boot files and unknown clients their read barrier"
+        description: A `linearizable` read reflects every acknowledged write, and requires a quorum. A `local` read uses the node's own copy of the data. By default, reads are local, but the node first checks with the leader before it serves a boot file or returns 404 to an unknown client. An explicit `local` skips that check
         schema: { type: string, enum: [local, linearizable] }
       - name: max_lag
         in: query
-        description: Respond with 503 if the node may be more than this many seconds behind
+        description: Respond with 503 if the node's data may be more than this many seconds out of date
         schema: { type: number, minimum: 0 }
       - name: min_version
         in: query
@@ -138,7 +153,7 @@ components:
         schema: { type: string }
       - name: X-Metad-Stale
         in: header
-        description: Respond with 503 if the node is out of touch with the leader
+        description: Respond with 503 instead of returning data that is marked as stale
         schema: { type: string, enum: [refuse] }
       - name: wait
         in: query
@@ -146,19 +161,19 @@ components:
         schema: { type: boolean }
       - name: prev_version
         in: query
-        description: End the long poll at once if something has changed since this version. A node that does not reach it in time answers 503
+        description: Return from the long poll immediately if the requested data has changed since this version. A lagging node that does not reach this version in time returns 503
         schema: { type: integer, format: int64, minimum: 0 }
       - name: timeout
         in: query
-        description: End the long poll with the current state after this many seconds
+        description: If nothing changes within this many seconds, the long poll returns the current data
         schema: { type: number, minimum: 0 }
       - name: jitter
         in: query
-        description: Delay the response to a change by a random part of this many seconds, at most 60
+        description: After a change, delay the response by a random time of up to this many seconds. The maximum is 60
         schema: { type: number, minimum: 0 }
       - name: Last-Event-ID
         in: header
-        description: Resume a stream after this version
+        description: Resume an event stream after this version
         schema: { type: string }
       - name: last_event_id
         in: query
@@ -166,25 +181,25 @@ components:
         schema: { type: integer, format: int64, minimum: 0 }
       - name: applied
         in: query
-        description: The guest has applied the response with this version
+        description: Report that the guest has applied the data of this version
         schema: { type: integer, format: int64, minimum: 0 }
       - name: failed
         in: query
-        description: The guest has failed to apply the response with this version. Needs `step`
+        description: Report that the guest could not apply the data of this version. Requires `step`
         schema: { type: integer, format: int64, minimum: 0 }
       - name: step
         in: query
-        description: The step at which the guest has failed
+        description: The step in which applying the data failed. Used with `failed`
         schema: { type: string, enum: [render, check, install, reload] }
       - &unregisteredStatus
         name: X-Metad-Unregistered-Status
         in: header
-        description: For proxies. An unregistered guest gets this status instead of 503
+        description: The status to return instead of 503 to a guest that is not registered yet. Intended for proxies that retry every 503 on another node
         schema: { type: string, enum: ["425"] }
 
     readResponses: &readResponses
       "200":
-        description: The visible data. A stream sends an event `state` now and after each change
+        description: The data that the client may read. An event stream sends a `state` event when it opens, and after each change
         headers: *readHeaders
         content:
           text/plain: *string
@@ -197,14 +212,14 @@ components:
           application/yaml:
             schema: { $ref: "#/components/schemas/Value" }
       "304":
-        description: Nothing visible has changed since `If-None-Match`
+        description: The requested data has not changed since the response whose ETag is in `If-None-Match`
         headers: *readHeaders
       "400":
         <<: *error
         description: The path or a parameter is invalid
       "401": *needsSession
       "404":
-        description: The path is missing or forbidden
+        description: The path does not exist, or the client may not read it
         headers: *readHeaders
         content:
           text/plain: *string
@@ -217,15 +232,15 @@ components:
             schema: { $ref: "#/components/schemas/NotFound" }
       "429":
         <<: *error
-        description: The client has too many long polls and streams
+        description: The client has too many open long polls and event streams
       "503":
         <<: *error
-        description: The node is overloaded or not current enough, or the guest must wait for its registration
+        description: The node is overloaded, its data is not recent enough for the request, or the guest is not registered yet
 
     bootResponses: &bootResponses
       <<: *readResponses
       "200":
-        description: A file, or the names in a folder. A client without boot files reads ordinary data here
+        description: A boot file or a directory listing. A client that has no boot files gets the ordinary data at this path instead
         headers: *readHeaders
         content:
           text/plain: *string
@@ -240,7 +255,7 @@ components:
 
     reportResponses: &reportResponses
       "200":
-        description: The report is stored. The same report may be sent again
+        description: The report has been stored. Sending the same report again also succeeds
         headers: *headers
         content: *text
       "400":
@@ -249,13 +264,13 @@ components:
       "403": *forwarded
       "405":
         <<: *error
-        description: The client is not a host of a network that takes reports
+        description: The client has no host record, or boot reports are not enabled for its network
       "409":
         <<: *error
-        description: The host has already sent another report, or has another instance id
+        description: The guest has already sent a different report, or the reported instance ID does not match its host record
       "429":
         <<: *error
-        description: The host reports too often
+        description: The guest has exceeded the rate limit for reports
       "503": *noQuorum
 
 paths:
@@ -275,7 +290,7 @@ paths:
       responses: *readResponses
     options:
       operationId: preflight
-      summary: Ask whether a web page may read (CORS). It works at every path
+      summary: Send a CORS preflight request for any path
       parameters:
         - { name: Origin, in: header, required: true, schema: { type: string } }
       responses:
@@ -290,7 +305,7 @@ paths:
   /self:
     get:
       operationId: getSelf
-      summary: Read all data of the client's mapping
+      summary: Read all data that is mapped to the client
       parameters: *readParameters
       responses: *readResponses
 
@@ -298,7 +313,7 @@ paths:
     parameters: *path
     get:
       operationId: getSelfPath
-      summary: Read a path of the client's mapping
+      summary: Read one path of the data that is mapped to the client
       parameters: *readParameters
       responses: *readResponses
 
@@ -306,7 +321,7 @@ paths:
     parameters: *path
     get:
       operationId: getNoCloudFile
-      summary: Read a boot file of NoCloud, such as `user-data`
+      summary: Read a NoCloud boot file, such as `user-data`
       parameters: *readParameters
       responses: *bootResponses
 
@@ -314,7 +329,7 @@ paths:
     parameters: *path
     get:
       operationId: getOpenStackFile
-      summary: Read a boot file of OpenStack, such as `latest/meta_data.json`
+      summary: Read an OpenStack boot file, such as `latest/meta_data.json`
       parameters: *readParameters
       responses: *bootResponses
 
@@ -322,8 +337,8 @@ paths:
     parameters: *path
     get:
       operationId: getEc2File
-      summary: Read a boot file of EC2, such as `meta-data/instance-id`
-      description: A date such as `2009-04-04` may replace `latest`. So may `1.0`, for `meta-data` and `user-data`.
+      summary: Read an EC2 boot file, such as `meta-data/instance-id`
+      description: Instead of `latest`, the path may begin with a date such as `2009-04-04`. For `meta-data` and `user-data`, it may also begin with `1.0`.
       parameters: *readParameters
       responses: *bootResponses
 
@@ -335,16 +350,16 @@ paths:
       parameters:
         - name: X-Metad-Token-TTL-Seconds
           in: header
-          description: The lifetime of the token. Send this header or the next one
+          description: The lifetime of the token in seconds. Send either this header or `X-aws-ec2-metadata-token-ttl-seconds`
           schema: &lifetime { type: integer, minimum: 1, maximum: 21600 }
         - name: X-aws-ec2-metadata-token-ttl-seconds
           in: header
-          description: The same, as clients of EC2 send it
+          description: The lifetime of the token in seconds, under the header name that EC2 clients use
           schema: *lifetime
         - *unregisteredStatus
       responses:
         "200":
-          description: The token. The response repeats the header with the lifetime
+          description: The session token. The response repeats the request's TTL header
           headers:
             <<: *headers
             X-Metad-Token-TTL-Seconds: *string
@@ -358,16 +373,16 @@ paths:
           description: The request comes through an unknown proxy
         "405":
           <<: *error
-          description: Session tokens were never set up and the request is not in EC2's form, or it comes through Neutron
+          description: The request came through Neutron's metadata proxy. Also returned if session tokens have never been set up, unless the request uses EC2's TTL header
         "425": *unregistered
         "503":
           <<: *error
-          description: The guest must wait for its registration
+          description: The guest is not registered yet and should retry
 
   /identity/token:
     post:
       operationId: makeIdentityToken
-      summary: Get a JWT that names the client's host
+      summary: Get a JWT that identifies the client's host
       requestBody:
         required: true
         content:
@@ -390,13 +405,13 @@ paths:
         "401": *needsSession
         "403":
           <<: *error
-          description: The host lacks this audience, or the request comes from a web page or through an unknown proxy
+          description: The host is not allowed to use this audience, or the request comes from a web page or through an unknown proxy
         "405":
           <<: *error
-          description: Identity tokens are off
+          description: Identity tokens are disabled
         "429":
           <<: *error
-          description: The host asks too often
+          description: The guest has exceeded the rate limit for identity tokens
         "503": *noQuorum
 
   /phone-home:
@@ -435,12 +450,12 @@ paths:
       summary: Read the encrypted password that the host has reported
       responses:
         "200":
-          description: The password in base64. It is empty until the host reports one
+          description: The encrypted password in base64. The body is empty until the guest reports a password
           headers: *headers
           content: *text
         "401": *needsSession
         "404":
-          description: The client is not a host of a network that takes reports
+          description: The client has no host record, or boot reports are not enabled for its network
           headers: *readHeaders
           content: *text
         "503": *noQuorum

@@ -1,7 +1,8 @@
 #cloud-config
-# Installs metad-agent @VERSION@ on Debian or Ubuntu, and starts it. Set `packages` to the URL of a folder with its Debian packages.
+# Installs metad-agent @VERSION@ on Debian or Ubuntu, and starts it. Set the shell variable `packages` below to the URL
+# of a directory that contains the agent's Debian packages.
 runcmd:
-  # A list runs in a shell of its own, so `-e` does not affect your other commands.
+  # This script runs in a separate shell, so `-e` does not affect your other runcmd commands.
   - - sh
     - -ec
     - |

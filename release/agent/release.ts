@@ -9,8 +9,8 @@ const AGENT: GoService = {
   folder: import.meta.dirname,
   section: 'admin',
   description: [
-    'guest agent of the metadata service metad',
-    "Waits for changes of this machine's metadata, writes files from templates, and reloads their services.",
+    'guest agent for the metad metadata service',
+    "Watches this machine's metadata, renders files from templates, and reloads the services that use them.",
   ],
   addFiles(root) {
     const put = (from: string, to: string): void => cpSync(from, join(root, to), { recursive: true });

@@ -11,10 +11,11 @@
 # tls_key: /etc/metad/node-1.key
 # tls_ca: /etc/metad/ca.crt
 #
-# An invited learner needs none of these, only a file with the output of `metadctl member invite -o value`:
+# An invited learner (a read replica that joins with an invitation) needs none of the settings above. It needs only a
+# file that contains the output of `metadctl member invite -o value`:
 #
 # invitation_file: /etc/metad/invitation
 
-# To use another directory, also run `systemctl edit metad`, and name the directory in RequiresMountsFor= below [Unit] and in
-# ReadWritePaths= below [Service].
+# If you change data_dir, also run `systemctl edit metad`, and add the new directory to RequiresMountsFor= in the [Unit]
+# section and to ReadWritePaths= in the [Service] section.
 data_dir: /var/lib/metad

@@ -6,8 +6,8 @@ const GATEWAY: GoService = {
   sharedFiles: ['metad.py'],
   section: 'net',
   description: [
-    'hypervisor gateway of the metadata service metad',
-    'Answers 169.254.169.254 on the NIC of each VM, and passes the requests to a cluster under the name of that NIC.',
+    'hypervisor gateway for the metad metadata service',
+    'Forwards requests from VMs for 169.254.169.254 to a metad cluster, and identifies each VM by its NIC.',
   ],
 };
 
