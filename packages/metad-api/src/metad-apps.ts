@@ -217,7 +217,9 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   const guestCounter = new GuestCounter({ feed, clock, deliveryTracker });
 
   const core = createCoreParts(state, {
-    ...dependencies,
+    random: dependencies.random,
+    staleAfterMs: dependencies.staleAfterMs,
+    barrierSpacingMs: dependencies.barrierSpacingMs,
     maxLagOf: (client) => networks.get(networkNameOf(client))?.maxLag,
     isBootRequest,
   });
@@ -232,8 +234,9 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
   const reports = new GuestReports(parts);
   const identityTokens = new IdentityTokens({ ...parts, signer: dependencies.signer });
   const metadata = new MetadataApi({
-    ...dependencies,
     ...parts,
+    onIgnoredWait: dependencies.onIgnoredWait,
+    onIgnoredVersion: dependencies.onIgnoredVersion,
     permits,
     recorder,
     boots: createBootPolicy(parts),
@@ -263,7 +266,9 @@ export function createMetadApps(dependencies: MetadDependencies): MetadApps {
     readPastTree,
   };
   const manage = createManageApp({
-    ...dependencies,
+    guard: dependencies.guard,
+    certificateOf: dependencies.certificateOf,
+    metrics: dependencies.metrics,
     parts: routeParts,
     transfers,
     observer,

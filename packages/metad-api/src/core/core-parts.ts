@@ -58,9 +58,9 @@ export interface CoreParts extends StateParts {
 }
 
 interface CoreOptions {
-  readonly random?: () => number;
-  readonly staleAfterMs?: number;
-  readonly barrierSpacingMs?: number;
+  readonly random?: (() => number) | undefined;
+  readonly staleAfterMs?: number | undefined;
+  readonly barrierSpacingMs?: number | undefined;
   readonly maxLagOf?: MaxLagOf;
   readonly isBootRequest?: (request: ApiRequest, path: string) => boolean;
 }

@@ -67,8 +67,8 @@ interface MetadataParts extends AdmissionParts, Omit<ResponseParts, 'crossOrigin
   readonly settings: MetadSettings;
   /** Serves the routes that features add, such as requests for tokens. */
   readonly route?: (response: PendingResponse, caller: Caller) => RouteResult;
-  readonly onIgnoredVersion?: (client: string | null, value: string) => void;
-  readonly onIgnoredWait?: (client: string | null, value: string) => void;
+  readonly onIgnoredVersion?: ((client: string | null, value: string) => void) | undefined;
+  readonly onIgnoredWait?: ((client: string | null, value: string) => void) | undefined;
 }
 
 /** A read with options or conditions. */

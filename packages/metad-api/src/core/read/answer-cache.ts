@@ -174,11 +174,11 @@ export class AnswerCache {
       this.#markAndCheckAnswer(cached, version)
         ? cached
         : null;
-    this.#noteInReply(resource, found, version);
+    this.#noteInResponse(resource, found, version);
     return found?.fragments;
   }
 
-  #noteInReply({ response }: RequestedResource, cached: CachedAnswer | null, version: Version): void {
+  #noteInResponse({ response }: RequestedResource, cached: CachedAnswer | null, version: Version): void {
     if (response === undefined) return;
     response.bookmark = cached;
     response.sameSince = cached && this.#lastChange(cached, version);
@@ -249,7 +249,7 @@ export class AnswerCache {
       OVERHEAD_BYTES + client.length + 2 * resource.path.length + bytesOf(fragments) + bytesOf(slots);
     const cached = new CachedAnswer(client, resource, { readAt: version, slots, fragments });
     this.#entries.set(cachedAnswerKey(client, resource), cached, bytes);
-    this.#noteInReply(resource, cached, version);
+    this.#noteInResponse(resource, cached, version);
   }
 
   /**

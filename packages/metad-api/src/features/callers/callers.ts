@@ -105,7 +105,7 @@ export class Callers extends AddressCallers {
     const namedAt = this.#parts.feed.version;
     if (networks.hasProxy(peerAddress) || this.#isProxyOf(assertedNetwork, peerAddress))
       return this.#identifyBehindProxy(peerAddress, assertedNetwork, forwardedFor);
-    return { client: this.peer(peerAddress), via: 'connection', namedBy: 'networks', namedAt };
+    return { client: caller.client, via: 'connection', namedBy: 'networks', namedAt };
   }
 
   /** Tells the log about a proxy that may be set up wrongly. Call it once for each request. */

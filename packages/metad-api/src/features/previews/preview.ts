@@ -23,7 +23,7 @@ import { mayReadChange } from '../history/history-scope.ts';
 // The query and the response of a preview, which tries a write and stores nothing. All preview routes share them. The
 // reach of a write is the hosts, addresses and ranges that would see its changes.
 
-export const PREVIEW_QUERY = queryOf(
+const PREVIEW_QUERY = queryOf(
   z.object({
     ...FORMAT_QUERY,
     reach: SWITCH.describe(
@@ -61,7 +61,7 @@ const EFFECT = z.object({
   losses: VALUES,
 } satisfies ShapeOf<AccessEffect>);
 
-export const PREVIEW_RESPONSES = {
+const PREVIEW_RESPONSES = {
   200: response(
     'What the write would do. Nothing is written. If the write would be refused, so is its preview',
     documentContent(

@@ -52,7 +52,7 @@ export const TOKEN_NEEDED: Problem = {
  * For an admitted request whose token is no longer valid. As in Digest authentication, `stale` says that a retry with a
  * new token will work.
  */
-export const PERMIT_ENDED: Problem = {
+const PERMIT_ENDED: Problem = {
   reason: 'unauthorized',
   message: `this request needs a new session token; ${ADVICE}`,
   headers: { 'WWW-Authenticate': `${CHALLENGE}, stale=true` },

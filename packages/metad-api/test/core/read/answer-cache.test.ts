@@ -10,6 +10,7 @@ import { renderProblem } from '../../../src/core/render/render.ts';
 import { DEFAULT_METAD_SETTINGS } from '../../../src/core/settings.ts';
 import { bootAt } from '../../../src/core/view/cloud-init.ts';
 import { compileEntitlement, Entitlements } from '../../../src/core/view/entitlements.ts';
+import { BOOT_VIEWS } from '../../../src/features/boot-files/boot-files.ts';
 import { createMetadApps } from '../../../src/metad-apps.ts';
 import { InProcessReplica } from '../../support/in-process-replica.ts';
 import { naiveView } from '../../support/naive-view.ts';

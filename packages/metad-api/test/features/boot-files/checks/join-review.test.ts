@@ -136,7 +136,7 @@ test('warnings cover each part, and name its profile', async () => {
   await must(`PATCH ${HOST}`, { cloudInit: { 'vendor-data': FIRST } });
   expect((await get(HOST)).warnings).toEqual([
     expect.stringMatching(/^user-data: .*from the profile "base"/),
-    expect.stringContaining('ignores its packages'),
+    expect.stringContaining("ignores this file's packages"),
   ]);
 });
 
@@ -147,7 +147,7 @@ test('an empty key warns if it drops the list of an earlier file', async () => {
     expect((await get(HOST)).warnings).toBeUndefined();
   }
   await must(`PUT ${WEB}`, having('#cloud-config\npackages:\n# - a\nlocale: C\n'));
-  expect(String((await get(HOST)).warnings)).toMatch(/empty packages drops.*"web"/);
+  expect(String((await get(HOST)).warnings)).toMatch(/empty key packages drops.*"web"/);
   await must(`PATCH ${HOST}`, { ...having(FIRST), merge: true });
   expect((await get(HOST)).warnings).toBeUndefined();
 });

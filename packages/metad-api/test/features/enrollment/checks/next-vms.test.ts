@@ -68,7 +68,9 @@ test('a host shows a nested list that both of its files have', async () => {
   const cluster = new GatewayCluster();
   const cloudInit = { ...BASE.cloudInit, ...having('vendor-data', 'ntp:\n    servers: [b]').cloudInit };
   await cluster.manage('PUT', '/v1/hosts/a', { addresses: [], cloudInit });
-  expect(await (await cluster.manage('GET', '/v1/hosts/a')).text()).toContain('ignores its ntp.servers');
+  expect(await (await cluster.manage('GET', '/v1/hosts/a')).text()).toContain(
+    "ignores this file's ntp.servers",
+  );
 });
 
 test('revoking the last valid key for a network that enrolls warns', async () => {
