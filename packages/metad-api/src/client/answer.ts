@@ -12,9 +12,9 @@ export interface MetadataTree {
 }
 
 /**
- * The content of a path at a version. `found` is false when the path is missing, or hidden from this client. `isStale` is
- * set when no current node has responded: the content is from a node that has lost contact with the leader, and may be
- * outdated.
+ * The content of a path at a version. `found` is false when the path is missing, or hidden from this client. `isStale`
+ * is set when no current node has responded: the content is from a node that has not recently confirmed that it has
+ * every write, and may be outdated.
  */
 export type MetadataState =
   | { readonly found: true; readonly value: MetadataValue; readonly version: number; readonly isStale?: true }

@@ -154,7 +154,7 @@ export class Attempts {
     const reason =
       outcome.health === HEALTH.unresponsive
         ? NO_ANSWER
-        : 'is stale (it has lost contact with the leader), and has not responded';
+        : 'is stale (its data may be out of date), and has not responded';
     return { node, result: noAnswer(reason, true) };
   }
 

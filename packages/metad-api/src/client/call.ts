@@ -10,7 +10,7 @@ import { pause } from './node-ring.ts';
 export interface CallOptions {
   /** Aborts the call, which then rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
-  /** Time limit for all attempts together. Default: the client's `timeoutMs`. */
+  /** Time limit for the whole call, including retries. Default: the client's `timeoutMs`. */
   readonly timeoutMs?: number | undefined;
 }
 

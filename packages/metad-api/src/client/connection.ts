@@ -9,17 +9,18 @@ import type { Session } from './session.ts';
 /** Options of both clients. */
 export interface ConnectionOptions {
   /**
-   * URLs of the nodes, such as `http://10.0.0.1:8080`. A URL may have a path, which is put before the path of every
-   * request. The client uses one node until it fails or is stale (has lost contact with the leader), then the next.
+   * URLs of the nodes, such as `http://10.0.0.1:8080`. If a URL has a path, that path is used as a prefix for every
+   * request. The client stays with one node, and switches to the next if that node fails or becomes stale (has not
+   * recently confirmed that it has every write).
    */
   readonly endpoints: readonly string[];
-  /** The node to use first. Default `random`, so that clients with the same list spread over all nodes. */
+  /** Which of the `endpoints` to use first. The default is `random`, which spreads clients over all nodes. */
   readonly startAt?: 'random' | 'first' | undefined;
-  /** Time limit of a call with all its attempts. */
+  /** Time limit for each call, including retries. */
   readonly timeoutMs?: number | undefined;
   /**
-   * Time limit for the response of one node; then the next node is tried. The duration of a long poll is added. The client
-   * may switch sooner if the node does not respond to a probe (a health check).
+   * How long the client waits for a node's response before it tries the next node. For a long poll, the poll's waiting
+   * time is added to this limit. The client may switch sooner if the node does not respond to a health check.
    */
   readonly attemptTimeoutMs?: number | undefined;
   /** Time limit for connecting to one node; then the next node is tried. Default 3 seconds. */
@@ -27,14 +28,15 @@ export interface ConnectionOptions {
   /** Maximum size of a response. Default 64 MiB. */
   readonly maxResponseBytes?: number | undefined;
   /**
-   * Pause after every node has failed once. It doubles with each further failure, up to `maxBackoffMs`. Default 200 ms.
+   * How long the client waits before it retries, once a request has failed on every node. The delay doubles with each
+   * further failure, up to `maxBackoffMs`. Default 200 ms.
    */
   readonly firstBackoffMs?: number | undefined;
   /** Maximum pause between attempts. Default 5 seconds. */
   readonly maxBackoffMs?: number | undefined;
   /** Additional HTTP headers, which are sent with every request. */
   readonly headers?: Readonly<Record<string, string>> | undefined;
-  /** For `https` endpoints: the trusted authorities, and the client's own certificate. */
+  /** TLS settings for `https` endpoints: the CA certificates to trust, and the client's own certificate. */
   readonly tls?: Pick<https.AgentOptions, 'ca' | 'cert' | 'key' | 'servername'> | undefined;
 }
 

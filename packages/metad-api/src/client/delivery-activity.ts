@@ -56,7 +56,7 @@ export class Fleet {
     this.#calls = calls;
   }
 
-  /** Counts the hosts and ranges, in all and by network. */
+  /** Returns the number of hosts and address ranges, both in total and for each network. */
   async counts(options: ManageReadOptions = {}): Promise<FleetCounts> {
     return expectDocument(await this.#read('fleet', {}, options), isCounts, 'the counts of hosts and ranges');
   }
@@ -71,8 +71,9 @@ export class Fleet {
   }
 
   /**
-   * Counts the guests of each network by their state (served, refused, silent or failed), using the request logs of all
-   * members.
+   * Counts the guests in each network by state, using the members' request logs. A guest is `served` or `refused`
+   * depending on its last read, or `silent` if it has not read for 10 minutes. A guest that reports that it could not
+   * apply a change is also counted as `failed`.
    *
    * Fails with `notFound` at a node up to release 0.4.0.
    */
@@ -85,7 +86,8 @@ export class Fleet {
   }
 
   /**
-   * Counts the hosts of each network by their state. The counts may be a few seconds old.
+   * Counts the hosts in each network by state: `served`, `refused`, `silent` (no read for 10 minutes) and `failed`
+   * (could not apply a change). The counts may be a few seconds old.
    *
    * Fails with `notFound` at a node up to release 0.4.0.
    */
@@ -94,7 +96,8 @@ export class Fleet {
   }
 
   /**
-   * Returns a page of the host list: hosts with their status, filtered and sorted.
+   * Returns one page of hosts, each with a status that shows whether its requests are being served. The options filter
+   * and sort the list.
    *
    * Fails with `notFound` at a node up to release 0.4.0.
    */

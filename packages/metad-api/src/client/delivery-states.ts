@@ -55,10 +55,17 @@ export interface RosterHost extends ManagedHost {
 export interface RosterOptions extends PageOptions {
   /** Lists only the host with exactly this name. */
   readonly name?: string | undefined;
-  /** Text to find, ignoring case, in a host's name, addresses or instance id, or in an enrolled VM's name. */
+  /**
+   * Lists only the hosts whose name, addresses or instance id contain this text, ignoring case. For an enrolled
+   * (automatically registered) VM, the search also covers the VM's name.
+   */
   readonly search?: string | undefined;
-  /** Lists only the hosts of this network. The status of each host then depends only on its addresses in this network. */
+  /**
+   * Lists only the hosts in this network. The status of each host then reflects only the requests from its addresses in
+   * this network.
+   */
   readonly network?: string | undefined;
+  /** Lists only the hosts of this tenant. */
   readonly tenant?: string | undefined;
   /**
    * Lists only the hosts that use this profile.
@@ -66,18 +73,26 @@ export interface RosterOptions extends PageOptions {
    * A node of release 0.7.0 ignores this filter.
    */
   readonly profile?: string | undefined;
+  /**
+   * Lists only the hosts in this state: `served` or `refused` (the result of the guest's last read), `silent` (no read
+   * for 10 minutes), or `failed` (the guest could not apply a change).
+   */
   readonly state?: StateFilter | undefined;
   /**
-   * Filters by whether the guest can reboot safely while the cluster is down. A host without `vm` is `unknown`.
+   * Lists only the hosts with this reboot state, which tells whether the VM can reboot while the cluster is down:
+   * `safe`, `at-risk` or `unknown`. A host for which no gateway reports a running VM is `unknown`.
    *
    * A node of release 0.6.0 ignores this filter.
    */
   readonly reboot?: RebootState | undefined;
-  /** The column to sort by. Default: `name`. */
+  /**
+   * The column to sort by: `name` (the default), `state`, `asked` (the time of the last read), `address` or `tenant`.
+   */
   readonly sort?: RosterSort | undefined;
+  /** If true, sorts in descending order. */
   readonly descending?: boolean | undefined;
   /**
-   * Compares the numbers in names by their value: `web-2` comes before `web-10`.
+   * If true, sorts numbers within names numerically, so that `web-2` comes before `web-10`.
    *
    * A node of release 0.5.0 ignores it.
    */

@@ -80,7 +80,7 @@ export interface GuestRequest {
   readonly time: string;
   readonly node: number;
   readonly address: string;
-  /** False: the request identifies no client, and `address` is that of its proxy. */
+  /** False: the request identifies no client, and `address` is the address of the proxy that sent it. */
   readonly identified: boolean;
   /** The host that has the address now, if it already had it at the time of the request. */
   readonly host: string | null;
@@ -127,11 +127,14 @@ export interface GuestRequests {
 
 /** Pass at most one of `host`, `address` and `unknown`. */
 export interface RequestOptions extends ManageReadOptions {
+  /** Lists only the requests from the host with this name. */
   readonly host?: string | undefined;
+  /** Lists only the requests from this address. */
   readonly address?: string | undefined;
   /**
-   * Lists the last request of each address that has no host, mapping, rules or range. It also lists the guests in ranges
-   * whose last response told them to wait until they are registered (`holdUnregistered`).
+   * If true, lists the last request from each unregistered address, which is an address that has no host record,
+   * mapping or access rules, and is not in a configured address range. A guest inside a range is listed too if its last
+   * response told it to wait until it is registered (the network setting `holdUnregistered`).
    */
   readonly unknown?: boolean | undefined;
   /** Maximum number of requests to list: at most 500, default 100. */
@@ -218,13 +221,20 @@ export interface Rollout<State extends AppliedState = RolloutState> {
 }
 
 export interface RolloutOptions extends ManageReadOptions {
-  /** Lists only the hosts in these states. Default: `behind` and `unknown`. */
+  /**
+   * Lists only the hosts in these rollout states. The default is `behind` (the host has not been sent the change) and
+   * `unknown` (the nodes' request logs are too incomplete to tell).
+   */
   readonly states?: readonly RolloutState[] | undefined;
-  /** Considers only requests that are still open, or at most this many seconds old. Default: all requests. */
+  /**
+   * Ignores guest requests that finished more than this many seconds ago, so that stopped machines do not block the
+   * rollout. By default, requests of any age are considered.
+   */
   readonly activeSeconds?: number | undefined;
   /**
-   * The longest interval between two requests of a running guest. After a node restarts and loses its request log, the
-   * state of a range is then `unknown` for only this long.
+   * The longest time that you expect between two requests from a running guest. When a node restarts, it forgets which
+   * guests in an address range have sent it requests, so the rollout reports the range as `unknown`. With this option,
+   * that state lasts only this many seconds, because every running guest has sent a new request by then.
    */
   readonly pauseSeconds?: number | undefined;
   /** Maximum number of hosts to list: at most 1000, default 100. */
@@ -232,9 +242,15 @@ export interface RolloutOptions extends ManageReadOptions {
 }
 
 export interface AppliedOptions extends Omit<RolloutOptions, 'states'> {
-  /** Whether the rollout is complete only when the guests report that they have applied the version. */
+  /**
+   * If true, the rollout is complete only when the guests report that they have applied the version. If false, it is
+   * enough that the nodes have sent them the version.
+   */
   readonly applied: boolean;
-  /** Lists only the hosts in these states. Default: the states that keep the rollout from completing. Failed hosts come first. */
+  /**
+   * Lists only the hosts in these rollout states. By default, lists the hosts that keep the rollout from completing.
+   * Hosts in the state `failed` are listed first.
+   */
   readonly states?: readonly AppliedState[] | undefined;
 }
 
@@ -257,8 +273,8 @@ export class Audience {
   }
 
   /**
-   * Returns one page of the clients that can read a path. The addresses of hosts come first, then hosts without an address,
-   * then other addresses, then ranges.
+   * Returns one page of the clients that are allowed to read a path. The order is: addresses that belong to a host
+   * record, hosts that have no address yet, addresses without a host record, and address ranges.
    */
   async readersPage(path: string, options: PageOptions = {}): Promise<Page<Reader>> {
     const { pageSize: limit = MAX_PAGE_READERS, cursor } = options;
@@ -267,7 +283,10 @@ export class Audience {
     return { items: page.readers, cursor: page.cursor, version };
   }
 
-  /** Yields all clients that can read a path. The list is read in pages, so it may or may not reflect concurrent changes. */
+  /**
+   * Yields every client that is allowed to read a path. The client fetches the list page by page, so changes that
+   * happen during the iteration may or may not be included.
+   */
   async *readers(path: string, options: PageOptions = {}): AsyncGenerator<Reader, void, undefined> {
     let { cursor } = options;
     do {
@@ -277,14 +296,20 @@ export class Audience {
     } while (cursor !== null);
   }
 
-  /** Lists the latest requests of guests on all nodes. Needs no quorum. Fails with `notFound` if `host` does not exist. */
+  /**
+   * Lists the latest metadata requests that guests have sent, collected from the reachable nodes. Needs no quorum.
+   * Fails with `notFound` if the `host` option specifies a host that does not exist.
+   */
   async requests({ host, address, unknown, limit, ...options }: RequestOptions = {}): Promise<GuestRequests> {
     const query = { host, address, unknown: unknown ? 'true' : undefined, limit };
     const { document } = await this.#read('requests', '/', query, options);
     return expectDocument(document, isRequests, 'a list of requests');
   }
 
-  /** Reports which hosts have been sent a version. Fails with `gone` if the version is no longer in the history. */
+  /**
+   * Reports which of the hosts that a version affects have been sent its changes. With `applied: true`, also reports
+   * which hosts have applied the changes. Fails with `gone` if the version is no longer in the history.
+   */
   rollout(version: number, options?: RolloutOptions & { readonly applied?: false }): Promise<Rollout>;
   /** With `applied: true`, a node of release 0.4.0 gives `invalid`. */
   rollout(version: number, options: AppliedOptions): Promise<Rollout<AppliedState>>;

@@ -147,7 +147,7 @@ export interface Explanation {
   readonly range?: string | null;
   /** Set if the path is served from the host's boot files. */
   readonly bootFiles?: readonly string[];
-  /** Those of `bootFiles` that come from profiles, as in `ManagedHost`. */
+  /** The entries of `bootFiles` that come from profiles, as in `ManagedHost`. */
   readonly profileFiles?: Readonly<Record<string, readonly string[]>>;
   readonly path: string;
   /** Number of rules of the client. Null when it has no list of rules. */

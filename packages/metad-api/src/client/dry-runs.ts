@@ -71,11 +71,14 @@ export interface SessionChange {
 
 export interface PreviewOptions extends CallOptions {
   /**
-   * Also reports which hosts the write affects, and how many guests would be refused afterwards. The node must scan all
-   * hosts for this, and may query all members.
+   * If true, the preview also reports how many hosts the write would affect, and how many guests would have their
+   * requests refused afterward. This is slower, because the node must scan all hosts, and may query all members.
    */
   readonly reach?: boolean | undefined;
-  /** Allows the node to omit the list of changes if the write only adds hosts and their data. Ignored with `reach`. */
+  /**
+   * If true, the node may speed up the preview by omitting the list of changes, provided that the write only adds hosts
+   * and their data. This option has no effect if `reach` is set.
+   */
   readonly brief?: boolean | undefined;
 }
 
@@ -94,7 +97,10 @@ export class DryRuns {
     this.#calls = calls;
   }
 
-  /** Previews a batch, which can contain any write of data, mappings, rules, hosts and ranges. */
+  /**
+   * Returns the changes and warnings that `manage.batch` would cause, without writing anything. A batch can write data,
+   * mappings, rules, hosts, profiles and address ranges.
+   */
   batch(
     batch: Batch<BatchOperation | BatchPatch>,
     options: PreviewOptions = {},
@@ -102,6 +108,7 @@ export class DryRuns {
     return this.#ask({ method: 'POST', target: '/v1/batch-preview', body: batch }, options);
   }
 
+  /** Returns the changes and warnings that `manage.undo` would cause, without writing anything. */
   undo(
     version: number,
     {
@@ -116,7 +123,9 @@ export class DryRuns {
     );
   }
 
-  /** Previews new settings of a network. With null as `settings`, previews their removal. */
+  /**
+   * Previews the effect of replacing a network's settings. To preview deleting the settings, pass null as `settings`.
+   */
   async network(
     name: string,
     settings: NetworkSettings | null,
@@ -132,7 +141,7 @@ export class DryRuns {
   }
 
   /**
-   * Previews `networks.patch`.
+   * Returns the changes and warnings that `manage.networks.patch` would cause, without writing anything.
    *
    * Resolves to null at a node up to release 0.6.0, which does not support this preview.
    */
@@ -146,7 +155,7 @@ export class DryRuns {
   }
 
   /**
-   * Previews a change of which clients need a session token.
+   * Previews a change to the settings that determine which clients must send a session token (as in EC2's IMDSv2).
    *
    * Resolves to null at a node up to release 0.4.0, which does not support this preview.
    */

@@ -15,11 +15,19 @@ import { pause, type RingNode } from './node-ring.ts';
 import type { WatchOptions } from './watch.ts';
 
 export interface FollowOptions extends Pick<WatchOptions, 'signal' | 'onFailure'> {
-  /** The version of the last event that the caller has handled. Without it, the first event is `list`. */
+  /**
+   * Resumes after this version. Pass the `version` of the last event that you have handled. If you omit `from`, the
+   * first event has the type `list`, which tells you to read the current state before you process further events.
+   */
   readonly from?: number | undefined;
-  /** The tree that the path belongs to. Default: the data; for the path `/`, everything. */
+  /**
+   * The kind of object that `path` refers to, such as `data`, `mapping`, `rule` or `host`. The default is `data`,
+   * except that the path `/` covers every kind by default.
+   */
   readonly tree?: HistoryTree | undefined;
-  /** Follows the changes that the credential may read, even if it may not read the whole path. */
+  /**
+   * If true, a credential that may read only part of the path receives the changes in that part, instead of an error.
+   */
   readonly partial?: boolean | undefined;
 }
 

@@ -20,7 +20,7 @@ export interface AssignmentChange {
   readonly prefer?: readonly string[] | undefined;
   /** Takes the added segments from their old networks, on all gateways, and waits for no confirmation. */
   readonly force?: boolean | undefined;
-  /** After a restore: lets the gateways replace their assignments with those of this cluster. */
+  /** After a restore: lets the gateways replace their assignments with this cluster's assignments. */
   readonly accept?: boolean | undefined;
   /** Returns the result, and changes nothing. A node of release 0.8.0 refuses this with status 400. */
   readonly dryRun?: boolean | undefined;

@@ -66,7 +66,7 @@ const TABLE = {
     help: 'Whether reads need a session token',
     heading: 'Session tokens',
   },
-  /** Whether its `user-data` and `vendor-data` add to those of its profiles, instead of replacing them. */
+  /** Whether its `user-data` and `vendor-data` are merged with its profiles' files, instead of replacing them. */
   merge: {
     type: 'switch',
     scopes: ['write'],

@@ -30,15 +30,18 @@ const DEFAULT_TIMEOUT_MS = 60_000;
 /** Longer than a node waits for a leader and then for a majority. */
 const DEFAULT_ATTEMPT_TIMEOUT_MS = 20_000;
 /**
- * Longer than a node needs to catch up with a version. A watch leaves a dead node after this time plus that of one long
- * poll.
+ * Longer than a node needs to catch up with a version. A watch leaves a dead node after this time plus the duration of
+ * one long poll.
  */
 const WATCH_ATTEMPT_TIMEOUT_MS = 8_000;
 
 export interface ManageConnectionOptions extends ConnectionOptions {
-  /** The manage token of the nodes. */
+  /** The token that authenticates the client: either a credential's token or the nodes' manage token. */
   readonly token?: string | undefined;
-  /** Name of the author, for the history: at most 128 printable characters. */
+  /**
+   * The author name that the history records for this client's writes: at most 128 printable characters. If the client
+   * uses a credential, the credential's name is recorded instead.
+   */
   readonly author?: string | undefined;
   /** @internal For metadctl: runs before each call that changes something. If it rejects, the call is not sent. */
   readonly beforeWrite?: (() => Promise<void>) | undefined;
@@ -47,7 +50,10 @@ export interface ManageConnectionOptions extends ConnectionOptions {
 }
 
 export interface ManageReadOptions extends CallOptions {
-  /** `linearizable` (default): the response includes every write acknowledged before. `local`: it may miss recent writes. */
+  /**
+   * With `linearizable` (the default), the response reflects every write that was acknowledged before the call. With
+   * `local`, the node reads its own copy of the state, which may be missing recent writes.
+   */
   readonly consistency?: 'local' | 'linearizable' | undefined;
 }
 
@@ -61,11 +67,12 @@ export type WriteCondition =
   | 'present';
 
 export interface WriteOptions extends CallOptions {
-  /** Name of the author. Default: the client's `author`. */
+  /** The author name that the history records for this write. Default: the client's `author`. */
   readonly author?: string | undefined;
   /**
-   * Writes with the same key are applied once within a day. Each call has a random key by default. Pass your own key to
-   * repeat a call safely after a restart of the program: 1 to 255 visible ASCII characters.
+   * A key that makes retries safe: if a write is repeated with the same key within a day, the cluster applies it only
+   * once. By default, each call gets a random key. Pass your own key, of 1 to 255 visible ASCII characters, if your
+   * program may repeat the call after a restart.
    */
   readonly idempotencyKey?: string | undefined;
 }

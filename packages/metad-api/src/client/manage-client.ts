@@ -56,13 +56,18 @@ import { type ManagedReports, REPORTS } from './managed-reports.ts';
 import { ManagedTree, type TreeWriteOptions } from './managed-tree.ts';
 
 export interface HistoryOptions extends ManageReadOptions {
-  /** The tree that `path` belongs to. Default: the data; for the path `/`, everything. */
+  /**
+   * The kind of object that `path` refers to, such as `data`, `mapping`, `rule` or `host`. The default is `data`,
+   * except that the path `/` covers every kind by default.
+   */
   readonly tree?: HistoryTree | undefined;
-  /** Lists changes before this version. Pass `next` of a page to get the following page. */
+  /** Lists only the changes before this version. To read the next page, pass the `next` field of the previous page. */
   readonly before?: number | undefined;
   /** Maximum number of versions: at most 1000, default 100. */
   readonly limit?: number | undefined;
-  /** Lists the changes that the credential may read, even if it may not read the whole path. */
+  /**
+   * If true, a credential that may read only part of the path receives the changes in that part, instead of an error.
+   */
   readonly partial?: boolean | undefined;
   /**
    * Lists only the versions whose author contains this text, ignoring case.
@@ -71,7 +76,7 @@ export interface HistoryOptions extends ManageReadOptions {
    */
   readonly author?: string | undefined;
   /**
-   * Includes the names of the hosts whose mappings or rules have changed.
+   * If true, the result also has the names of the hosts whose mappings or access rules were changed.
    *
    * A node of release 0.5.0 ignores this option.
    */
@@ -98,14 +103,17 @@ function isErasePreview(document: unknown): document is ErasePreview {
 }
 
 export interface DiffQuery {
+  /** The earlier of the two versions to compare. */
   readonly from: number;
-  /** The later of the two versions. Default: the newest version. */
+  /** The later of the two versions to compare. Default: the newest version. */
   readonly to?: number | undefined;
+  /** Compares only the content at and below this path. */
   readonly path?: string | undefined;
+  /** Compares only this kind of object, such as `data`, `mapping`, `rule` or `host`. */
   readonly tree?: HistoryTree | undefined;
-  /** Maximum number of changes: at most 1000, the default. */
+  /** Maximum number of changes per page. The default is 1000, which is also the highest allowed value. */
   readonly limit?: number | undefined;
-  /** The cursor that the previous page returned. */
+  /** To read the next page, pass the `cursor` that was returned with the previous page. */
   readonly cursor?: string | null | undefined;
 }
 
@@ -166,12 +174,18 @@ export class MetadManageClient {
     this.fleet = new Fleet(this.#calls);
   }
 
-  /** The newest version in any response so far. 0 before the first response. */
+  /**
+   * The highest version that this client has received, or 0 before the first response. A version is a cluster-wide
+   * counter, like a revision in etcd.
+   */
   get version(): number {
     return this.#calls.version;
   }
 
-  /** Returns a tree like `manage.mapping`, whose root contains the clients of this network instead of the default network. */
+  /**
+   * Returns an object with the same methods as `manage.mapping`, for the clients in the given network (a named address
+   * space) instead of the default network.
+   */
   async mappingIn(network: string, options: ManageReadOptions = {}): Promise<ManagedTree> {
     // This read only checks that the cluster knows networks: it fails below feature level 3. A node of release 0.2.0
     // would ignore the network, and change the mappings of the default one.
@@ -179,16 +193,17 @@ export class MetadManageClient {
     return new ManagedTree(this.#calls, 'mapping', network);
   }
 
-  /** Applies several operations together, or none of them. The batch creates a single version. */
+  /** Applies several writes as one transaction: either all of them are applied, as a single version, or none is. */
   batch(batch: Batch<BatchOperation | BatchPatch>, options: WriteOptions = {}): Promise<WriteResult> {
     const isVersioned = batch.if?.every((condition) => 'version' in condition) ?? false;
     return this.#calls.write({ method: 'POST', target: '/v1/batch', body: batch, isVersioned }, options);
   }
 
   /**
-   * Restores the content that a version replaced. Fails with `gone` when that content is no longer kept. Fails with
-   * `preconditionFailed` when the same paths have changed since (pass `overwrite` to undo anyway), or when newer rules
-   * or mappings could show the restored content to clients (pass `expose` to undo anyway).
+   * Reverts the write that created `version`, by writing the old values back. Fails with `gone` if the history no
+   * longer has the old values. Fails with `preconditionFailed` if a later write has changed the same paths (pass
+   * `overwrite` to undo anyway), or if newer access rules or mappings could reveal the old values to clients (pass
+   * `expose` to undo anyway).
    */
   undo(
     version: number,
@@ -203,8 +218,8 @@ export class MetadManageClient {
   }
 
   /**
-   * Permanently removes the old values at and below a path from the history. The path of a boot file is
-   * `/nodes/HOST/cloud-init/FILE`, or `/profiles/NAME/cloud-init/FILE`.
+   * Permanently removes the old values at and below a path from the history. To erase the old contents of a boot file,
+   * such as `user-data`, use the path `/nodes/HOST/cloud-init/FILE` or `/profiles/NAME/cloud-init/FILE`.
    *
    * Each node then rewrites its database files in the background, so the bytes stay on its disk for a while. A node has
    * finished when its `cleared_version` in the list of members has reached the version that this call returns.
@@ -216,7 +231,7 @@ export class MetadManageClient {
     );
   }
 
-  /** Counts what `erase` would remove. */
+  /** Counts the versions from which `erase` would remove old values, without removing anything. */
   async previewErase(path: string, options: CallOptions = {}): Promise<ErasePreview> {
     const document = await this.#calls.ask(
       { method: 'POST', target: '/v1/erase-preview', body: { path } satisfies EraseBody, isWrite: false },
@@ -226,8 +241,9 @@ export class MetadManageClient {
   }
 
   /**
-   * Lists the changes at and below a path, newest first. In the trees `rule` and `mapping`, the first segment of the
-   * path is a client's address: `/10.0.0.1`, or `/10.0.0.1/node` for one key of its mapping.
+   * Lists the changes at and below a path, newest first. If the option `tree` is `rule` or `mapping`, the path starts
+   * with a client's address. For example, use `/10.0.0.1` for that client, or `/10.0.0.1/node` for the key `node` of
+   * its mapping.
    */
   async history(
     path = '/',
@@ -248,14 +264,18 @@ export class MetadManageClient {
   }
 
   /**
-   * Yields each version that changes something at or below a path, once and in order. The iteration has no deadline, fails
-   * over between nodes, and throws only if its request is refused.
+   * Yields an event for each version that changes something at or below a path, exactly once and in order. The iterator
+   * has no timeout, and switches to another node if a node fails. It throws only if a node rejects the request itself,
+   * for example because access is denied.
    */
   follow(path = '/', options: FollowOptions = {}): AsyncGenerator<FollowEvent, void, undefined> {
     return this.#calls.follow(path, options);
   }
 
-  /** Compares two versions, in pages. Fails with `gone` when `from` is older than the history. */
+  /**
+   * Returns one page of the differences between two versions. Fails with `gone` if the version `from` is no longer in
+   * the history.
+   */
   async diff(
     { from, to, path, tree, limit, cursor }: DiffQuery,
     { consistency, ...options }: ManageReadOptions = {},
@@ -265,7 +285,10 @@ export class MetadManageClient {
     return expectDocument(document, isDiff, 'a list of differences');
   }
 
-  /** Explains what the client with this address sees at a path of the metadata API, and which rules decide. */
+  /**
+   * Reports what the client with the address `ip` can read at a path of the metadata API, and which access rules allow
+   * or forbid that access.
+   */
   async explain(
     { ip, path, limit }: { readonly ip: string; readonly path?: string; readonly limit?: number },
     { consistency, ...options }: ManageReadOptions = {},
@@ -276,8 +299,8 @@ export class MetadManageClient {
   }
 
   /**
-   * Reads a path of the metadata API as the client with this address would see it now. This is not the dry run of a
-   * write; for that, see `dryRun`.
+   * Returns the data that the client with the address `ip` would currently receive for a path of the metadata API. To
+   * preview a write, use `manage.dryRun` instead.
    */
   async preview(
     { ip, path }: { readonly ip: string; readonly path: string },
@@ -302,8 +325,9 @@ export class ManagedRules {
   }
 
   /**
-   * Reads the rules of some clients. `hosts` lists their addresses, not names of hosts. Default: all IP addresses in
-   * `network`, or else in the default network.
+   * Reads the access rules of the clients in `hosts`. Despite its name, `hosts` is a list of client addresses, such as
+   * `10.0.0.5`, not of host names. If you omit `hosts`, the result covers all IP addresses in `network`, or in the
+   * default network if you omit `network` too.
    */
   async get({
     hosts,
@@ -324,12 +348,18 @@ export class ManagedRules {
     return { rules: expectDocument(document, isRuleSets, 'lists of rules'), version };
   }
 
-  /** Replaces the list of rules of each client in `rules`. Other clients keep theirs. `onlyIf` must hold for each list. */
+  /**
+   * Replaces all access rules of each client that is listed in `rules`. The rules of other clients do not change. If
+   * you pass `onlyIf`, the condition must be true for the rules of every listed client.
+   */
   set(rules: RuleSets, { onlyIf, ...options }: TreeWriteOptions = {}): Promise<WriteResult> {
     return this.#calls.write({ method: 'PUT', target: '/v1/rule', body: rules, condition: onlyIf }, options);
   }
 
-  /** Deletes the rules of some clients. `hosts` lists their addresses, not names of hosts. */
+  /**
+   * Deletes the access rules of the clients in `hosts`. Despite its name, `hosts` is a list of client addresses, such
+   * as `10.0.0.5`, not of host names.
+   */
   async delete(
     hosts: readonly string[],
     { onlyIf, ...options }: TreeWriteOptions = {},

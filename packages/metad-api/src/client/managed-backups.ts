@@ -11,6 +11,10 @@ import { MetadError } from './metad-error.ts';
 const LAST_BACKUP = '/v1/cluster/last-backup';
 
 interface BackupOptions extends CallOptions {
+  /**
+   * If true, backs up the responding node's own copy of the state. This works without a quorum, but the backup may be
+   * missing recent writes.
+   */
   readonly local?: boolean;
 }
 
@@ -23,18 +27,18 @@ export class ManagedBackups {
   }
 
   /**
-   * Downloads a backup that contains every write acknowledged before the call. With `local`, the backup has the state of
-   * the responding node instead, which needs no quorum. The caller must read or destroy the stream. If the node fails, the
-   * stream fails too; use `withBackup` to retry at another node.
+   * Returns a stream with a backup that contains every write acknowledged before the call. With `local: true`, the call
+   * needs no quorum, but the backup may be missing recent writes. You must read or destroy the stream. If the node
+   * fails during the download, the stream fails too; use `withBackup` to retry on another node.
    */
   backup(options: BackupOptions = {}): Promise<Readable> {
     return this.#backup(options, { read: (body) => Promise.resolve(body), returnsBody: true });
   }
 
   /**
-   * Like `backup`, but passes the stream to `read`, and returns the result of `read`. If the node stops sending and `read`
-   * rejects for that reason, `read` is called again with a new backup from another node. `read` must therefore start over
-   * each time.
+   * Downloads a backup, passes the stream to your function `read`, and returns that function's result. If `read`
+   * rejects because the download was interrupted, the client calls `read` again with a new backup from another node.
+   * `read` must therefore start from the beginning each time.
    */
   withBackup<T>(read: (body: Readable) => Promise<T>, options: BackupOptions = {}): Promise<T> {
     return this.#backup(options, { read, returnsBody: false });
@@ -49,8 +53,8 @@ export class ManagedBackups {
   }
 
   /**
-   * Reads the id of the cluster, its time and its last recorded backup, as one node knows them. Needs the scope `backup` or
-   * `metrics`.
+   * Returns the cluster's record of its last backup, together with the cluster's id and current time. The result comes
+   * from the local state of one node. Needs the scope `backup` or `metrics`.
    */
   async lastBackup(options: CallOptions = {}): Promise<BackupStatus> {
     const document = await this.#calls.ask({ method: 'GET', target: LAST_BACKUP, knowledgeOf }, options);
@@ -58,8 +62,9 @@ export class ManagedBackups {
   }
 
   /**
-   * Tells the cluster that a backup is safely stored. This creates no version. Needs the scope `backup` and feature level
-   * 5, or 6 with a `place`.
+   * Records in the cluster that a backup has been stored successfully. `place` identifies the destination, which is a
+   * folder or a bucket prefix. The call does not increase the data version. Needs the scope `backup`, and feature level
+   * 5 (6 if you pass `place`).
    */
   async recordBackup(
     record: BackupRecord & { readonly place?: PlaceOfBackup | undefined },

@@ -73,7 +73,7 @@ export interface Invitation {
   readonly removeAfterSeconds: number | null;
   readonly reports: boolean;
   readonly tokens: boolean;
-  /** Those of its learners that are members now. */
+  /** The learners that joined with this invitation and are still members. */
   readonly learners: readonly number[];
 }
 
@@ -120,18 +120,23 @@ export class ManagedCluster extends ManagedBackups {
   }
 
   /**
-   * Makes the voter `to` the leader. If `to` is null, the voter with the most complete log is chosen. A call with null is
-   * not repeated after a lost response, because it would move the leadership again.
+   * Transfers leadership to the voter whose id is `to`. If `to` is null, the voter with the most complete log is
+   * chosen. In that case, the client does not retry after a lost response, because a retry could transfer leadership a
+   * second time.
    */
   transferLeader(to: number | null, options: CallOptions = {}): Promise<void> {
     return this.#change('transfer-leader', to, { ...options, isUnrepeatable: to === null });
   }
 
-  /** Adds a node that receives the log but does not vote, or records the new address of a member. */
+  /**
+   * Adds a learner, which is a node that receives the log but does not vote. If `id` is already a member, updates that
+   * member's address instead.
+   */
   addLearner(id: number, address: string, options: CallOptions = {}): Promise<void> {
     return this.#change('add-learner', [id, address], options);
   }
 
+  /** Removes a learner (a non-voting node) from the cluster. */
   async removeLearner(id: number, options: CallOptions = {}): Promise<void> {
     try {
       await this.#change('remove-learner', id, options);
@@ -142,8 +147,8 @@ export class ManagedCluster extends ManagedBackups {
   }
 
   /**
-   * Creates an invitation: a secret with which learners join the cluster by themselves. The call is not retried if the
-   * response is lost. Needs the scope `admin` and feature level 4.
+   * Creates an invitation: a secret with which learners join the cluster by themselves. The client does not retry after
+   * a lost response, because a retry could create a second invitation. Needs the scope `admin` and feature level 4.
    */
   async invite(terms: InvitationTerms = {}, options: CallOptions = {}): Promise<NewInvitation> {
     const document = await this.#calls.ask(
@@ -153,7 +158,7 @@ export class ManagedCluster extends ManagedBackups {
     return expectDocument(document, isNewInvitation, 'an invitation').Ok;
   }
 
-  /** Lists the invitations, the oldest first, without their secrets. */
+  /** Lists the invitations with which learners join the cluster, oldest first. The secrets are not returned. */
   async invitations(options: CallOptions = {}): Promise<readonly Invitation[]> {
     const document = await this.#calls.ask({ method: 'GET', target: INVITATIONS }, options);
     return expectDocument(document, isInvitationList, 'a list of invitations').Ok;
@@ -166,12 +171,18 @@ export class ManagedCluster extends ManagedBackups {
     return expectDocument(document, isInvitation, 'an invitation').Ok;
   }
 
-  /** Sets the members that vote. They must be members already. Members that no longer vote leave the cluster. */
+  /**
+   * Replaces the set of voters with the nodes in `ids`, which must already be members. A current voter that is not in
+   * `ids` is removed from the cluster.
+   */
   setVoters(ids: readonly number[], options: CallOptions = {}): Promise<void> {
     return this.#change('change-membership', ids, options);
   }
 
-  /** Tells the node the new addresses of members. This works without a leader; the next leader records the addresses. */
+  /**
+   * Tells the responding node that members have moved to new addresses. `addresses` maps member ids to addresses. The
+   * call works without a leader; the next leader stores the addresses in the cluster's membership.
+   */
   moveMembers(addresses: ReadonlyMap<number, string>, options: CallOptions = {}): Promise<void> {
     return this.#change('moved', [...addresses], options);
   }
@@ -187,7 +198,7 @@ export class ManagedCluster extends ManagedBackups {
     return this.#change(targetOf('found', '', { without }), undefined, options);
   }
 
-  /** Takes a snapshot of the state on the node that responds, so that its log gets shorter. */
+  /** Takes a snapshot on the responding node, so that the node can compact its Raft log. */
   async takeSnapshot(options: CallOptions = {}): Promise<Snapshot> {
     const request = { method: 'POST', target: '/v1/cluster/snapshot' } as const;
     const document = await this.#calls.ask(request, { ...SNAPSHOT_LIMITS, ...options });
@@ -195,9 +206,10 @@ export class ManagedCluster extends ManagedBackups {
   }
 
   /**
-   * Runs a consistency check, in which all nodes compare hashes of their data. A voter returns the results of all members,
-   * and a learner only those of the voters. `trust` is the id of a voter whose data is declared correct; every node that
-   * differs then replaces its data. Needs feature level 6.
+   * Runs a consistency check, in which the nodes compare hashes of their data. If a voter handles the call, the result
+   * covers all members. If a learner handles it, the result covers only the voters. To resolve a mismatch, set `trust`
+   * to the id of a voter whose data is correct; every node with different data then replaces its own copy. Needs
+   * feature level 6.
    */
   async compare({
     trust,
@@ -219,7 +231,10 @@ export class ManagedCluster extends ManagedBackups {
     return expectDocument(document, isFileSizes, 'the sizes of files').Ok;
   }
 
-  /** Profiles one node for 100 to 60,000 ms, and returns its diagnostics without secrets. Needs the scope `admin`. */
+  /**
+   * Records a CPU profile of one node for `durationMs` (100 to 60,000), and returns the profile with other diagnostics.
+   * The result contains no secrets. Needs the scope `admin`.
+   */
   async debug(durationMs: number, options: CallOptions = {}): Promise<NodeDiagnostics> {
     const timeoutMs = options.timeoutMs ?? durationMs + DEBUG_GRACE_MS;
     const document = await this.#calls.ask(

@@ -56,7 +56,9 @@ export class ManagedCredentials {
     this.#calls = calls;
   }
 
-  /** Reads the name and the scopes of this client's own credential. Any credential may do that. */
+  /**
+   * Returns the name and the scopes (permissions) of this client's own credential. No particular scope is required.
+   */
   async whoami({ consistency, ...options }: ManageReadOptions = {}): Promise<OwnCredential> {
     const { document, version } = await this.#calls.read(
       targetOf('/v1/whoami', '/', { consistency }),
@@ -66,6 +68,7 @@ export class ManagedCredentials {
     return { name, scopes, version };
   }
 
+  /** Lists the credentials with their scopes (permissions) and expiration times. The tokens are not returned. */
   async list({ consistency, ...options }: ManageReadOptions = {}): Promise<readonly ManagedCredential[]> {
     const { document } = await this.#calls.read(targetOf('/v1/credentials', '/', { consistency }), options);
     return expectDocument(document, isCredentialList, 'a list of credentials').credentials;
@@ -86,8 +89,8 @@ export class ManagedCredentials {
   }
 
   /**
-   * Revokes all credentials with this name on all nodes. With `keep`, revokes only the tokens that are older than the
-   * newest token.
+   * Revokes all credentials with this name on all nodes. With `keep: 'newest'`, revokes only the tokens that are older
+   * than the newest token.
    */
   async revoke(
     name: string,

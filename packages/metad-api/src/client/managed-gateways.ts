@@ -76,7 +76,7 @@ export type GatewayState = (typeof GATEWAY_STATES)[number];
  * - `duplicate`: one of its NICs is also active on another hypervisor, and that is no migration.
  * - `shared`: several hypervisors use its file from `metadctl gateway add`, so one can hide the silence of another.
  * - `warnings`: it reports a fault of its hypervisor or its file, such as a missing bridge.
- * - `restore`: it keeps its assignment from before a restore, until an admin accepts that of this cluster.
+ * - `restore`: it keeps its assignment from before a restore, until an admin accepts this cluster's assignment.
  * - `assignment`: its file forbids a part of its assignment.
  * - `unserved`: a running VM on its hypervisor is held, has lost its network, or can't be served.
  */
@@ -212,8 +212,8 @@ export class ManagedGateways {
   }
 
   /**
-   * Revokes all keys of a gateway, or with `keep` only its older keys. Every node closes the open requests that use a
-   * revoked key.
+   * Revokes all keys of a gateway. With `keep: 'newest'`, revokes only the keys that are older than the newest key.
+   * Every node closes the open requests that use a revoked key.
    */
   async remove(
     name: string,
@@ -222,7 +222,10 @@ export class ManagedGateways {
     return this.#calls.write({ method: 'DELETE', target: targetOfName(name, keep) }, options);
   }
 
-  /** Changes the networks and the preferred nodes of gateways, in one write. It is safe to repeat, and needs feature level 8. */
+  /**
+   * Changes the assignments of one or more gateways in one write. An assignment specifies which networks a gateway
+   * serves, and which nodes it prefers. The call is safe to repeat. Needs feature level 8.
+   */
   async assign(change: AssignmentChange, options: WriteOptions = {}): Promise<AssignmentResult> {
     try {
       const { document } = await this.#calls.make(
@@ -239,10 +242,11 @@ export class ManagedGateways {
   }
 
   /**
-   * Takes the result of `assign`, and waits until its gateways have applied that revision or a later one. Gateways that are
-   * marked as `off` are skipped. `refused` lists the gateways that were removed, or whose configuration file forbids a part
-   * of the assignment. Fails with `unknownOutcome` if the cluster was restored, or after `timeoutMs` (default: one minute).
-   * After a timeout, the assignment stays stored.
+   * Waits until the gateways have applied the change from an `assign` call, or a later change. Pass the result of that
+   * call. The method does not wait for gateways that were marked as off with `setOff`. In the return value, `refused`
+   * lists the gateways that cannot apply the change, because they were removed or their configuration file forbids part
+   * of it. Fails with `unknownOutcome` if the cluster was restored from a backup in the meantime, or after `timeoutMs`
+   * (default: one minute). A timeout does not revert the change.
    */
   waitUntilApplied(
     result: Pick<AssignmentResult, 'gateways' | 'revision' | 'cluster'>,
@@ -268,9 +272,10 @@ export class ManagedGateways {
   }
 
   /**
-   * Marks a gateway as intentionally off, so that its missing heartbeats are not reported as a problem, or removes the
-   * mark. The mark is removed automatically when the gateway restarts, or sends a heartbeat more than an hour after it was
-   * marked. Needs feature level 7, and creates no version.
+   * If `off` is true, marks a gateway as intentionally switched off, so that its missing heartbeats are not reported as
+   * a problem. If `off` is false, removes the mark. The mark is also removed when the gateway restarts, or sends a
+   * heartbeat more than an hour after it was marked. The call does not increase the data version. Needs feature level
+   * 7.
    */
   async setOff(name: string, off: boolean, options: WriteOptions = {}): Promise<WriteResult> {
     return this.#calls.write({ method: 'PUT', target: statusTargetOf(name), body: { off } }, options);

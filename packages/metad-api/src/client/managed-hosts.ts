@@ -59,13 +59,13 @@ export interface OrphanList {
   readonly enrolled: number;
   /** The hosts whose VM may be gone or changed. They are not in `hosts`. Absent up to release 0.7.0. */
   readonly doubtful?: readonly { readonly name: string; readonly condition: HostCondition }[];
-  /** The gateways that list only UUIDs, as those of release 0.7.0 do. They can't raise every doubt. */
+  /** The gateways that list only UUIDs, as in release 0.7.0. With such gateways, `doubtful` may be incomplete. */
   readonly uuidsOnly?: readonly string[];
 }
 
 /**
- * The record of a machine, such as a VM. By default its data are at `/nodes/NAME`. Its mapping and rules are those of
- * its first IP address, or else of its first MAC address.
+ * The record of a machine, such as a VM. By default its data are at `/nodes/NAME`. Its mapping and rules come from its
+ * first IP address, or else of its first MAC address.
  */
 export interface ManagedHost extends Grant, HostMembers {
   readonly name: string;
@@ -97,7 +97,7 @@ export interface ManagedHost extends Grant, HostMembers {
   readonly warnings?: readonly string[];
   /** Like `warnings`, for the files that contain none of its MAC addresses. */
   readonly macWarnings?: readonly string[];
-  /** The IP addresses whose mapping or rules are not those of the first address. */
+  /** The IP addresses whose mapping or rules differ from the first address's mapping or rules. */
   readonly differs: Readonly<Record<string, Grant>>;
   /** Like `differs`, for its MAC addresses. Absent if none differs. */
   readonly macsDiffer?: Readonly<Record<string, Grant>>;
@@ -148,11 +148,13 @@ export interface HostListOptions extends PageOptions {
   /** Lists only the hosts whose name starts with this text. */
   readonly prefix?: string | undefined;
   /**
-   * Text to find, ignoring case, in a host's name or addresses, or in an enrolled VM's name, UUID or default host name.
+   * Lists only the hosts whose name or addresses contain this text, ignoring case. For an enrolled (automatically
+   * registered) VM, the search also covers the VM's name, UUID and default host name.
    *
    * A node of release 0.3.0 ignores this filter.
    */
   readonly search?: string | undefined;
+  /** Lists only the hosts in this network. */
   readonly network?: string | undefined;
   /** Lists only the hosts that use this profile. */
   readonly profile?: string | undefined;
@@ -162,11 +164,15 @@ export interface HostListOptions extends PageOptions {
    * A node of release 0.7.0 refuses this filter.
    */
   readonly tenant?: string | undefined;
+  /** Lists only the host that has this address. */
   readonly address?: string | undefined;
+  /** Lists only the host with this id, which the cluster generated when the host was created. */
   readonly id?: string | undefined;
+  /** Lists only the hosts with this cloud-init instance id. */
   readonly instanceId?: string | undefined;
   /**
-   * Includes each host's `condition`: how the host record compares with the VMs that the gateways report.
+   * If true, adds the field `condition`, which shows whether a host record still matches a VM that the hypervisors'
+   * gateways report.
    *
    * A node of release 0.7.0 ignores this option.
    */
@@ -174,7 +180,7 @@ export interface HostListOptions extends PageOptions {
 }
 
 export interface ClientListOptions extends PageOptions {
-  /** Lists MAC addresses too. */
+  /** If true, also lists the clients that are identified by a MAC address instead of an IP address. */
   readonly macs?: boolean | undefined;
 }
 
@@ -190,8 +196,8 @@ export class ManagedFileOwners<
   Options extends PageOptions = PageOptions,
 > extends ManagedRecords<Item, Settings, Options> {
   /**
-   * Deletes a host or a profile. With `data`, deletes its data at `/nodes/NAME` or `/profiles/NAME` too. Succeeds if there
-   * is nothing to delete.
+   * Deletes a host or a profile. With `data: true`, also deletes its data at `/nodes/NAME` or `/profiles/NAME`.
+   * Succeeds even if there is nothing to delete.
    */
   override async delete(
     name: string,
@@ -202,9 +208,9 @@ export class ManagedFileOwners<
   }
 
   /**
-   * Reads a boot file of this host or profile as it was stored. Files that a host inherits from a profile are not returned.
-   * Pass a `sha256` from the history to read an earlier content; the result is `found: false` if the history no longer has
-   * that content.
+   * Reads a boot file, such as `user-data`, exactly as it was stored for this host or profile. Files that a host
+   * inherits from a profile are not returned. To read an earlier revision of the file, pass the `sha256` that the
+   * history lists for it. The result has `found: false` if that revision is no longer kept.
    *
    * With `sha256`, a node up to release 0.4.0 also returns `found: false`.
    */
@@ -253,7 +259,7 @@ export class ManagedHosts extends ManagedFileOwners<ManagedHost, HostSettings, H
     });
   }
 
-  /** Creates a host, or changes the given parts of one, in one write. */
+  /** Creates or updates a host (the record of a machine) in one write. Fields that you omit keep their values. */
   override put(
     name: string,
     settings: HostSettings,
@@ -262,12 +268,15 @@ export class ManagedHosts extends ManagedFileOwners<ManagedHost, HostSettings, H
     return this.#write('PUT', name, settings, options);
   }
 
-  /** Changes the given parts of a host. Fails with `notFound` if the host does not exist. */
+  /** Updates the fields of a host that are set in `patch`. Fails with `notFound` if the host does not exist. */
   patch(name: string, patch: HostPatch, options: TreeWriteOptions = {}): Promise<HostWriteResult> {
     return this.#write('PATCH', name, patch, options);
   }
 
-  /** Gives a host one more IP or MAC address, with the host's mapping, rules and boot files. */
+  /**
+   * Adds an IP or MAC address to a host. Requests from that address then use the host's mapping, access rules and boot
+   * files.
+   */
   async bind(
     name: string,
     address: string,
@@ -292,9 +301,11 @@ export class ManagedHosts extends ManagedFileOwners<ManagedHost, HostSettings, H
   }
 
   /**
-   * Lists the enrolled hosts whose VM no longer exists on any hypervisor, either running or stopped. The node queries each
-   * gateway of the hosts' networks, and the call fails with status 409 unless every gateway sends a complete list. To
-   * remove these hosts safely, make the removal conditional on the returned `version`. Needs feature level 7.
+   * Lists the enrolled (automatically registered) hosts whose VM has been deleted. A stopped VM is not considered
+   * deleted. The node requests a list of VMs from the gateway on each hypervisor that serves the hosts' networks. If
+   * any list is missing or incomplete, the call fails with status 409, because a VM could still exist there. When you
+   * delete the listed hosts, pass the returned `version` in `onlyIf`, so that a host that has changed since is kept.
+   * Needs feature level 7.
    */
   async orphans({
     network,
@@ -314,8 +325,8 @@ export class ManagedHosts extends ManagedFileOwners<ManagedHost, HostSettings, H
   }
 
   /**
-   * Enrolls the running VM that has this NIC, as its first request for boot files would. Fails with status 409 if the VM
-   * cannot be enrolled.
+   * Creates a host record for the running VM that has this NIC, without waiting for the VM to be enrolled (registered
+   * automatically) at its first request for boot files. Fails with status 409 if the VM cannot be enrolled.
    */
   async enroll(nic: string, options: WriteOptions = {}): Promise<WriteResult> {
     return this.calls.write(

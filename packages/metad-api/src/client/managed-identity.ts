@@ -64,24 +64,34 @@ export class ManagedIdentity {
     this.#calls = calls;
   }
 
+  /**
+   * Returns the settings for identity tokens, and the list of signing keys. `settings` is null if identity tokens are
+   * turned off.
+   */
   async get({ consistency, ...options }: ManageReadOptions = {}): Promise<IdentityState> {
     const { document } = await this.#calls.read(targetOf(ROUTE, '/', { consistency }), options);
     return expectDocument(document, isIdentityState, 'the settings and keys for identity tokens');
   }
 
-  /** Turns identity tokens on, or replaces all settings of the issuer. The voters publish their signing keys within seconds. */
+  /**
+   * Turns on identity tokens, the JWTs with which guests prove their identity to other services. If they are already
+   * on, replaces all of their settings. The voters publish their public keys within seconds.
+   */
   put(settings: IssuerSettings, options: WriteOptions = {}): Promise<WriteResult> {
     return this.#calls.write({ method: 'PUT', target: ROUTE, body: settings }, options);
   }
 
-  /** Turns identity tokens off, and withdraws all signing keys. Hosts keep their configured audiences. */
+  /**
+   * Turns identity tokens off, and revokes all signing keys. Each host keeps its list of audiences (the services for
+   * which it may request tokens).
+   */
   delete(options: WriteOptions = {}): Promise<WriteResult> {
     return this.#calls.write({ method: 'DELETE', target: ROUTE }, options);
   }
 
   /**
-   * Replaces all signing keys. The current keys are used for `after` more seconds (default: 60), and the tokens that they
-   * have signed stay valid.
+   * Replaces all signing keys. The nodes keep signing with the old keys for the number of seconds in `after` (default:
+   * 60). Tokens that were signed with the old keys stay valid.
    */
   rotate({
     after,
@@ -94,8 +104,8 @@ export class ManagedIdentity {
   }
 
   /**
-   * Withdraws a signing key, or every key if `id` is `all`. Tokens signed with the key become invalid, and the key's node
-   * generates a new key.
+   * Revokes a signing key, or every key if `id` is `all`. Tokens that were signed with a revoked key become invalid,
+   * and the node that owned the key generates a new key.
    */
   withdraw(id: string, options: WriteOptions = {}): Promise<WriteResult> {
     return this.#calls.write(

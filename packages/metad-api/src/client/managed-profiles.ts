@@ -32,8 +32,8 @@ export interface ProfileSettings {
   /** Giving the profile to a host of another tenant warns. Empty for none. */
   readonly tenant?: string | undefined;
   /**
-   * Whether its `user-data` and `vendor-data` add to those of a host's earlier profiles, instead of replacing them. Needs
-   * the scope `admin`, and feature level 8.
+   * Whether its `user-data` and `vendor-data` are merged with the files of a host's earlier profiles, instead of
+   * replacing them. Needs the scope `admin`, and feature level 8.
    */
   readonly merge?: boolean | undefined;
 }
@@ -47,7 +47,10 @@ export class ManagedProfiles extends ManagedFileOwners<ManagedProfile, ProfileSe
     super(calls, { name: 'profiles', isItem: isProfile });
   }
 
-  /** Creates a profile, or changes the given parts of one, in one write. */
+  /**
+   * Creates or updates a profile (boot files and data that hosts share) in one write. Fields that you omit keep their
+   * values.
+   */
   override async put(
     name: string,
     settings: ProfileSettings,

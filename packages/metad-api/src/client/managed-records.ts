@@ -42,13 +42,14 @@ export type RecordState<Item> =
   | { readonly found: false; readonly version: number };
 
 export interface PageOptions extends ManageReadOptions {
-  /** Items per request: at most 1000, the default. */
+  /** Maximum number of items to fetch per request. The default is 1000, which is also the highest allowed value. */
   readonly pageSize?: number | undefined;
-  /** The cursor that the previous page returned. */
+  /** To read the next page, pass the `cursor` that was returned with the previous page. */
   readonly cursor?: string | null | undefined;
 }
 
 export interface RangeListOptions extends PageOptions {
+  /** Lists only the address ranges in this network. */
   readonly network?: string | undefined;
 }
 
@@ -85,6 +86,7 @@ export class ManagedList<Item, Options extends PageOptions = PageOptions> {
     this.collection = collection;
   }
 
+  /** Returns one page of the list, with a `cursor` for reading the next page. The cursor is null on the last page. */
   async page(options: Partial<Options> = {}): Promise<Page<Item>> {
     const { name, isItem, filtersOf } = this.collection;
     const { pageSize: limit = MAX_PAGE_ITEMS, cursor, consistency } = options;
@@ -101,7 +103,10 @@ export class ManagedList<Item, Options extends PageOptions = PageOptions> {
     };
   }
 
-  /** Yields all items. The list is read in pages, so it may or may not reflect concurrent changes. */
+  /**
+   * Yields every item of the list. The client fetches the list page by page, so changes that happen during the
+   * iteration may or may not be included.
+   */
   async *list(options: Partial<Options> = {}): AsyncGenerator<Item, void, undefined> {
     let cursor: PageOptions['cursor'] = options.cursor;
     do {
@@ -117,6 +122,7 @@ export class ManagedRecords<Item, Settings, Options extends PageOptions = PageOp
   Item,
   Options
 > {
+  /** Reads the record with this name. If the record does not exist, the result has `found: false`. */
   async get(name: string, { consistency, ...options }: ManageReadOptions = {}): Promise<RecordState<Item>> {
     const { document, version } = await this.calls.read(this.target(name, { consistency }), options);
     if (document === null) return { found: false, version };
@@ -150,8 +156,9 @@ export class ManagedRecords<Item, Settings, Options extends PageOptions = PageOp
 /** `manage.networks`. */
 export class ManagedNetworks extends ManagedRecords<ManagedNetwork, NetworkSettings> {
   /**
-   * Changes the given settings, and keeps the others. If the network has no settings yet, they are created, unless `onlyIf`
-   * is `present`. Needs feature level 7.
+   * Changes the network settings that are listed in `changes`, and keeps the other settings. If no settings are stored
+   * for the network yet, the call creates them; pass `onlyIf: 'present'` to make it fail instead. Needs feature level
+   * 7.
    */
   async patch(
     name: string,

@@ -29,12 +29,19 @@ export interface TreeReadOptions extends ManageReadOptions {
 }
 
 export interface TreeWriteOptions extends WriteOptions {
-  /** Writes only if this condition holds. */
+  /**
+   * Makes the write conditional. Pass `{ version }` to require that the target has not changed since that version,
+   * `present` to require that it exists, or `absent` to require that it does not. If the condition is false, the write
+   * fails with `preconditionFailed`.
+   */
   readonly onlyIf?: WriteCondition | undefined;
 }
 
 export interface TreeDeleteOptions extends TreeWriteOptions {
-  /** Deletes only these children. A name must not contain a comma. */
+  /**
+   * Deletes only the children with these names, instead of the whole path. A name must not contain a comma, because the
+   * names are sent as a comma-separated list.
+   */
   readonly subs?: readonly string[] | undefined;
 }
 
@@ -44,10 +51,12 @@ export type SwapResult =
   | { readonly swapped: false; readonly version: number | null };
 
 export interface LeavesOptions extends ManageReadOptions {
-  /** Leaves per request: at most 1000, the default. */
+  /** Maximum number of values to fetch per request. The default is 1000, which is also the highest allowed value. */
   readonly pageSize?: number | undefined;
   /**
-   * Includes hidden values (such as `/a` while `/a/b` exists), as `follow` does.
+   * If true, also lists hidden values. A hidden value is a stored value that normal reads omit because its path also
+   * has children, such as `/a` while `/a/b` exists. Use this option to initialize a copy that you update with
+   * `manage.follow`, which also reports changes to hidden values.
    *
    * Fails with `invalid` at a node before release 0.9.0.
    */
@@ -62,8 +71,12 @@ export interface FirstLeaves {
 }
 
 export interface FindOptions extends ManageReadOptions {
+  /** Searches only at and below this path. Default: `/`. */
   readonly path?: string | undefined;
-  /** Called with the path of each match that is a hidden value (such as `/a` while `/a/b` exists), before the match is yielded. */
+  /**
+   * If a match is a hidden value, `find` calls this function with the path before it yields the match. A hidden value
+   * is a stored value that normal reads omit because its path also has children, such as `/a` while `/a/b` exists.
+   */
   readonly onHidden?: ((path: string) => void) | undefined;
 }
 
@@ -100,8 +113,9 @@ export class ManagedTree {
   }
 
   /**
-   * Yields the current content of a path, then each new content, until the loop ends. Survives failures of nodes like
-   * `MetadClient.watch`, and may skip states, but never the last one.
+   * Yields the current content of a path, and then the new content whenever it changes, until you exit the loop. If a
+   * node fails, the watch continues on another node. The watch may skip intermediate changes, but always yields the
+   * latest content.
    */
   watch(
     path = '/',
@@ -115,8 +129,9 @@ export class ManagedTree {
   }
 
   /**
-   * Lists the paths and values at and below a path, in order. Use it for branches that are too large for `get`. Leaves
-   * are read in pages, so the list may or may not contain changes made meanwhile.
+   * Yields a `[path, value]` pair for each value at and below a path, sorted by path. Use this method if the data is
+   * too large for `get`. The client fetches the list page by page, so changes that happen during the iteration may or
+   * may not be included.
    */
   async *leaves(
     path = '/',
@@ -126,8 +141,9 @@ export class ManagedTree {
   }
 
   /**
-   * Reads the first page of `leaves`, together with the version at which it was read. Pass that version in `onlyIf` to
-   * write only if the path is unchanged.
+   * Returns the first page of the `[path, value]` pairs at and below a path, and the version at which the page was
+   * read. To make a later write fail if the path has changed in the meantime, pass that version in the write's `onlyIf`
+   * option.
    */
   async firstLeaves(
     path = '/',
@@ -157,8 +173,9 @@ export class ManagedTree {
   }
 
   /**
-   * Lists the names directly below a path. Names of branches end with "/". With `prefix`, lists only names that begin with
-   * it. Skips the content of the branches, so it is quick for large ones, too.
+   * Lists the names of a path's direct children, like a directory listing. A name ends with "/" if the child has
+   * children of its own. With `prefix`, lists only the names that start with that text. The method skips the data below
+   * the children, so it is fast even for a large tree.
    */
   async *names(
     path = '/',
@@ -182,11 +199,13 @@ export class ManagedTree {
   }
 
   /**
-   * Finds a text in the names and values at and below a path, ignoring case. A branch whose name has the text is listed
-   * once, with a path that ends with "/" and an empty value. The node searches the data in pages, including hidden values.
-   * For mappings, the client downloads all leaves and searches them itself.
+   * Searches the names and values at and below a path for `text`, ignoring case, and yields `[path, value]` pairs. If
+   * the name of a branch (a path with children) matches, the branch is yielded once, with a trailing "/" and an empty
+   * value. For `manage.data`, the node performs the search, and also finds values that normal reads omit because their
+   * paths have children. For `manage.mapping`, the client downloads the mappings and searches them locally.
    *
-   * The client also does so if the node is too old to search. Nodes before release 0.4.0 do not find hidden values.
+   * The client also searches locally if the node is too old to search. Nodes before release 0.4.0 do not find hidden
+   * values.
    */
   async *find(
     text: string,
@@ -212,8 +231,10 @@ export class ManagedTree {
   }
 
   /**
-   * Reads the hidden values above, at and below a path. A value such as `/a` is hidden while a value such as `/a/b` exists.
-   * Returns null for mappings, and if the credential does not have the scope `read` for the path.
+   * Returns the hidden values at a path, at its ancestors and below it. A hidden value is a stored value that normal
+   * reads omit because its path also has children, such as `/a` while `/a/b` exists. Returns null if the credential
+   * does not have the scope `read` for the path. `manage.mapping` does not support this method, and always returns
+   * null.
    *
    * A node before release 0.4.0 also causes the result null.
    */
@@ -282,7 +303,10 @@ export class ManagedTree {
     }
   }
 
-  /** Writes the values of a document at and below a path. Other values stay. */
+  /**
+   * Merges the JSON document `value` into the content at a path. Existing values that the document does not mention are
+   * kept.
+   */
   async merge(
     path: string,
     value: JsonValue,
@@ -292,7 +316,7 @@ export class ManagedTree {
     return this.#calls.write({ method: 'PUT', target, body: value, condition: onlyIf }, options);
   }
 
-  /** Replaces everything at and below a path with a document. */
+  /** Replaces everything at and below a path with the JSON document `value`. */
   async replace(
     path: string,
     value: JsonValue,
@@ -309,10 +333,11 @@ export class ManagedTree {
   }
 
   /**
-   * Replaces the content of a path if it has not changed since `expected`: the version of an earlier response, or `absent`.
-   * If the result says `swapped: false`, read the path again and retry. Rejects with `preconditionFailed` only if
-   * `expected` is `absent`, the path has content, and an earlier attempt of this call may still be applied. After a read
-   * with `found: false`, pass `absent`: the version of that read never matches, and is rejected with `invalid`.
+   * Replaces the content of a path only if the path has not changed since you read it. Set `expected` to the version of
+   * your read, or to `absent` if the read returned `found: false`. (Passing a version for a missing path fails with
+   * `invalid`.) If the path has changed, the result has `swapped: false`; read the path again and retry. The call
+   * rejects with `preconditionFailed` only when the outcome is unknown: you passed `absent` and the path exists, but an
+   * earlier attempt of this call is delayed, and could still be applied if the path is deleted.
    */
   async compareAndSet(
     path: string,

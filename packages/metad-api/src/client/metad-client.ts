@@ -12,21 +12,27 @@ const DEFAULT_TIMEOUT_MS = 30_000;
 const DEFAULT_ATTEMPT_TIMEOUT_MS = 8000;
 
 export interface MetadClientOptions extends ConnectionOptions {
-  /** Whether to get session tokens and send them with each request. Clusters can require this. Default false. */
+  /**
+   * If true, the client obtains a session token (as in EC2's IMDSv2) and sends it with each request. Enable this option
+   * if the cluster requires session tokens. Default false.
+   */
   readonly sessionTokens?: boolean | undefined;
 }
 
 export interface ReadOptions extends CallOptions {
   /**
-   * `local` (default): the state of the node that responds. It may miss recent writes, but needs no quorum. `linearizable`:
-   * the response includes every write acknowledged before the call.
+   * With `local` (the default), the node reads its own copy of the state, which needs no quorum but may be missing
+   * recent writes. With `linearizable`, the response reflects every write that was acknowledged before the call.
    */
   readonly consistency?: 'local' | 'linearizable' | undefined;
-  /** Minimum version of the response, such as the version of a write. Default: the newest version seen so far. */
+  /**
+   * Requires data that is at least as new as this version. For example, pass the version that a write returned to be
+   * sure that you read that write. Default: the highest version that this client has received.
+   */
   readonly minVersion?: number | undefined;
   /**
-   * Tells the node that this guest has applied an earlier version of the path, or has failed to. Rollouts with `applied`
-   * use these reports.
+   * Reports whether this guest has applied the data from its previous read of the path. Pass `{ applied: VERSION }` or
+   * `{ failed: VERSION, step }`. Operators see the result in `metadctl rollout --applied`.
    */
   readonly claim?: Claim | undefined;
 }
@@ -50,14 +56,18 @@ export class MetadClient {
     this.#tokens = new IdentityTokens(this.#connection, this.#attemptTimeoutMs);
   }
 
-  /** The newest version in any response so far. 0 before the first response. */
+  /**
+   * The highest version that this client has received, or 0 before the first response. A version is a cluster-wide
+   * counter, like a revision in etcd.
+   */
   get version(): number {
     return this.#connection.version;
   }
 
   /**
-   * Reads the content of a path that this client may see. Rejects with a `MetadError`: `invalid`, `unavailable`, or
-   * `forbidden`, as when a required session token is missing.
+   * Reads the data at a path, as far as this client is allowed to see it. On failure, rejects with a `MetadError` of
+   * the kind `invalid`, `unavailable` or `forbidden`. For example, the kind is `forbidden` if a required session token
+   * is missing.
    */
   async get(path: string, options: ReadOptions = {}): Promise<MetadataState> {
     const { consistency, minVersion: asked = 0, claim, signal } = options;
@@ -85,7 +95,8 @@ export class MetadClient {
   }
 
   /**
-   * Yields the current state of a path, then each new state, until the loop ends. `/self` can be watched too.
+   * Yields the current content of a path, and then the new content whenever it changes, until you exit the loop. You
+   * can also watch `/self`.
    *
    * - The watch survives failures of nodes. It throws only for a final refusal: `invalid` or `forbidden`.
    * - It never yields the same state twice in a row, and never an older one. The exception is a cluster that was
@@ -101,9 +112,10 @@ export class MetadClient {
   }
 
   /**
-   * Returns an identity token: a JWT that proves this host's identity to an audience, such as Vault. Call it before
-   * each use: the token is cached, and renewed after half of its lifetime. While no node can sign, the cached token is
-   * returned until it expires. Rejects with a `MetadError`: `forbidden`, `invalid` or `unavailable`.
+   * Returns an identity token: a JWT with which this machine proves its identity to a service (the audience), such as
+   * Vault. Call this method each time that you need the token, because the client caches the token and renews it after
+   * half of its lifetime. If no node can sign a new token, the cached token is returned until it expires. On failure,
+   * rejects with a `MetadError` of the kind `forbidden`, `invalid` or `unavailable`.
    */
   identityToken(audience: string, options: IdentityTokenOptions = {}): Promise<IdentityToken> {
     return this.#tokens.get(audience, { ...options, timeoutMs: options.timeoutMs ?? this.#timeoutMs });

@@ -95,7 +95,7 @@ interface Advice {
   readonly remedy: string | undefined;
 }
 
-/** Returns null unless a logged request is that of a VM that was not enrolled. */
+/** Returns null unless a logged request came from a VM that was not enrolled. */
 export function enrollmentAdvice(request: {
   readonly notEnrolled?: NotEnrolled;
   readonly reason: string | null;

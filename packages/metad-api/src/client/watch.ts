@@ -22,34 +22,43 @@ export interface WatchOptions {
   /** Cancels the watch and its open request immediately. */
   readonly signal?: AbortSignal | undefined;
   /**
-   * The version of a state from an earlier watch. The watch then yields only newer states. If no node remembers the
-   * changes since that version, it yields the current state, which may be the same.
+   * To resume an earlier watch, pass the version that it last yielded. The new watch then yields only newer content. If
+   * the nodes no longer know what has changed since that version, the watch yields the current content, even if the
+   * content is unchanged.
    */
   readonly since?: number | undefined;
   /** The consistency of the first read, if `since` is not set. Default `local`, so that a machine can start without a quorum. */
   readonly consistency?: 'local' | 'linearizable' | undefined;
   /**
-   * How many seconds a node holds a long poll without a change: at most 600, default 30. If the watch sends no spare
-   * request (see `spareAfterMs`), this also limits how long it waits for a hung node.
+   * How many seconds a node keeps a long poll open if nothing changes: at most 600, default 30. If polling a second
+   * node is disabled (see `spareAfterMs`), this value also determines how long the watch takes to notice a hung node.
    */
   readonly waitSeconds?: number | undefined;
-  /** The node delays its response by a random part of this time, so that many watchers do not return at once. */
+  /**
+   * After a change, the node delays its response by a random time of up to this many seconds, so that the watchers do
+   * not all react at once.
+   */
   readonly jitterSeconds?: number | undefined;
   /**
-   * After this time without a change, the watch also sends its long poll to a second node, as a *spare*. It moves to
-   * that node if only that node reports a change. Default 700. `Infinity` turns the spare off, which saves a
-   * connection. A watch with `jitterSeconds` has no spare.
+   * If a long poll has waited this many milliseconds (default 700), the watch sends the same poll to a second node, in
+   * case the first node hangs. If only the second node reports a change, the watch switches to that node. Pass
+   * `Infinity` to disable the second poll and save a connection. `jitterSeconds` also disables the second poll, because
+   * responses are then delayed on purpose.
    */
   readonly spareAfterMs?: number | undefined;
-  /** Called for each failure that the watch recovers from, and when it finds its node stale or unresponsive. */
+  /**
+   * Called for each failure that the watch recovers from, for example so that you can log it. Also called when the node
+   * in use is unresponsive or stale (may be missing recent writes).
+   */
   readonly onFailure?: ((failure: WatchFailure) => void) | undefined;
 }
 
 export interface ClaimOptions {
   /**
-   * Called before each long poll. Return whether the guest has applied the last state that the watch has yielded, or has
-   * failed to apply it. Rollouts with `applied` use these reports. A report about any other state is not sent, because its
-   * version may come from an earlier cluster.
+   * A function with which a guest reports whether it has applied the data that the watch last yielded. The watch calls
+   * the function before each long poll. Return `{ applied: VERSION }` or `{ failed: VERSION, step }`; operators see the
+   * result in `metadctl rollout --applied`. The watch sends the report only if `VERSION` is the version that it last
+   * yielded, because any other version could belong to a previous cluster.
    */
   readonly claim?: (() => Claim | undefined) | undefined;
 }
@@ -206,7 +215,8 @@ class Watcher {
     if (isStale(first.result) && !this.#wasLastAnswerStale)
       onFailure?.({
         endpoint: first.node.url.href,
-        reason: 'is stale: it has lost contact with the leader, and may be missing recent writes',
+        reason:
+          'is stale: it has not recently confirmed that it has every write, so its data may be out of date',
         retryMs: 0,
       });
     const deadlineMs = Number.POSITIVE_INFINITY;
@@ -259,7 +269,7 @@ class Watcher {
     // place of `prev_version`.
     const tagged = { ...headers, 'if-none-match': `"${this.#version}.json"` };
     if (!waits) return { method: 'GET', target: at({}), headers: tagged, timeLimitMs: attemptTimeoutMs };
-    // A node can't wait for changes after version 0, that of an empty cluster. So read again every second.
+    // A node can't wait for changes after version 0, the version of an empty cluster. So read again every second.
     const timeout = this.#version === 0 ? 1 : waitSeconds;
     const wait = { prev_version: this.#version, timeout, jitter: jitterSeconds, ...this.#claim() };
     const heldMs = (timeout + (jitterSeconds ?? 0)) * 1000;
