@@ -57,7 +57,7 @@ export function addDeprecatedCommands(program: Command, { print, interruption }:
     .description('Deprecated: use metadctl member snapshot.')
     .addOption(endpointOption())
     .option('--token_file <path>', 'File with the cluster token')
-    .option('--insecure', 'Send the token without encryption to other machines');
+    .option('--insecure', 'Allow sending the token to other machines over unencrypted HTTP');
   snapshot.action(() => takeSnapshot(portOf(snapshot, interruption()), print));
   program.addCommand(snapshot, { hidden: true });
 

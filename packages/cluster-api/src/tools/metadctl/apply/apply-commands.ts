@@ -12,7 +12,7 @@ import type { ExportFlags } from './export.ts';
 
 const APPLY_NOTES = `
 Apply changes only what the files define. A list is replaced as a whole.
-A table needs columns for names and addresses; other columns become the host's data.
+A CSV file needs columns for names and addresses; other columns become the host's data.
 --prune /profiles also removes unused profiles. --prune skips enrolled hosts and their data.
 
   metadctl apply fleet/ --prune /nodes --prune default
@@ -27,20 +27,24 @@ A table needs columns for names and addresses; other columns become the host's d
  */
 export function planCommand(name: string, description: string): Command {
   return manageCommand(name, description)
-    .option('--dry_run', 'Show the plan, and change nothing')
+    .option('--dry_run', 'Show the planned changes without applying them')
     .option('--yes', 'Do not ask for confirmation');
 }
 
 /** `export`: writes the cluster's content as files. */
 export function exportCommand(options: ProgramOptions): Command {
-  return manageCommand('export', 'Write data, hosts, profiles, ranges, networks and boot files to a folder.')
-    .argument('<folder>', 'Folder for the files', parseFile)
+  return manageCommand(
+    'export',
+    "Write the cluster's data, hosts, profiles, IP ranges, networks and cloud-init files to a folder that metadctl apply can read.",
+  )
+    .argument('<folder>', 'Folder to write the exported files to', parseFile)
     .option(
       '--exclude <path>',
-      'Omit a data path (* is a wildcard), or "cloud-init" to omit all boot files (repeatable)',
+      "Do not export the data at this path. The path may contain the wildcard *, as in '/roles/*/secret'. " +
+        'To omit all cloud-init files, pass the word "cloud-init" instead of a path (repeatable)',
       collect(parseExclusion),
     )
-    .option('--force', 'Replace the files of an earlier export')
+    .option('--force', 'Overwrite an earlier export in the folder')
     .action(async (folder: string, flags: ExportFlags, command: Command) => {
       const { exportTo } = await import('./export.ts');
       await withClient(command, options, (session) => exportTo(folder, flags, session));
@@ -51,18 +55,21 @@ export function exportCommand(options: ProgramOptions): Command {
 export function applyCommand(options: ProgramOptions): Command {
   return planCommand(
     'apply',
-    'Make the cluster match a folder, a YAML or JSON file, or a CSV table of hosts.',
+    'Update the cluster to match the configuration in a folder, a YAML or JSON file, or a CSV file of hosts.',
   )
-    .argument('<folder|file>', 'Folder or file to apply; - is standard input', parseFile)
+    .argument('<folder|file>', 'Folder or file to apply, or - to read standard input', parseFile)
     .option(
       '--prune <path|network>',
-      'Remove everything in this path or network that is not in the files (repeatable)',
+      'Also delete whatever the applied files do not define below this data path (such as /nodes) or in this network (repeatable)',
       collect(parseScope),
     )
-    .option('--exit_code', `With --dry-run: exit with ${EXIT.differs} if the plan has changes`)
+    .option(
+      '--exit_code',
+      `With --dry-run: exit with code ${EXIT.differs} if applying the files would change the cluster`,
+    )
     .option(
       '--take_over',
-      'Allow reassigning an address that is in use, or moving a host in a table to another network or tenant',
+      'Allow a host to take an address that is already in use, and allow a CSV file to move a host to another network or tenant',
     )
     .addOption(
       new Option(
@@ -70,43 +77,64 @@ export function applyCommand(options: ProgramOptions): Command {
         'Format of the file, if it cannot be detected from the file name',
       ).choices(['json', 'yaml', 'csv']),
     )
-    .option('--name_column <heading>', 'Column of a table with the names of the hosts')
+    .option(
+      '--name_column <heading>',
+      'CSV column that contains the host names. Default: detected from the headings',
+    )
     .option(
       '--name_prefix_column <heading>',
-      'Prefix each host name with the value in this table column, such as the tenant (repeatable)',
+      "Prefix each host name with the row's value in this CSV column, for example to make names unique across tenants (repeatable)",
       collect(String),
     )
     .option(
       '--fix_names',
-      'Make the names of hosts and networks in a table valid: "Mail server" becomes Mail-server',
+      'Convert invalid host and network names in a CSV file to valid names. For example, the host "Mail server" becomes Mail-server',
     )
     .option(
       '--address_column <heading>',
-      'Column of a table with IP addresses, or "none" (repeatable)',
+      "CSV column that contains the hosts' IP addresses (repeatable). " +
+        'Pass "none" to register no IP addresses. Default: detected automatically',
       collect(String),
     )
-    .option('--mac_column <heading>', 'Column of a table with MAC addresses (repeatable)', collect(String))
-    .option('--tenant_column <heading>', 'Column of a table with the tenants of the hosts')
-    .option('--network_column <heading>', "Column of a table with the network of each row's addresses")
-    .option('--cloud_init_column <heading>', 'Column of a table with paths of user-data files or of folders')
-    .option('--profile_column <heading>', 'Column of a table with the profiles of the hosts')
+    .option(
+      '--mac_column <heading>',
+      "CSV column that contains the hosts' MAC addresses (repeatable)",
+      collect(String),
+    )
+    .option('--tenant_column <heading>', "CSV column that contains each host's tenant (owner)")
+    .option(
+      '--network_column <heading>',
+      "CSV column that contains the name of the network that each host's addresses belong to",
+    )
+    .option(
+      '--cloud_init_column <heading>',
+      "CSV column that contains the path to each host's user-data file, or to a folder of cloud-init files",
+    )
+    .option(
+      '--profile_column <heading>',
+      "CSV column that contains each host's profiles (shared cloud-init files and data), such as base,web",
+    )
     .option(
       '--meta_column <heading>',
-      'Column of a table to store in the meta-data of each host, with the heading as the key (repeatable)',
+      "CSV column to store in each host's cloud-init meta-data, with the column heading as the key (repeatable)",
       collect(String),
     )
     .option(
       '--data_column <heading>',
-      'Store only this column of a table as data, or "none" (repeatable)',
+      "CSV column to store in each host's data at /nodes/NAME (repeatable). " +
+        'Pass "none" to store no columns. Default: all columns that are not used for another purpose',
       collect(String),
     )
     .option(
       '--network <network>',
-      'Network of the hosts in a table, unless an address is written as ADDRESS@NETWORK',
+      'Network for the addresses in a CSV file that are not written as ADDRESS@NETWORK',
       parseNetwork,
     )
     .addOption(
-      new Option('--skip_invalid', 'Leave out the invalid rows of a table, with warnings').conflicts('prune'),
+      new Option(
+        '--skip_invalid',
+        'Skip invalid rows of a CSV file with a warning, instead of failing',
+      ).conflicts('prune'),
     )
     .addHelpText('after', APPLY_NOTES)
     .action(async (source: string, flags: ApplyFlags & InputFlags, command: Command) => {

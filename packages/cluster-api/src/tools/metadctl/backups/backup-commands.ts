@@ -45,42 +45,47 @@ function backupCommand(options: ProgramOptions): Command {
   return manageCommand('backup', 'Back up a running cluster to a file, a pipe, a folder or a bucket.')
     .argument(
       '<target>',
-      'A file, - for standard output, a folder (it exists, or ends in /), or s3://BUCKET/PREFIX',
+      'Where to write the backup: a file, a folder, s3://BUCKET/PREFIX, or - for standard output. ' +
+        'To create a new folder, end its name with /',
     )
     .option(
       '--recipient <key>',
-      'Compress the backup, and encrypt it for this age public key. Can be repeated',
+      'Compress the backup, and encrypt it for this public key from age-keygen (repeatable)',
       collect,
     )
     .option(
       '--keep <count>',
-      "In a folder or bucket, keep this many of the cluster's backups and remove older ones (default: all)",
+      "Number of this cluster's most recent backups to keep in the target folder or bucket; older backups are deleted. Default: all",
       parseKeep,
     )
     .option(
       '--every <time>',
-      'In a folder or bucket, make only one backup in each period of this length, such as 1d',
+      'Take at most one backup per period of this length, such as 1d: skip the backup if the target folder or bucket already has a backup for the current period',
       parsePeriod,
     )
     .option(
       '--place <name>',
-      'Name of the folder or bucket in status and alerts (default: derived from its location)',
+      'Name under which the target folder or bucket appears in metadctl status and in alerts. ' +
+        "Default: a name derived from the target's location",
       parsePlaceName,
     )
-    .option('--force', 'Replace the file if it exists')
+    .option('--force', 'Overwrite the target file if it exists')
     .option(
       '--local',
-      'Back up the local state of one node. This works without a quorum, but may miss recent writes',
+      "Back up one node's local copy of the data. This works without a quorum, but the backup may miss recent writes",
     )
     .option(
       '--from_state <file>',
-      'Back up this state file instead of a running node, for example the damaged-state.db that a repair leaves',
+      'Back up this SQLite state file instead of a running node, for example the damaged-state.db that a node keeps after repairing itself',
     )
     .option(
       '--from_data_dir <dir>',
-      'Save the data of a stopped node, including all writes that can be recovered from its log',
+      "Back up this data directory of a stopped node, including all writes that can be recovered from the node's Raft log",
     )
-    .option('--salvage', 'With --from_state: read only the tables, so that a damaged index does no harm')
+    .option(
+      '--salvage',
+      'With --from_state: read only the database tables and ignore the indexes, so that a file with a corrupt index can still be backed up',
+    )
     .action((destination: string, flags: BackupFlags, command: Command) =>
       withClient(command, options, (session) => backUpTo(destination, flags, session)),
     )
@@ -187,7 +192,7 @@ function collect(text: string, earlier: readonly string[] = []): string[] {
 export function clusterOption(): Option {
   return new Option(
     '--cluster <id>',
-    'Use only the backups of this cluster. A prefix of the cluster id is enough',
+    'In a folder or bucket, consider only backups of the cluster with this ID. A prefix of the ID is enough',
   ).argParser((text) => {
     if (/^[\w-]{1,64}$/.test(text)) return text;
     throw new InvalidArgumentError('expected the id of a cluster, or its beginning');
@@ -195,14 +200,15 @@ export function clusterOption(): Option {
 }
 
 export function identityOption(): Option {
-  const help = 'File from age-keygen with a private key, or - for standard input. Can be repeated';
+  const help =
+    'File with a private key from age-keygen that can decrypt the backups, or - to read standard input (repeatable)';
   return new Option('--identity <file>', help).argParser<string[]>(collect);
 }
 
 function listCommand(options: ProgramOptions): Command {
   return new Command('backups')
     .description('List the backups in a folder or a bucket.')
-    .argument('<place>', 'A folder, or s3://BUCKET/PREFIX')
+    .argument('<place>', 'Location of the backups: a folder, or s3://BUCKET/PREFIX')
     .addOption(clusterOption())
     .addOption(outputOption())
     .action((target: string, flags: ListFlags) => list(target, flags, options))
@@ -211,24 +217,33 @@ function listCommand(options: ProgramOptions): Command {
 
 function restoreCommand(options: ProgramOptions): Command {
   return new Command('restore')
-    .description('Create the data directory of a new cluster from a backup.')
+    .description('Restore a backup into a local data directory, for the first node of a new cluster.')
     .argument(
       '<source>',
-      'A backup, - for standard input, or a folder or s3://BUCKET/PREFIX to use the newest backup there',
+      'Backup to restore, or - to read standard input. ' +
+        'If you pass a folder or s3://BUCKET/PREFIX, the newest backup there is restored',
     )
     .requiredOption('--data_dir <path>', 'Data directory to create', flagParser(SETTINGS.shape.data_dir))
     .addOption(
       new Option('--id <id>', 'ID of the new node').argParser(flagParser(SETTINGS.shape.id)).default(1),
     )
     .addOption(
-      new Option('--advertise_cluster <address>', 'Address at which other nodes will reach the new node')
+      new Option(
+        '--advertise_cluster <address>',
+        "Address (HOST:PORT) at which other nodes will reach the new node's cluster port",
+      )
         .argParser(flagParser(SETTINGS.shape.advertise_cluster))
         .default(DEFAULT_ADDRESS, DEFAULT_ADDRESS),
     )
-    .option('--keep_sessions', 'Keep the session token settings even if the backup is from release 0.2.0')
+    .option(
+      '--keep_sessions',
+      'For a backup from release 0.2.0, also restore the settings for which clients need a session token. ' +
+        'Newer backups always restore these settings',
+    )
     .option(
       '--after_version <version>',
-      'Highest data version that clients have seen. The new cluster starts above this version',
+      'Highest data version number that clients have seen from the old cluster. ' +
+        'The new cluster starts at a higher version, so that versions never decrease for clients',
       flagParser(integer({ min: 0, max: Number.MAX_SAFE_INTEGER - VERSION_STEP })),
     )
     .addOption(identityOption())
@@ -239,10 +254,12 @@ function restoreCommand(options: ProgramOptions): Command {
 
 function verifyCommand(options: ProgramOptions): Command {
   return new Command('verify')
-    .description('Check a backup, or the data directory of a stopped node.')
+    .description('Check a backup, or the data directory of a stopped node, for corruption.')
     .argument(
       '<source...>',
-      'Backups, or one data directory. A folder or s3://BUCKET/PREFIX selects the newest backup there. Several backups are also compared',
+      'One or more backups, or one data directory. ' +
+        'If you pass a folder or s3://BUCKET/PREFIX, the newest backup there is checked. ' +
+        'If you pass several backups, their data is also compared',
     )
     .addOption(identityOption())
     .addOption(clusterOption())

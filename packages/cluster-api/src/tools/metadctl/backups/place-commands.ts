@@ -32,7 +32,7 @@ export function backupPlaceCommand(options: ProgramOptions): Command {
       )
         .argument(
           '<name>',
-          'Name of the backup place, as shown by metadctl backup-place list',
+          'Name of the backup folder or bucket, as shown by metadctl backup-place list',
           parsePlaceName,
         )
         .action((name: string, _, command: Command) =>

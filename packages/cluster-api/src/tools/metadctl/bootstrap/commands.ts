@@ -15,13 +15,29 @@ const MAX_NODES = 9;
 
 export function initCommand(options: ProgramOptions): Command {
   return new Command('init')
-    .description('Create a cluster, with its keys, a setup file for each node, and a metadctl context.')
+    .description(
+      'Create a cluster: generate its certificates and tokens, a setup file for each node, and a saved connection for metadctl.',
+    )
     .argument('<addresses...>', `IP addresses or host names of the voters, at most ${MAX_NODES}`, addAddress)
-    .option('--ssh <user>', 'Also set up each machine over SSH, as root or as a user with sudo', userName)
-    .option('--package <file>', 'With --ssh: install this Debian package where metad is missing')
-    .option('--add', 'Add these machines to the cluster of the current context, as voters')
+    .option(
+      '--ssh <user>',
+      'Also set up each machine over SSH, logging in as this user: root, or a user with sudo',
+      userName,
+    )
+    .option(
+      '--package <file>',
+      'With --ssh: Debian package (.deb file) to install on machines that do not have metad yet',
+    )
+    .option(
+      '--add',
+      'Add the machines as voters to the existing cluster of the current context (saved connection), instead of creating a cluster',
+    )
     .addOption(listenOption())
-    .option('--dir <path>', 'Directory for the keys and the setup files. Default: pki', flagParser(path()))
+    .option(
+      '--dir <path>',
+      "Directory in which to store the cluster's CA, tokens and node setup files. Default: ./pki",
+      flagParser(path()),
+    )
     .option('--context <name>', 'Name of the context (saved connection) for the cluster. Default: prod')
     .addHelpText('after', INIT_NOTES)
     .action(async (addresses: readonly string[], flags: InitFlags) =>
@@ -31,25 +47,36 @@ export function initCommand(options: ProgramOptions): Command {
 
 export function setupCommand(options: ProgramOptions): Command {
   return new Command('setup')
-    .description('Make this machine a node, and start its service.')
+    .description('Configure this machine as a cluster node, and start the metad service.')
     .argument(
       '[file]',
-      'Setup file from metadctl init, or - for stdin. Without a file, a single-node cluster is created',
+      'Setup file that metadctl init generated for this machine, or - to read standard input. ' +
+        'Omit this argument to create a new single-node cluster',
     )
-    .option('--dry_run', 'With a file: check the machine, and change nothing')
+    .option(
+      '--dry_run',
+      'Check that this machine can be set up from the setup file, and change nothing. Requires the file argument',
+    )
     .option(
       '--address <address>',
-      'Without a file: address of this machine. Default: the address of the interface with the default route',
+      'When creating a single-node cluster, the address at which other machines reach this machine. ' +
+        'Default: the address of the interface with the default route',
       nodeAddress,
     )
     .addOption(listenOption())
-    .option('--bridge <bridge>', 'Without a file: also set up the gateway for the VMs on this bridge')
+    .option(
+      '--bridge <bridge>',
+      'When creating a single-node cluster, also set up a gateway (metadata proxy) on this machine for the VMs on this bridge',
+    )
     .option(
       '--network <name>',
-      'With --bridge: name of the network on that bridge. Default: lan',
+      'With --bridge: name of the metad network (address space) for the VMs on the bridge. Default: lan',
       parseNetwork,
     )
-    .option('--context <name>', 'Without a file: name of the context. Default: prod')
+    .option(
+      '--context <name>',
+      'When creating a single-node cluster, the name of the context (saved connection) to create for metadctl. Default: prod',
+    )
     .addHelpText('after', SETUP_NOTES)
     .action(async (file: string | undefined, flags: SetupFlags) =>
       (await import('./setup.ts')).setup(file, flags, options),
@@ -78,7 +105,7 @@ After a failure, run it again.`;
 function listenOption(): Option {
   return new Option(
     '--listen <:port>',
-    'Metadata port of new nodes. Default: :80, but :8080 on Proxmox',
+    'Port on which new nodes serve metadata to clients. Default: :80, or :8080 on a Proxmox machine',
   ).argParser((raw) => {
     const address = parseAddress(raw);
     if (address !== null && (address.host === null || isLoopback(address))) return formatAddress(address);

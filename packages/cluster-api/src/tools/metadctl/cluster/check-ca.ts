@@ -24,8 +24,12 @@ const EDIT = 'add the CA to "ca" in /etc/metad-gateway/gateway.yaml';
  * `check ca`: a gateway that does not have the new CA keeps its open connections, and fails only at the next restart.
  */
 export function checkCaCommand(options: ProgramOptions): Command {
-  return manageCommand('ca', 'Test that all gateways trust a CA, before the nodes get certificates from it.')
-    .argument('<file>', 'Certificate of the CA (PEM)')
+  return manageCommand(
+    'ca',
+    'Check that all gateways (metadata proxies on hypervisors) trust a new CA. ' +
+      'Run this check before you give the nodes certificates from that CA.',
+  )
+    .argument('<file>', 'PEM file with the certificate of the new CA')
     .action((file: string, _: unknown, command: Command) => {
       const wanted = fingerprintsIn(file);
       return withClient(command, options, async (session) => {

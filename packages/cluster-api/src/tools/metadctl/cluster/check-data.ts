@@ -42,7 +42,7 @@ export function checkDataCommand(options: ProgramOptions): Command {
   return manageCommand('data', 'Run a consistency check now, to verify that all nodes have the same data.')
     .option(
       '--trust <id>',
-      'If no majority agrees, replace the data of all other nodes with the data of this voter',
+      "If the nodes' data differs and no majority agrees, treat the voter with this node ID as correct, and overwrite the data of the nodes that differ",
       flagParser(SETTINGS.shape.id),
     )
     .option('--yes', 'With --trust: do not ask for confirmation')

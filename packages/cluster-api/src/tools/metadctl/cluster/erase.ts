@@ -37,17 +37,20 @@ interface EraseFlags {
 export function eraseCommand(options: ProgramOptions): Command {
   return manageCommand(
     'erase',
-    'Remove the old values of a path or a host from the history and from all disks.',
+    'Permanently erase deleted and overwritten values, such as a leaked secret, from the history and from the disks of all nodes.',
   )
-    .argument('[path]', 'Data path to erase, including everything below it')
+    .argument('[path]', 'Erase the old values at and below this path. Current values are kept')
     .option(
       '--host <name>',
-      'Erase the old boot files and data of this host, even if the host has been removed',
+      'Instead of a path, erase the old cloud-init files and old data of this host, even if the host has been removed',
     )
     .option('--yes', 'Do not ask for confirmation')
     .option('--dry_run', 'Show what would be erased, and change nothing')
     .addOption(
-      new Option('--timeout <time>', 'How long to wait for the nodes')
+      new Option(
+        '--timeout <time>',
+        'How long to wait for all nodes to erase the values from their disks, such as 90s or 10m',
+      )
         .argParser(flagParser(duration(WAIT_MS)))
         .default(WAIT_MS.standard, formatMs(WAIT_MS.standard)),
     )

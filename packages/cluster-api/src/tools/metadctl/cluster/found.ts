@@ -21,7 +21,10 @@ const FOUNDING_PATIENCE_MS = 10_000;
  */
 export function foundCommand(options: ProgramOptions): Command {
   return manageCommand('found', 'Bootstrap a new cluster from nodes with empty data directories.')
-    .option('--without <ids>', 'Start without these members, such as 3,4. They can be added later')
+    .option(
+      '--without <ids>',
+      'IDs of nodes in the initial_cluster setting to leave out of the new cluster, such as 3,4. You can add these nodes later',
+    )
     .action(({ without }: { without?: string }, command: Command) =>
       withClient(command, options, async ({ client, signal, print, warn }) => {
         await client.cluster.found({ without, signal });

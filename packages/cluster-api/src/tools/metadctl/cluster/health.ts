@@ -14,26 +14,28 @@ import { readEndpoints } from './read-cluster.ts';
  * that the console comes to the same results. This file only prints them.
  */
 export function checkCommand(options: ProgramOptions): Command {
-  const health = manageCommand('health', 'Test the cluster, and say what to do about each problem.').action(
-    (_: unknown, command: Command) =>
-      withClient(command, options, async (session) => {
-        const view = await readEndpoints(session);
-        const results = [...testCluster(view), findingOf('endpoints', view.split)];
-        const failed = results.filter(({ passed }) => !passed);
-        const [gateways, guestFaults] = await Promise.all([
-          readGatewayFindings(session.client.gateways, session),
-          readGuestFaults(session.client.fleet, session),
-        ]);
-        const report = [...results, ...gateways, ...warningsOf(view, guestFaults)];
-        session.show(report, {
-          table: () => formatTable(report.flatMap(rowsOf)),
-          value: () => failed.map(({ test }) => test).join('\n'),
-        });
-        if (failed.length > 0) throw new CommandError(`${failed.length} of ${results.length} tests failed`);
-      }),
+  const health = manageCommand(
+    'health',
+    'Run health checks on the cluster, and suggest a fix for each problem.',
+  ).action((_: unknown, command: Command) =>
+    withClient(command, options, async (session) => {
+      const view = await readEndpoints(session);
+      const results = [...testCluster(view), findingOf('endpoints', view.split)];
+      const failed = results.filter(({ passed }) => !passed);
+      const [gateways, guestFaults] = await Promise.all([
+        readGatewayFindings(session.client.gateways, session),
+        readGuestFaults(session.client.fleet, session),
+      ]);
+      const report = [...results, ...gateways, ...warningsOf(view, guestFaults)];
+      session.show(report, {
+        table: () => formatTable(report.flatMap(rowsOf)),
+        value: () => failed.map(({ test }) => test).join('\n'),
+      });
+      if (failed.length > 0) throw new CommandError(`${failed.length} of ${results.length} tests failed`);
+    }),
   );
   return new Command('check')
-    .description('Look for problems.')
+    .description("Check the cluster's health, data consistency, or readiness for a new CA.")
     .addCommand(health)
     .addCommand(checkDataCommand(options))
     .addCommand(checkCaCommand(options));

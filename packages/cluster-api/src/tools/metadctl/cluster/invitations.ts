@@ -29,26 +29,34 @@ interface InviteFlags {
 export function invitationCommands(options: ProgramOptions): Command[] {
   const invite = manageCommand(
     'invite',
-    'Create an invitation: a secret with which nodes can join as learners.',
+    'Create an invitation: a secret that lets new nodes join the cluster as learners (read-only, non-voting nodes).',
   )
-    .option('--uses <number>', 'How many learners may join, or unlimited', checkUses, '1')
+    .option(
+      '--uses <number>',
+      'Number of nodes that may join with this invitation, or "unlimited"',
+      checkUses,
+      '1',
+    )
     .option(
       '--expires <when>',
-      'A time from now such as 12h, a date such as 2027-01-31, or never',
+      'When the invitation expires: a duration from now such as 12h, a date such as 2027-01-31, or "never"',
       checkExpiry,
       '1h',
     )
     .option(
       '--remove_after <time>',
-      'How long a learner may be absent before it is removed, or never',
+      'How long a node that has joined with this invitation may stay disconnected before it is removed from the cluster: a duration such as 10m, or "never"',
       checkSpan,
       '1d',
     )
     .option(
       '--reports',
-      'Allow the invited learners to forward the SSH host keys and passwords that guests report',
+      'Allow nodes that have joined with this invitation to forward the SSH host keys and passwords that VMs post after booting',
     )
-    .option('--tokens', 'Allow the invited learners to forward requests for identity tokens')
+    .option(
+      '--tokens',
+      "Allow nodes that have joined with this invitation to forward VMs' requests for identity tokens (JWTs)",
+    )
     .addHelpText('after', INVITE_EXAMPLE)
     .action((flags: InviteFlags, command: Command) =>
       withClient(command, options, async ({ client, signal, show }) => {
@@ -64,15 +72,17 @@ export function invitationCommands(options: ProgramOptions): Command[] {
       }),
     );
 
-  const list = manageCommand('invitations', 'List the invitations, without their secrets.').action(
-    (_: unknown, command: Command) =>
-      withClient(command, options, async ({ client, signal, show }) => {
-        const found = await client.cluster.invitations({ signal }).catch(explainOldNode);
-        show(found, {
-          table: () => formatTable([HEADINGS, ...found.map(rowOf)]),
-          value: () => found.map(({ id }) => id).join('\n'),
-        });
-      }),
+  const list = manageCommand(
+    'invitations',
+    'List the invitations created by metadctl member invite. The secrets are not shown.',
+  ).action((_: unknown, command: Command) =>
+    withClient(command, options, async ({ client, signal, show }) => {
+      const found = await client.cluster.invitations({ signal }).catch(explainOldNode);
+      show(found, {
+        table: () => formatTable([HEADINGS, ...found.map(rowOf)]),
+        value: () => found.map(({ id }) => id).join('\n'),
+      });
+    }),
   );
 
   const revoke = manageCommand(

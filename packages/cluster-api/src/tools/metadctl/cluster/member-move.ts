@@ -19,8 +19,11 @@ type Addresses = ReadonlyMap<number, string>;
 
 /** `member move`: tells nodes that members have new addresses. This works without a leader. */
 export function moveCommand(options: ProgramOptions): Command {
-  return manageCommand('move', 'Record new addresses of nodes that have moved.')
-    .argument('<ID=HOST:PORT...>', 'All nodes that have moved, and their new cluster ports')
+  return manageCommand('move', 'Update the cluster membership after the addresses of nodes have changed.')
+    .argument(
+      '<ID=HOST:PORT...>',
+      'Node ID and new cluster (Raft) address of every node whose address has changed, such as 2=10.0.0.7:21001',
+    )
     .addHelpText('after', NOTES)
     .action((words: readonly string[], _: unknown, command: Command) => {
       const addresses = newAddresses(words, command);

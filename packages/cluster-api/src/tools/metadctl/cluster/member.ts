@@ -29,39 +29,42 @@ export function memberCommand(options: ProgramOptions): Command {
     }
   };
 
-  const add = manageCommand('add', 'Add a node, and let it vote once it has all data.')
-    .argument('<id>', 'The --id of the new node', parseId)
-    .argument('<address>', 'The cluster port of the new node: HOST:PORT')
-    .option('--learner', 'Let the node receive all data, but not vote')
+  const add = manageCommand(
+    'add',
+    'Add a running node to the cluster, and promote it to a voter once it has caught up.',
+  )
+    .argument('<id>', 'ID of the new node, as set with metad --id', parseId)
+    .argument('<address>', "Address of the new node's cluster (Raft) port, as HOST:PORT")
+    .option('--learner', 'Keep the new node as a learner, which replicates all data but does not vote')
     .addHelpText('after', ADD_NOTES)
     .action((id: number, address: string, { learner }: NewMemberFlags, command: Command) =>
       run(command, (changes) => changes.add({ id, address, votes: !learner })),
     );
 
-  const promote = manageCommand('promote', 'Promote a learner to a voter.')
-    .argument('<id>', 'The learner', parseId)
+  const promote = manageCommand('promote', 'Promote a learner (a non-voting node) to a voter.')
+    .argument('<id>', 'Node ID of the learner to promote', parseId)
     .action((id: number, _: unknown, command: Command) => run(command, (changes) => changes.promote(id)));
 
   const demote = manageCommand(
     'demote',
     'Demote a voter to a learner, which receives the data but does not vote.',
   )
-    .argument('<id>', 'The voter', parseId)
+    .argument('<id>', 'Node ID of the voter to demote', parseId)
     .action((id: number, _: unknown, command: Command) => run(command, (changes) => changes.demote(id)));
 
   const remove = manageCommand('remove', 'Remove a node from the cluster.')
-    .argument('<id>', 'The node', parseId)
+    .argument('<id>', 'ID of the node to remove', parseId)
     .action((id: number, _: unknown, command: Command) => run(command, (changes) => changes.remove(id)));
 
-  const replace = manageCommand('replace', 'Put a new node in place of an old one.')
-    .argument('<old>', 'The node to remove', parseId)
+  const replace = manageCommand('replace', 'Replace a member of the cluster with a new node.')
+    .argument('<old>', 'ID of the node to remove', parseId)
     .argument(
       '<new>',
-      'The --id of the new node. If the old node has lost its data, you can reuse its id',
+      "ID of the new node, as set with metad --id. If the old node has lost its data, you can reuse the old node's ID",
       parseId,
     )
-    .argument('<address>', 'The cluster port of the new node: HOST:PORT')
-    .option('--learner', 'Let the new node receive all data, but not vote')
+    .argument('<address>', "Address of the new node's cluster (Raft) port, as HOST:PORT")
+    .option('--learner', 'Keep the new node as a learner, which replicates all data but does not vote')
     .addHelpText('after', REPLACE_NOTES)
     .action((old: number, id: number, address: string, { learner }: NewMemberFlags, command: Command) =>
       run(command, (changes) => changes.replace(old, { id, address, votes: !learner })),
@@ -79,7 +82,7 @@ export function memberCommand(options: ProgramOptions): Command {
 
   const shrink = manageCommand(
     'shrink',
-    'Release unused space in the database files to the file system, on one endpoint at a time.',
+    'Return unused space in the database files to the file system, on each node in --endpoints in turn.',
   ).action((_: unknown, command: Command) => withClient(command, options, shrinkEach));
 
   const member = new Command('member').description('Add, remove and replace nodes.');

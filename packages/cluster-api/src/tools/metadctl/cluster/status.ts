@@ -31,10 +31,15 @@ export function statusCommand(options: ProgramOptions): Command {
   return manageCommand('status', 'Show the members of the cluster and their state.')
     .option(
       '--wait',
-      'Wait until all members are reachable and have caught up, except absent invited learners',
+      'Wait until all members are reachable and have caught up with the leader. ' +
+        'The command does not wait for disconnected invited learners (read-only nodes that have joined with an invitation)',
     )
     .option('--watch', 'Show the status again whenever it changes, until you press Ctrl+C')
-    .option('--all', 'Show a row for each invited learner, even if there are many')
+    .option(
+      '--all',
+      'List every invited learner (a read-only node that has joined with an invitation). ' +
+        'By default, if there are more than 10, the table lists only learners that need attention, up to 10',
+    )
     .action((flags: { wait?: true; watch?: true; all?: true }, command: Command) =>
       withClient(command, options, async (session) => {
         const read = async () => compareEndpoints(await readStartingCluster(session), session);

@@ -14,10 +14,11 @@ const PATIENCE_MS = 30_000;
 
 /** `transfer-leader`: hands over the lead, for example before the leader's machine is restarted. */
 export function transferLeaderCommand(options: ProgramOptions): Command {
-  return manageCommand('transfer-leader', 'Make another voter the leader.')
+  return manageCommand('transfer-leader', 'Transfer the Raft leadership to another voting node.')
     .argument(
       '[id]',
-      'The next leader. Default: the voter with the most complete log, preferably not a slow one',
+      'ID of the node that should become the leader. ' +
+        'Default: the voter with the most complete Raft log, avoiding slow nodes if possible',
       flagParser(SETTINGS.shape.id),
     )
     .action((id: number | undefined, _: unknown, command: Command) =>

@@ -11,8 +11,11 @@ import { addressToAsk } from '../hosts/explain.ts';
 /** `get`: shows a value or a branch, as it is stored or as a host sees it. */
 export function getCommand(options: ProgramOptions): Command {
   return manageCommand('get', 'Show a value, or everything below a path.')
-    .argument('[path]', 'Path in the data', '/')
-    .option('--as <host>', 'Show what the host with this name, address or id sees, for example at /self')
+    .argument('[path]', 'Path in the metadata, such as /nodes/web-1', '/')
+    .option(
+      '--as <host>',
+      'Show the path as this host would see it, including paths below /self. Specify the host by name, address or ID',
+    )
     .action((path: string, { as: host }: { as?: string }, command: Command) =>
       withClient(command, options, async (session) => {
         const { client, output, signal, print } = session;
@@ -35,9 +38,12 @@ function contentTable(content: MetadataValue): string {
 
 /** `list`: shows the names below a path, without their content. */
 export function listCommand(options: ProgramOptions): Command {
-  return manageCommand('list', 'List the names directly below a path. Branches end with a slash.')
+  return manageCommand(
+    'list',
+    'List the keys directly below a path. Keys that have children end with a slash.',
+  )
     .alias('ls')
-    .argument('[path]', 'Path in the data', '/')
+    .argument('[path]', 'Path in the metadata, such as /nodes/web-1', '/')
     .action((path: string, _flags: unknown, command: Command) =>
       withClient(command, options, async ({ client, signal, show }) => {
         const names: string[] = [];
@@ -58,7 +64,7 @@ export function listCommand(options: ProgramOptions): Command {
  * not show.
  */
 export function findCommand(options: ProgramOptions): Command {
-  return manageCommand('find', 'Search key names and values for a text, ignoring case.')
+  return manageCommand('find', 'Search key names and values for a string, ignoring case.')
     .argument('<text>', 'Text to find, such as 10.0.0.9')
     .argument('[path]', 'Search only below this path', '/')
     .action((text: string, path: string, _flags: unknown, command: Command) =>

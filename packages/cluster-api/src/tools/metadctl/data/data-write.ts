@@ -28,16 +28,22 @@ The value is stored as text, exactly as typed. If it looks like an option, write
 A script or a plain text, such as a certificate, becomes one value without its
 last line break. --raw stores any text file whole.
 
-* in a path matches any part of a name. This example changes all matching paths in one write:
+* matches any characters within one path segment. This example changes all matching paths in one write:
   metadctl put '/nodes/*/ntp' 10.0.0.9 --where role=db`;
 
 /** `put`: stores one value, or a document. */
 export function putCommand(options: ProgramOptions): Command {
-  const put = dataWriteCommand('put', 'Store a value, or the content of a file.')
+  const put = dataWriteCommand('put', 'Store a value, or the contents of a file, at a path.')
     .alias('set')
-    .argument('[value]', 'The new value')
-    .option('-f, --file <file>', 'Merge this JSON or YAML file into the path; - is standard input')
-    .option('--replace', 'Also remove everything else at the path')
+    .argument('[value]', 'Value to store. Omit the value if you pass --file')
+    .option(
+      '-f, --file <file>',
+      'Merge this JSON or YAML file into the data at the path. Use - to read standard input',
+    )
+    .option(
+      '--replace',
+      'Replace the data at the path instead of merging: delete existing values that are not in the new data',
+    )
     .addHelpText('after', PUT_NOTES);
   for (const option of formatOptions()) put.addOption(option);
   return put.action(async (path: string, value: string | undefined, flags: PutFlags, command: Command) => {
@@ -115,10 +121,15 @@ function parsePath(path: string): string {
 
 function dataWriteCommand(name: string, description: string): Command {
   return writeCommand(name, description)
-    .argument('<path>', 'Path in the data; * matches any part of a name', parsePath)
+    .argument(
+      '<path>',
+      'Path in the metadata, such as /nodes/web-1/ip. The wildcard * matches any characters within one path segment',
+      parsePath,
+    )
     .option(
       '--where <key=value>',
-      'Limit * to the branches in which KEY has this VALUE (repeatable)',
+      'If the path contains *, select only the matches whose child KEY has this VALUE. ' +
+        'For example, with /nodes/*/ntp, role=db selects each NAME for which /nodes/NAME/role is db (repeatable)',
       collectFilters,
     );
 }

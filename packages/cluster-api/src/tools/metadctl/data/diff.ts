@@ -31,15 +31,22 @@ type Comparison = Omit<Diff, 'from' | 'to'>;
 
 /** `diff`: how the data differ from an earlier version, from another cluster or from a file. */
 export function diffCommand(options: ProgramOptions): Command {
-  const diff = manageCommand('diff', 'Compare two versions, or the data with another cluster or a file.')
-    .argument('[path]', 'Compare only content at and below this path', '/')
-    .option('--from <version>', 'Show the changes after this version', parseVersion)
-    .option('--to <version>', 'Ignore changes after this version', parseVersion)
+  const diff = manageCommand(
+    'diff',
+    'Compare two versions of the data, or compare the current data with another cluster or a file.',
+  )
+    .argument('[path]', 'Compare only this path and everything below it', '/')
+    .option(
+      '--from <version>',
+      'Older version number to compare, as shown by metadctl history. Required unless you pass --with',
+      parseVersion,
+    )
+    .option('--to <version>', 'Newer version number to compare. Default: the current version', parseVersion)
     .addOption(treeOption())
     .addOption(
       new Option(
         '--with <context|file>',
-        'Compare the data with those of another context, or with a JSON or YAML file',
+        'Compare the current data with a JSON or YAML file, or with another cluster, specified by the name of its context (saved connection)',
       ).conflicts(['from', 'to', 'tree']),
     )
     .addHelpText('after', NOTES);

@@ -19,7 +19,7 @@ import { planChanges } from './data-changes.ts';
 /** `edit`: changes a value or a branch in the user's editor. */
 export function editCommand(options: ProgramOptions): Command {
   return writeCommand('edit', 'Change a value, or everything below a path, in $EDITOR.')
-    .argument('<path>', 'Path in the data', (path) => canonicalPath(path))
+    .argument('<path>', 'Path in the metadata, such as /nodes/web-1', (path) => canonicalPath(path))
     .action((path: string, flags: WriteFlags, command: Command) =>
       withClient(command, options, async (session) => {
         const { client, signal } = session;

@@ -27,8 +27,8 @@ export function historyCommand(options: ProgramOptions): Command {
   return manageCommand('history', 'Show who changed what and when, newest first.')
     .argument('[path]', 'Show only changes at and below this path', '/')
     .addOption(treeOption())
-    .option('--before <version>', 'Show only changes before this version', parseVersion)
-    .option('--limit <number>', 'Maximum number of versions', parseVersion, 20)
+    .option('--before <version>', 'Show only changes older than this version number', parseVersion)
+    .option('--limit <number>', 'Maximum number of versions (writes) to show', parseVersion, 20)
     .action((path: string, flags: Pick<HistoryOptions, 'tree' | 'before' | 'limit'>, command: Command) =>
       withClient(command, options, async ({ client, signal, show }) => {
         const { tree, before, limit } = flags;
@@ -84,14 +84,21 @@ interface UndoFlags {
 
 /** `undo`: restores what a version removed or replaced. */
 export function undoCommand(options: ProgramOptions): Command {
-  return manageCommand('undo', 'Restore everything that a version removed or replaced.')
-    .argument('<version>', 'The version to undo, from metadctl history', parseVersion)
+  return manageCommand('undo', 'Revert a write, restoring everything that it removed or replaced.')
+    .argument(
+      '<version>',
+      'Version number of the write to revert, as shown by metadctl history',
+      parseVersion,
+    )
     .option('--yes', 'Do not ask for confirmation')
     .option('--dry_run', 'Show what would be restored, and change nothing')
-    .option('--overwrite', 'Undo the version even if the same paths have changed since')
+    .option(
+      '--overwrite',
+      'Revert the write even if later writes changed the same paths. The later changes to those paths are overwritten',
+    )
     .option(
       '--expose',
-      'Undo the version even if newer rules or mappings show the restored content to more clients',
+      'Revert the write even if access rules or /self mappings have changed since, so that more clients could read the restored data',
     )
     .action((version: number, flags: UndoFlags, command: Command) =>
       withClient(command, options, (session) => undo(version, flags, session)),
@@ -193,15 +200,12 @@ function describeUndo(version: number, entry: FoundEntry | null, changes: string
 }
 
 export function treeOption(): Option {
-  return new Option('--tree <name>', 'Kind of object that the path refers to').choices([
-    'data',
-    'mapping',
-    'rule',
-    'host',
-    'profile',
-    'range',
-    'network',
-  ]);
+  return new Option(
+    '--tree <name>',
+    'Show only changes to this kind of object. ' +
+      'The path then selects objects of that kind, as in --tree host /web-1. ' +
+      'Default: all kinds if the path is /, otherwise data',
+  ).choices(['data', 'mapping', 'rule', 'host', 'profile', 'range', 'network']);
 }
 
 export function parseVersion(text: string): number {

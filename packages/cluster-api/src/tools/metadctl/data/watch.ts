@@ -28,9 +28,12 @@ Example: metadctl watch /roles/web -- ./reload.sh --quiet`;
 
 /** `watch`: shows changes, or runs a program for each. */
 export function watchCommand(options: ProgramOptions): Command {
-  return manageCommand('watch', 'Show each change at a path, or run a command for it.')
-    .argument('<path>', 'Path in the data', (path) => canonicalPath(path))
-    .argument('[command...]', 'Program to run after each change, with its arguments; write -- before it')
+  return manageCommand('watch', 'Watch a path, and print each change or run a command after each change.')
+    .argument('<path>', 'Path in the metadata, such as /nodes/web-1', (path) => canonicalPath(path))
+    .argument(
+      '[command...]',
+      'Program and arguments to run at the start and after each change. Put -- before the program name',
+    )
     .addHelpText('after', NOTES)
     .action((path: string, program: readonly string[], _flags: unknown, command: Command) =>
       withClient(command, options, async (session) => {

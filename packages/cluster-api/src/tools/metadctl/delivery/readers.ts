@@ -14,10 +14,10 @@ const MAX_PAGE_READERS = 1000;
 export function readersCommand(options: ProgramOptions): Command {
   return manageCommand(
     'readers',
-    'List the hosts, addresses and ranges that can see anything at or below a path.',
+    'List the hosts, addresses and IP ranges that can read any value at or below a path.',
   )
-    .argument('<path>', 'Path in the data', canonicalPath)
-    .option('--limit <number>', 'Maximum number of readers', parseLimit)
+    .argument('<path>', 'Path in the metadata, such as /nodes/web-1', canonicalPath)
+    .option('--limit <number>', 'Maximum number of rows to list. Default: no limit', parseLimit)
     .action((path: string, flags: { readonly limit?: number }, command: Command) =>
       withClient(command, options, async (session) => {
         const { client, signal, warn } = session;

@@ -26,13 +26,20 @@ const LIMITS = { standard: 50, max: 500 };
  * `client.audience` is the part of the API that queries this log, and has nothing to do with JWTs.
  */
 export function requestsCommand(options: ProgramOptions): Command {
-  return manageCommand('requests', 'Show the latest request for each address and path, on all nodes.')
-    .argument('[host]', 'Name, address or id')
+  return manageCommand(
+    'requests',
+    'Show the latest metadata request for each client address and path, collected from all nodes.',
+  )
+    .argument(
+      '[host]',
+      'Show only requests from the host with this name, address or ID. Default: all clients',
+    )
     .option(
       '--unknown',
-      'Show only addresses that have no host, mapping, rules or range, each with its last request',
+      'Show only unregistered clients, each with its latest request. ' +
+        'A client is unregistered if no host, /self mapping, access rule or IP range covers its address',
     )
-    .option('--limit <number>', 'Maximum number of requests', limitUpTo(LIMITS.max), LIMITS.standard)
+    .option('--limit <number>', 'Maximum number of requests to show', limitUpTo(LIMITS.max), LIMITS.standard)
     .action((text: string | undefined, flags: RequestFlags, command: Command) => {
       if (text !== undefined && flags.unknown)
         throw new CommandError('pass either a host or --unknown', EXIT.usage);

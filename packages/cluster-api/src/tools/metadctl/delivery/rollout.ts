@@ -67,15 +67,22 @@ Without --wait, it is "pending" instead of "timed out".`;
 export function rolloutCommand(options: ProgramOptions): Command {
   return manageCommand(
     'rollout',
-    'Show which hosts were sent the changes of a version, and which are behind.',
+    'Show which hosts have been sent the changes of a write, and which have not.',
   )
-    .argument('<version>', 'The version of a write', parseVersion)
-    .option('--wait', 'Wait until no host is behind or unknown')
-    .option('--applied', 'Require that the hosts confirm that they have applied the version')
+    .argument('<version>', 'Version number of the write, as shown by metadctl history', parseVersion)
+    .option(
+      '--wait',
+      'Wait until every host that reads the changed values is known to have been sent the change',
+    )
+    .option(
+      '--applied',
+      'Require hosts to confirm that they have applied the change, as metad-agent does. ' +
+        'By default, sending the change to a host is enough',
+    )
     .addOption(
       new Option(
         '--min_applied <hosts>',
-        'Fail if fewer hosts have applied the version, such as 3 or 90%; implies --applied',
+        'Fail unless at least this number or percentage of the affected hosts have applied the change, such as 3 or 90%; implies --applied',
       )
         .argParser(parseMinimum)
         .implies({ applied: true }),
@@ -83,7 +90,7 @@ export function rolloutCommand(options: ProgramOptions): Command {
     .addOption(
       new Option(
         '--ignore_failing',
-        'Leave out hosts that were failing before the version; implies --applied',
+        'Do not fail the rollout because of hosts that were already failing before this write; implies --applied',
       ).implies({ applied: true }),
     )
     .addOption(
@@ -94,10 +101,15 @@ export function rolloutCommand(options: ProgramOptions): Command {
     )
     .option(
       '--active <time>',
-      'Consider only requests that are still open, or were made at most this long before the command began',
+      'Ignore inactive hosts: consider only requests that are still open, or were made within this time (such as 10m) before the command started',
       flagParser(duration(ACTIVE_MS)),
     )
-    .option('--state <states>', 'List the hosts in these states instead of behind,unknown', parseStates)
+    .option(
+      '--state <states>',
+      'List the hosts in these states, separated by commas: delivered, behind, idle or unknown, and with --applied also applied or failed. ' +
+        'Default: behind and unknown, and with --applied also delivered and failed',
+      parseStates,
+    )
     .option('--limit <number>', 'Maximum number of hosts to list', limitUpTo(LIMITS.max), LIMITS.standard)
     .addHelpText('after', NOTES)
     .action((version: number, flags: RolloutFlags, command: Command) => {

@@ -54,7 +54,9 @@ export function parseAddress(text: string): string {
 
 export function parseNetwork(text: string): string {
   if (NETWORK_NAME.test(text)) return text;
-  throw new InvalidArgumentError('A network name has up to 63 lower-case letters, digits, ".", "_" and "-".');
+  throw new InvalidArgumentError(
+    'A network name has up to 63 lower-case letters, digits, ".", "_" and "-", and starts with a letter or a digit.',
+  );
 }
 
 export function parseRange(text: string): string {

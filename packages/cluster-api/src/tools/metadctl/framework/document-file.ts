@@ -16,11 +16,14 @@ export interface FormatFlags {
 
 export function formatOptions(): Option[] {
   return [
-    new Option('--raw', 'Treat the whole file as one value').conflicts('format'),
-    new Option('--format <format>', 'Read the file in this format, without guessing').choices([
-      'json',
-      'yaml',
-    ]),
+    new Option(
+      '--raw',
+      'Treat the whole file as one text value, instead of parsing it as JSON or YAML',
+    ).conflicts('format'),
+    new Option(
+      '--format <format>',
+      'Parse the file in this format, instead of detecting the format automatically',
+    ).choices(['json', 'yaml']),
   ];
 }
 

@@ -90,22 +90,38 @@ const NO_CLUSTER_CHOSEN =
 /** Creates a command that uses the manage port. Its options can also be given as METADCTL_ variables. */
 export function manageCommand(name: string, description: string): Command {
   return addConnectionOptions(new Command(name).description(description))
-    .addOption(option('--context <name>', 'Saved connection to use; see metadctl context'))
+    .addOption(
+      option(
+        '--context <name>',
+        'Name of the context (saved connection settings) to use; see metadctl context',
+      ),
+    )
     .addOption(outputOption());
 }
 
 export function addConnectionOptions(command: Command): Command {
   return command
     .addOption(
-      option('--endpoints <urls>', 'Manage ports of one or several nodes, separated by commas').default(
-        DEFAULT_ENDPOINTS,
+      option(
+        '--endpoints <urls>',
+        'URLs of the manage ports (the management API) of one or more nodes, separated by commas',
+      ).default(DEFAULT_ENDPOINTS),
+    )
+    .addOption(
+      option(
+        '--token_file <path>',
+        "File that contains the token to authenticate with: the cluster's manage token, or a token from metadctl token create",
       ),
     )
-    .addOption(option('--token_file <path>', 'File with the manage token, or with the token of a credential'))
-    .addOption(option('--ca <path>', 'CA certificates for verifying https:// endpoints (PEM)'))
-    .addOption(option('--cert <path>', 'Certificate of this client, instead of a token (PEM)'))
-    .addOption(option('--key <path>', 'Private key of --cert (PEM)'))
-    .addOption(option('--insecure', 'Send the token without encryption to other machines'));
+    .addOption(option('--ca <path>', 'PEM file with the CA certificates for verifying https:// endpoints'))
+    .addOption(
+      option(
+        '--cert <path>',
+        'PEM file with a TLS client certificate to authenticate with, instead of a token',
+      ),
+    )
+    .addOption(option('--key <path>', 'PEM file with the private key for --cert'))
+    .addOption(option('--insecure', 'Allow sending the token to other machines over unencrypted HTTP'));
 }
 
 export function outputOption(): Option {

@@ -52,12 +52,16 @@ interface AssignFlags {
   readonly timeout: number;
 }
 
-const NAME = ['<name>', 'Name of the gateway, such as that of its hypervisor', parseName] as const;
+const NAME = [
+  '<name>',
+  'Name of the gateway, usually the name of the hypervisor that it runs on',
+  parseName,
+] as const;
 
 /** `gateway`: the keys with which hypervisors request metadata for their VMs, and the condition of each gateway. */
 export function gatewayCommand(options: ProgramOptions): Command {
   return new Command('gateway')
-    .description('Manage the gateways on hypervisors.')
+    .description('Manage gateways: the proxies on hypervisors that forward metadata requests from VMs.')
     .addCommand(addCommand(options))
     .addCommand(assignCommand(options))
     .addCommand(listCommand(options))
@@ -80,32 +84,43 @@ metadctl gateway remove hv1 --keep_newest.`;
 function addCommand(options: ProgramOptions): Command {
   return manageCommand(
     'add',
-    'Create the gateway configuration file for a hypervisor, with a new key. Earlier keys stay valid.',
+    'Create a configuration file with a new key for a gateway (the metadata proxy on a hypervisor). ' +
+      "The gateway's earlier keys stay valid.",
   )
     .argument(...NAME)
     .option(
       '--network <network>',
-      'A network that the gateway may serve: NETWORK, NETWORK=BRIDGE or NETWORK=BRIDGE:VLAN. Can be repeated',
+      'Network whose VMs the gateway may serve, optionally with the bridge and VLAN tag that the VMs use: NETWORK, NETWORK=BRIDGE or NETWORK=BRIDGE:VLAN (repeatable)',
       addNetwork,
     )
     .option(
       '--managed_bridges <patterns>',
-      "Bridges on which metadctl gateway assign may add networks later, such as 'vmbr1,tn-*'",
+      'Bridges of the hypervisor on which metadctl gateway assign may add networks later. ' +
+        "Separate the names with commas, and use * as a wildcard, as in 'vmbr1,tn-*'",
       parsePatterns,
     )
-    .option('--out <path>', 'File to write. Default: NAME.gateway.yaml', parseFile)
+    .option(
+      '--out <path>',
+      "Where to write the gateway's configuration file. Default: NAME.gateway.yaml",
+      parseFile,
+    )
     .option(
       '--nodes <urls>',
-      'Manage ports from which the gateway discovers the cluster members, separated by commas. Default: --endpoints',
+      'Manage port URLs of the nodes that the gateway contacts to discover the cluster members, separated by commas. ' +
+        'Default: the value of --endpoints',
     )
     .option(
       '--prefer <urls>',
-      'Manage ports to use first, such as a learner at the same site. List an invited learner here, not in --nodes',
+      'Manage port URLs of the nodes that the gateway should try first, such as a node at the same site, separated by commas. ' +
+        'List invited learners (read-only nodes that have joined with an invitation) here, not in --nodes',
     )
-    .option('--fixed_nodes', 'Do not discover cluster members: use only the nodes in the file')
+    .option(
+      '--fixed_nodes',
+      'Make the gateway use only the nodes in its configuration file, instead of discovering the other cluster members',
+    )
     .option(
       '--expires <when>',
-      'When the key expires: a date such as 2027-01-31, or a time from now such as 90d. Default: never',
+      "When the gateway's key expires: a date such as 2027-01-31, or a duration from now such as 90d. Default: never",
     )
     .addHelpText('after', ADD_EXAMPLE)
     .action((name: string, flags: AddFlags, command: Command) =>
@@ -166,28 +181,46 @@ A gateway accepts networks only on the bridges that were passed to metadctl gate
   metadctl gateway assign hv1 hv2 --prefer https://10.0.0.6:9611`;
 
 function assignCommand(options: ProgramOptions): Command {
-  return manageCommand('assign', 'Change the networks or the preferred nodes of gateways, in one write.')
-    .argument('[names...]', 'Names of the gateways')
-    .option('--all', 'All gateways that exist now')
-    .option('--network <network>', 'Add NETWORK=BRIDGE or NETWORK=BRIDGE:VLAN. Can be repeated', addAssigned)
+  return manageCommand(
+    'assign',
+    'Change which networks gateways serve, or which nodes they try first. All changes are stored in one write.',
+  )
+    .argument('[names...]', 'Names of the gateways to change')
+    .option('--all', 'Change all existing gateways. Gateways that you add later are not affected')
+    .option(
+      '--network <network>',
+      'Make the gateways serve a network on a bridge or VLAN, written as NETWORK=BRIDGE or NETWORK=BRIDGE:VLAN (repeatable)',
+      addAssigned,
+    )
     .option('--like <name>', 'Copy all assigned networks from the gateway with this name', parseName)
     .option(
       '--withdraw <network>',
-      'Remove NETWORK, or only NETWORK=BRIDGE or NETWORK=BRIDGE:VLAN. Can be repeated',
+      'Make the gateways stop serving NETWORK. ' +
+        'To stop on only one bridge or VLAN, write NETWORK=BRIDGE or NETWORK=BRIDGE:VLAN (repeatable)',
       (text, earlier: BridgedNetwork[] = []) => [...earlier, parseBridged(text)],
     )
-    .option('--prefer <urls>', 'Manage ports to use first, separated by commas, or "none"')
+    .option(
+      '--prefer <urls>',
+      'Manage port URLs of the nodes that the gateways should try first, separated by commas. Pass "none" to clear the list',
+    )
     .option(
       '--force',
-      'Reassign a bridge or VLAN on all gateways, without waiting for them to release its old network',
+      'Assign a bridge or VLAN even if another network still uses it. ' +
+        'The old network is withdrawn from that bridge or VLAN on all gateways, without waiting for the gateways to confirm',
     )
-    .option('--accept', "After a restore: replace the gateways' assignments with the cluster's")
-    .option('--dry_run', 'Show the warnings, and change nothing')
+    .option(
+      '--accept',
+      'After the cluster was restored from a backup, make the gateways discard their own network assignments and use the assignments stored in the cluster',
+    )
+    .option('--dry_run', 'Show the warnings that the change would cause, and change nothing')
     .option(
       '--yes',
-      'Do not ask before moving a VLAN to another tenant, or leaving running VMs without metadata',
+      'Do not ask for confirmation, even if the change moves a VLAN to another tenant or leaves running VMs without metadata',
     )
-    .option('--wait', 'Wait until the gateways have applied their assignments')
+    .option(
+      '--wait',
+      'Wait until the gateways confirm that they have applied their assigned networks and preferred nodes',
+    )
     .addOption(
       new Option('--timeout <time>', 'How long to wait, such as 90s or 10m; implies --wait')
         .argParser(flagParser(duration(WAIT_MS)))
@@ -221,13 +254,17 @@ function readPreferred(list: string): string[] {
 }
 
 function listCommand(options: ProgramOptions): Command {
-  return manageCommand('list', 'List the gateways and their status, with a line for each key.').action(
-    (_: unknown, command: Command) => withClient(command, options, listGateways),
-  );
+  return manageCommand(
+    'list',
+    'List the gateways and their status. A gateway with several keys has one row for each key.',
+  ).action((_: unknown, command: Command) => withClient(command, options, listGateways));
 }
 
 function showCommand(options: ProgramOptions): Command {
-  return manageCommand('show', 'Show the status of a gateway, and each of its NICs.')
+  return manageCommand(
+    'show',
+    'Show the status of a gateway, and of each VM network interface on its hypervisor.',
+  )
     .argument(...NAME)
     .action((name: string, _: unknown, command: Command) =>
       withClient(command, options, async (session) => {
@@ -270,8 +307,11 @@ async function unlessOldNode<T>(asking: Promise<T>, session: ManageSession): Pro
 function removeCommand(options: ProgramOptions): Command {
   return manageCommand('remove', 'Revoke all keys of a gateway, and close its open requests.')
     .argument(...NAME)
-    .option('--keep_newest', 'Revoke only the older keys')
-    .option('--yes', 'Do not ask before leaving running VMs without metadata')
+    .option(
+      '--keep_newest',
+      "Keep the gateway's newest key and revoke only its older keys, to finish a key rotation",
+    )
+    .option('--yes', 'Do not ask for confirmation, even if running VMs would lose access to metadata')
     .action(
       (name: string, { keep_newest: keeps, yes }: { keep_newest?: true; yes?: true }, command: Command) =>
         withClient(command, options, async (session) => {

@@ -32,10 +32,13 @@ import { filesWithOrigins } from './profiles.ts';
 export function explainCommand(options: ProgramOptions): Command {
   return manageCommand(
     'explain',
-    'Show what a host can read, and which access rule or mapping layer is responsible.',
+    'Show which paths a host can read, and which access rule or /self mapping decides each path.',
   )
     .argument(...HOST_ARGUMENT)
-    .argument('[path]', 'Path that the host reads. Default: everything that it may see')
+    .argument(
+      '[path]',
+      'Path to explain, as the host would request it, such as /self/node. Default: all paths that the host may read',
+    )
     .action((name: string, path: string | undefined, _flags: unknown, command: Command) =>
       withClient(command, options, async (session) => {
         const { host, addressGrants } = expectAddress(await selectHost(name, session, OR_BY_VM));

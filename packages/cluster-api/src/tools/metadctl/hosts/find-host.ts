@@ -34,7 +34,7 @@ const MAX_NAMED = 10;
 /** The longest search that a node accepts. */
 const MAX_LABEL_CHARACTERS = 1024;
 
-export const HOST_ARGUMENT = ['<host>', 'Name, address or id'] as const;
+export const HOST_ARGUMENT = ['<host>', 'Name, IP address, MAC address or ID of the host'] as const;
 
 /** A VM's owner chooses its name. So only a command that shows or waits may pass this. */
 export const OR_BY_VM = { takesVmName: true };

@@ -4,7 +4,7 @@ import { type GrantFlags, type MappingKeyEdit, parseKey } from '../../shared/gra
 
 export const REMOVE_RULE = [
   '--remove_rule <path>',
-  'Remove the rule for a path (repeatable)',
+  'Remove the access rule (--allow or --forbid) for this path (repeatable)',
   collectPaths,
 ] as const;
 
@@ -16,11 +16,20 @@ export function addGrantOptions(command: Command): Command {
   return command
     .option(
       '--path <key=path>',
-      'Map a data path to /self/KEY; KEY=/A,/B merges several paths, and KEY= removes the key (repeatable)',
+      'Let clients read the data at PATH as /self/KEY, as in role=/roles/web. ' +
+        'KEY=/A,/B merges the data of several paths, and KEY= with no path removes /self/KEY (repeatable)',
       collectKeys,
     )
-    .option('--allow <path>', 'Allow reading a path (repeatable)', collectPaths)
-    .option('--forbid <path>', 'Forbid reading a path (repeatable)', collectPaths);
+    .option(
+      '--allow <path>',
+      'Add an access rule that allows reading this path and the data below it (repeatable)',
+      collectPaths,
+    )
+    .option(
+      '--forbid <path>',
+      'Add an access rule that forbids reading this path and the data below it (repeatable)',
+      collectPaths,
+    );
 }
 
 /** Whether a `--path` merges several paths into one key. */

@@ -33,14 +33,15 @@ interface Addition {
 
 /** `host add`: creates a host (the cluster's record of a machine), or gives a host further addresses. */
 export function addCommand(options: ProgramOptions): Command {
-  const add = writeCommand(
-    'add',
-    'Register a host, or add addresses to one. A new host can read /nodes/NAME, also as /self/node.',
-  )
-    .argument('<name>', 'Name of the host, such as web-3', parseHostName)
+  const add = writeCommand('add', 'Register a machine as a host, or add addresses to an existing host.')
+    .argument(
+      '<name>',
+      'Name of the host, such as web-3. A new host can read the data at /nodes/NAME, which it also sees at /self/node',
+      parseHostName,
+    )
     .argument(
       '[addresses...]',
-      'Its IP or MAC addresses, each as ADDRESS or ADDRESS@NETWORK',
+      'IP or MAC addresses of the host. Write ADDRESS@NETWORK for an address outside the default network',
       collect(parseAddress),
     );
   return addHostOptions(add).action(

@@ -28,7 +28,9 @@ import { showCommand } from './host-show.ts';
 
 /** `host`: manages hosts, the cluster's records of the machines that read metadata. */
 export function hostCommand(options: ProgramOptions): Command {
-  const host = new Command('host').description('Manage the hosts that read metadata.').helpCommand(false);
+  const host = new Command('host')
+    .description('Manage hosts: the registered machines, usually VMs, that read metadata.')
+    .helpCommand(false);
   for (const make of [
     addCommand,
     listCommand,
@@ -63,14 +65,18 @@ interface Call {
 function addressCommand(name: string, description: string): Command {
   return manageCommand(name, description)
     .argument('<host>', 'Name of the host')
-    .argument('<address>', 'IP or MAC address, as ADDRESS or ADDRESS@NETWORK', parseAddress)
+    .argument(
+      '<address>',
+      'IP or MAC address. Write ADDRESS@NETWORK for an address outside the default network',
+      parseAddress,
+    )
     .option('--dry_run', 'Show the changes without applying them');
 }
 
 function bindCommand(options: ProgramOptions): Command {
   return addressCommand(
     'bind',
-    'Give a host an address, as a DHCP hook does. Needs only a credential with the scope "addresses".',
+    'Assign an address to a host, typically from a DHCP server\'s hook script. Requires only the "addresses" scope.',
   )
     .option(...TAKE_OVER)
     .action((name: string, address: string, flags: AddressFlags, command: Command) =>
@@ -99,7 +105,7 @@ function bindCommand(options: ProgramOptions): Command {
 function releaseCommand(options: ProgramOptions): Command {
   return addressCommand(
     'release',
-    'Remove an address from a host, if the host still has it. The host is not removed.',
+    'Remove an address from a host, if the host still has that address. The host itself is kept.',
   ).action((name: string, address: string, flags: AddressFlags, command: Command) =>
     withClient(command, options, (session) => {
       if (flags.dry_run)

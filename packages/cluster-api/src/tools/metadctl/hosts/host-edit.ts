@@ -53,25 +53,36 @@ Up to 1,000 hosts change in one write, after a confirmation prompt.
 
 /** `host edit`: changes all addresses of some hosts, or those that the arguments name. */
 export function editCommand(options: ProgramOptions): Command {
-  const edit = writeCommand('edit', 'Change hosts. With an address, change only what this address may read.')
-    .argument('[host...]', 'Names, addresses or ids')
-    .option('--prefix <text>', 'Select the hosts whose name starts with this', parseFilter)
-    .option('--of_tenant <name>', 'Select the hosts of this tenant', parseFilter);
+  const edit = writeCommand(
+    'edit',
+    'Change the settings, access rules or cloud-init files of one or more hosts.',
+  )
+    .argument(
+      '[host...]',
+      'Names, addresses or IDs of the hosts. ' +
+        'If you specify a host by address, changes to the /self mapping and access rules apply only to that address',
+    )
+    .option('--prefix <text>', 'Edit all hosts whose name starts with this text', parseFilter)
+    .option('--of_tenant <name>', 'Edit all hosts that belong to this tenant', parseFilter);
   return addHostOptions(edit)
     .option(...REMOVE_RULE)
     .option(...REMOVE_FILE_OPTION)
     .addOption(
-      new Option('--remove_identity', 'Stop issuing identity tokens to the host').conflicts([
+      new Option('--remove_identity', 'Stop issuing identity tokens (JWTs) to the host').conflicts([
         'audience',
         'claim',
       ]),
     )
     .option(
       '--address <address>',
-      'New IP or MAC address of the host; replaces its current address of the same kind',
+      "Replace the host's IP address with this IP address, or the host's MAC address with this MAC address",
       parseAddress,
     )
-    .option('--like <address>', 'Copy the mapping and the rules from this address of the host', parseAddress)
+    .option(
+      '--like <address>',
+      "Copy the /self mapping and access rules from this address of the host to the host's other addresses",
+      parseAddress,
+    )
     .addHelpText('after', EDIT_NOTES)
     .action((texts: readonly string[], flags: EditFlags, command: Command) => {
       const files = readFlaggedBootFiles(flags.cloud_init);

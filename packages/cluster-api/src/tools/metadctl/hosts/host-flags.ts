@@ -37,18 +37,20 @@ export interface HostFlags extends WriteFlags, GrantFlags {
 
 export const TAKE_OVER = [
   '--take_over',
-  'Reassign the address even if another host or client has it',
+  'Assign the address to this host even if the address belongs to another host, or has its own /self mapping or access rules',
 ] as const;
 
 export const CLOUD_INIT_OPTION = [
   '--cloud_init <file|folder>',
-  'A cloud-init file such as user-data, or a folder that replaces all boot files; - is standard input (repeatable)',
+  'Store a cloud-init file, such as user-data. ' +
+    'If you pass a folder, its files replace all stored cloud-init files. ' +
+    'Use - to read user-data from standard input (repeatable)',
   collect(String),
 ] as const;
 
 export const REMOVE_FILE_OPTION = [
   '--remove_file <name>',
-  'Remove a stored boot file, such as user-data (repeatable)',
+  'Remove a stored cloud-init file, such as user-data (repeatable)',
   collect(parseBootFile),
 ] as const;
 
@@ -65,7 +67,8 @@ export function sessionOption(flag: string, help: string): Option {
 export function noMergeOption(): Option {
   return new Option(
     '--no_merge',
-    'Turn off --merge: replace the user-data and vendor-data of earlier profiles (default)',
+    'Turn off --merge, so that this user-data and vendor-data replace the same files from profiles that are applied earlier. ' +
+      'New hosts and profiles start with merging off',
   ).implies({
     merge: false,
   });
@@ -86,12 +89,13 @@ export function addHostOptions(command: Command): Command {
     .option(...CLOUD_INIT_OPTION)
     .option(
       '--profile <list>',
-      'Profiles of the host, such as base,web; later ones take precedence; empty for none',
+      'Profiles (shared cloud-init files and data) for the host, separated by commas, such as base,web. ' +
+        'Later profiles override earlier profiles. Pass "" for no profiles',
       parseProfiles,
     )
     .option(
       '--meta <key=value>',
-      'Set a key in the meta-data of the host; an empty value removes it (repeatable)',
+      "Set a key in the host's cloud-init meta-data. KEY= with no value removes the key (repeatable)",
       collectMeta,
     );
   for (const [, { type, flag, argument, help }] of HOST_MEMBERS)
@@ -104,17 +108,17 @@ export function addHostOptions(command: Command): Command {
     .addOption(noMergeOption())
     .option(
       '--network <network>',
-      'Network in which a DHCP hook may bind an address to the host (repeatable)',
+      "Allow a DHCP server's hook script to assign the host an address in this network later, with metadctl host bind (repeatable)",
       collect(parseNetwork),
     )
     .option(
       '--audience <audience>',
-      'Audience for which the host may get identity tokens (repeatable; replaces the list)',
+      "Allow the host to request identity tokens (JWTs) for this audience. Replaces the host's current audiences (repeatable)",
       collect(String),
     )
     .option(
       '--claim <name=value>',
-      'Additional JWT claim in the identity tokens of the host (repeatable; replaces the list)',
+      "Custom claim to include in the host's identity tokens (JWTs). Replaces the host's current custom claims (repeatable)",
       collect(parseTokenClaim),
     )
     .option(...TAKE_OVER);

@@ -60,36 +60,50 @@ const MAX_PAGE_HOSTS = 1000;
  * `--format ansible` keep something of every host.
  */
 export function listCommand(options: ProgramOptions): Command {
-  return manageCommand('list', 'List the hosts by name, and then the addresses that have no host.')
-    .option('--prefix <text>', 'Only hosts whose name starts with this')
+  return manageCommand(
+    'list',
+    'List the hosts by name, followed by configured addresses that belong to no host.',
+  )
+    .option('--prefix <text>', 'List only hosts whose name starts with this text')
     .option(
       '--search <text>',
-      'Only hosts with this text in their name, an address, or the name of their enrolled VM',
+      'List only hosts whose name or address contains this text. For automatically registered hosts, the VM name is also searched',
     )
-    .option('--network <network>', 'Only hosts and addresses in this network', parseNetwork)
-    .option('--instance_id <id>', 'Only hosts with this instance-id')
-    .option('--tenant <id>', 'Only hosts of this tenant')
-    .option('--profile <profile>', 'Only hosts that have this profile', parseProfileName)
+    .option('--network <network>', 'List only hosts and addresses in this network', parseNetwork)
+    .option('--instance_id <id>', 'List only hosts with this cloud-init instance-id')
+    .option('--tenant <id>', 'List only hosts that belong to this tenant')
+    .option('--profile <profile>', 'List only hosts that use this profile', parseProfileName)
     .addOption(
-      new Option('--state <state>', 'Only hosts whose guest is in this state').choices(STATE_FILTERS),
+      new Option(
+        '--state <state>',
+        'List only hosts in this state. ' +
+          '"served" and "refused" are the result of the host\'s latest metadata request. ' +
+          '"silent" means no request in the last 10 minutes. ' +
+          '"failed" means that the host reported that it could not apply a change',
+      ).choices(STATE_FILTERS),
     )
     .addOption(
       new Option(
         '--reboot <state>',
-        'Only hosts whose VM can, or cannot, reboot without the cluster',
+        'List only hosts with this reboot risk. ' +
+          'A "safe" VM can reboot while the cluster is down, whereas an "at-risk" VM needs the cluster at every boot',
       ).choices(REBOOT_STATES),
     )
-    .option('--limit <number>', 'Maximum number of hosts', parseLimit)
-    .option('--cursor <cursor>', 'Continue a list that was truncated by --limit', parsePosition)
+    .option('--limit <number>', 'Maximum number of hosts to list. Default: no limit', parseLimit)
+    .option(
+      '--cursor <cursor>',
+      'Show the next page of a list that --limit truncated, using the cursor printed after the previous page',
+      parsePosition,
+    )
     .addOption(
       new Option(
         '--format <format>',
-        'Print CSV for spreadsheets and metadctl apply, an Ansible inventory, or an ssh_config',
+        'Print the hosts as CSV (for spreadsheets or metadctl apply), as an Ansible inventory, or as an ssh_config file',
       ).choices(['csv', 'ansible', 'ssh']),
     )
     .option(
       '--column <key>',
-      'With --format: add the value at /nodes/NAME/KEY (repeatable)',
+      "With --format csv or ansible, also print each host's value at /nodes/NAME/KEY (repeatable)",
       collect((key) => canonicalPath(key).slice(1)),
     )
     .action((flags: ListFlags, command: Command) =>

@@ -21,9 +21,13 @@ const MAX_PRUNED = 999;
 export function pruneCommand(options: ProgramOptions): Command {
   return writeCommand(
     'prune',
-    'Remove the enrolled hosts whose VM no longer exists on any hypervisor, and their data.',
+    'Remove automatically registered (enrolled) hosts whose VM no longer exists, and delete their data.',
   )
-    .option('--network <name>', 'Only the hosts that were enrolled in this network', parseNetwork)
+    .option(
+      '--network <name>',
+      'Remove only hosts that were automatically registered in this network',
+      parseNetwork,
+    )
     .action((flags: PruneFlags, command: Command) =>
       withClient(command, options, (session) => prune(flags, session)),
     );

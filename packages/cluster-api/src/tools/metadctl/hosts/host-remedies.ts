@@ -19,8 +19,11 @@ import { HOST_ARGUMENT, readCondition, readOwner, selectExistingHost } from './f
 // The commands that give a running VM a host: a new one, or the one that it had.
 
 export function enrollCommand(options: ProgramOptions): Command {
-  return manageCommand('enroll', 'Create a host for a running VM that has none, for example after a restore.')
-    .argument('<nic>', 'A NIC of the VM, as MAC@NETWORK', parseNic)
+  return manageCommand(
+    'enroll',
+    'Register a running VM that has no host record, for example after a restore.',
+  )
+    .argument('<nic>', "MAC address and network of one of the VM's NICs, as MAC@NETWORK", parseNic)
     .action((nic: string, _flags: unknown, command: Command) =>
       withClient(command, options, async (session) => {
         const { version, warnings = [] } = await session.client.hosts
@@ -46,13 +49,13 @@ export function enrollCommand(options: ProgramOptions): Command {
 export function reattachCommand(options: ProgramOptions): Command {
   return writeCommand(
     'reattach',
-    'Reconnect an enrolled host to its VM after the NIC or UUID of the VM has changed.',
+    "Link an automatically registered host to its VM again after the VM's MAC address or UUID has changed.",
   )
     .argument(...HOST_ARGUMENT)
     .argument('<uuid>', 'The current UUID of the VM', parseUuid)
     .argument(
       '<nics...>',
-      "NICs of the VM, as MAC@NETWORK. They replace the host's MAC addresses",
+      "Current MAC addresses of the VM, each as MAC@NETWORK. These addresses replace the host's stored MAC addresses",
       collect(parseNic),
     )
     .action((text: string, uuid: string, nics: string[], flags: WriteFlags, command: Command) =>

@@ -22,10 +22,10 @@ const MAX_NAMED_READERS = 5;
 export function removeCommand(options: ProgramOptions): Command {
   return writeCommand(
     'remove',
-    'Remove a host. If you pass one of its several addresses, remove only that address.',
+    'Remove a host. If the host has several addresses and you specify one of them, only that address is removed.',
   )
     .argument(...HOST_ARGUMENT)
-    .option('--data', 'Remove its data at /nodes/NAME, too')
+    .option('--data', "Also delete the host's data at /nodes/NAME")
     .action((text: string, flags: RemoveFlags, command: Command) =>
       withClient(command, options, (session) =>
         writeRetrying(

@@ -25,9 +25,12 @@ const WAIT_MS = { standard: 600_000, min: 1000, max: 86_400_000 };
 export const REPORT_COMMANDS = [waitCommand, reportCommand, knownHostsCommand, passwordCommand, resetCommand];
 
 function waitCommand(options: ProgramOptions): Command {
-  return manageCommand('wait', 'Wait until a host has reported its boot.')
+  return manageCommand('wait', 'Wait until a host reports to the cluster that it has booted.')
     .argument(...HOST_ARGUMENT)
-    .option('--password', 'Wait for its Windows password instead')
+    .option(
+      '--password',
+      'Wait until the host posts its encrypted Windows password, instead of waiting for its boot report',
+    )
     .addOption(
       new Option('--timeout <time>', 'How long to wait, such as 90s or 10m')
         .argParser(flagParser(duration(WAIT_MS)))
@@ -79,7 +82,7 @@ async function awaitName(text: string, patienceMs: number, session: ManageSessio
 function reportCommand(options: ProgramOptions): Command {
   return manageCommand(
     'report',
-    'Show the boot report of a host, such as its hostname and SSH host key types.',
+    'Show what a host reported after booting, such as its hostname and SSH host key types.',
   )
     .argument(...HOST_ARGUMENT)
     .action((text: string, _flags: unknown, command: Command) =>
@@ -106,7 +109,7 @@ function passwordCommand(options: ProgramOptions): Command {
 function resetCommand(options: ProgramOptions): Command {
   return manageCommand(
     'reset-report',
-    'Remove the report of a host, so that it can report again. This cannot be undone.',
+    'Permanently delete the boot report (SSH host keys and password) of a host, so that the host can post a new report.',
   )
     .argument(...HOST_ARGUMENT)
     .action((text: string, _flags: unknown, command: Command) =>
@@ -122,9 +125,20 @@ function resetCommand(options: ProgramOptions): Command {
 }
 
 function knownHostsCommand(options: ProgramOptions): Command {
-  return manageCommand('known-hosts', 'Print the reported SSH host keys as a known_hosts file.')
-    .argument('[hosts...]', 'Names, addresses or ids; default: all hosts that have reported')
-    .option('--network <network>', 'Only hosts in this network, with their addresses there', parseNetwork)
+  return manageCommand(
+    'known-hosts',
+    'Print the SSH host keys that hosts reported after booting, in known_hosts format.',
+  )
+    .argument(
+      '[hosts...]',
+      'Names, addresses or IDs of the hosts. Default: all hosts that have reported SSH host keys',
+    )
+    .option(
+      '--network <network>',
+      'Print only the hosts in this network, with their IP addresses in this network. ' +
+        'Default: print hosts of any network, but only IP addresses in the default network',
+      parseNetwork,
+    )
     .action((texts: string[], { network }: { network?: string }, command: Command) =>
       withClient(command, options, async (session) => {
         const entries: KnownHost[] = [];

@@ -25,7 +25,7 @@ import { filesWithOrigins } from './profiles.ts';
 
 /** `host show`: everything about one host. */
 export function showCommand(options: ProgramOptions): Command {
-  return manageCommand('show', 'Show the addresses, the mapping, the rules and the ids of a host.')
+  return manageCommand('show', "Show a host's addresses, /self mapping, access rules, IDs and settings.")
     .argument(...HOST_ARGUMENT)
     .action((text: string, _flags: unknown, command: Command) =>
       withClient(command, options, async (session) => {

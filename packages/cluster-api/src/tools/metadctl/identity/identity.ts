@@ -38,18 +38,29 @@ export function identityCommand(options: ProgramOptions): Command {
 function setupCommand(options: ProgramOptions): Command {
   return manageCommand(
     'setup',
-    'Enable identity tokens, or change their settings. Omitted settings are kept.',
+    'Enable identity tokens (JWTs with which hosts prove their identity), or change their settings. ' +
+      'Settings that you omit keep their values.',
   )
-    .option('--issuer <url>', 'URL at which verifiers reach a manage port, or the exported files')
+    .option(
+      '--issuer <url>',
+      'Issuer URL of the tokens, from which other services fetch the public keys. ' +
+        "The URL must lead to a node's manage port, or to a web server with the files from metadctl identity export. " +
+        'Required at the first setup',
+    )
     .option(
       '--algorithms <names>',
-      'Signing algorithms: RS256, ES256 or both; the first is the default. Initially RS256',
+      'Signing algorithms: RS256, ES256, or both separated by a comma. ' +
+        'The first algorithm is used unless a host requests the other. Default at the first setup: RS256',
       parseAlgorithms,
     )
-    .option('--lifetime <duration>', 'How long a token is valid, up to 1h. Initially 5m', parseSeconds)
+    .option(
+      '--lifetime <duration>',
+      'How long each identity token is valid, at most 1h. Default at the first setup: 5m',
+      parseSeconds,
+    )
     .option(
       '--rotation <duration>',
-      'How long a key is used for signing before it is replaced. Initially 30d',
+      'How long a signing key is used before it is replaced automatically. Default at the first setup: 30d',
       parseSeconds,
     )
     .action((flags: Partial<Settings>, command: Command) =>
@@ -79,10 +90,11 @@ function setupCommand(options: ProgramOptions): Command {
 }
 
 function showCommand(options: ProgramOptions): Command {
-  return manageCommand('show', 'Show the issuer and its settings.').action((_: unknown, command: Command) =>
-    withClient(command, options, async (session) =>
-      showSettings((await readEnabled(session)).settings, session),
-    ),
+  return manageCommand('show', 'Show the issuer URL and the other settings for identity tokens.').action(
+    (_: unknown, command: Command) =>
+      withClient(command, options, async (session) =>
+        showSettings((await readEnabled(session)).settings, session),
+      ),
   );
 }
 
@@ -98,7 +110,10 @@ function showSettings(settings: Settings, { show }: ManageSession): void {
 }
 
 function keysCommand(options: ProgramOptions): Command {
-  return manageCommand('keys', 'List the public keys of the voters.').action((_: unknown, command: Command) =>
+  return manageCommand(
+    'keys',
+    'List the public keys that verify identity tokens. Each voter has its own keys.',
+  ).action((_: unknown, command: Command) =>
     withClient(command, options, async (session) => {
       const { keys } = await readEnabled(session);
       const listing = new Listing(session, HEADINGS);
@@ -114,10 +129,13 @@ function cellsOf({ id, node, algorithm, state, published, signsUntil, expires }:
 }
 
 function rotateCommand(options: ProgramOptions): Command {
-  return manageCommand('rotate', 'Replace all signing keys. Tokens that were already issued stay valid.')
+  return manageCommand(
+    'rotate',
+    'Replace all keys that sign identity tokens. Tokens that were already issued stay valid.',
+  )
     .option(
       '--after <duration>',
-      'How long the current keys may still sign tokens. Default: 1m',
+      'How long the current keys may continue to sign tokens before the new keys take over. Default: 1m',
       parseSeconds,
     )
     .action(({ after = 60 }: { readonly after?: number }, command: Command) =>
@@ -140,9 +158,13 @@ function rotateCommand(options: ProgramOptions): Command {
 function withdrawCommand(options: ProgramOptions): Command {
   return writeCommand(
     'withdraw',
-    'Revoke a signing key immediately. Its tokens become invalid, and its node generates a new key.',
+    'Revoke a signing key immediately. ' +
+      'Identity tokens signed with the key become invalid, and the node that owned the key generates a new key.',
   )
-    .argument('<id>', 'Id of the key, or "all"')
+    .argument(
+      '<id>',
+      'ID of the signing key, as shown by metadctl identity keys, or "all" to revoke every key',
+    )
     .action((id: string, flags: WriteFlags, command: Command) =>
       withClient(command, options, async (session) => {
         const { keys: all } = await readEnabled(session);
@@ -182,7 +204,7 @@ function isNoReplacement(key: ManagedKey, withdrawn: ManagedKey): boolean {
 function offCommand(options: ProgramOptions): Command {
   return writeCommand(
     'off',
-    'Disable identity tokens, and revoke all signing keys. Hosts keep their audiences.',
+    "Disable identity tokens, and revoke all signing keys. Each host's list of allowed token audiences is kept.",
   ).action((flags: WriteFlags, command: Command) =>
     withClient(command, options, async (session) => {
       if (!(await mayWithdraw((await readState(session)).keys, flags, session))) return;

@@ -22,8 +22,14 @@ const TIME_CLAIMS = ['iat', 'nbf', 'exp'];
 
 /** `identity export`: the files for a public web server. */
 export function exportCommand(options: ProgramOptions): Command {
-  return manageCommand('export', 'Write the OpenID configuration and the key set as files for a web server.')
-    .argument('<folder>', "The folder that the web server serves at the issuer's URL")
+  return manageCommand(
+    'export',
+    'Write the OpenID configuration and the public signing keys (JWKS) as static files for a web server.',
+  )
+    .argument(
+      '<folder>',
+      'Folder to write the files to. Your web server must serve this folder at the issuer URL',
+    )
     .action((folder: string, _flags: unknown, command: Command) =>
       withClient(command, options, async (session) => {
         const keyFile = join(folder, KEY_SET_PATH);
@@ -56,10 +62,13 @@ function publish(file: string, document: object): string {
 export function verifyCommand(options: ProgramOptions): Command {
   return manageCommand(
     'verify',
-    'Check the signature, the issuer and the validity period of a token, and show its claims.',
+    "Check the signature, issuer and validity period of an identity token (JWT), and show the token's claims.",
   )
     .argument('<file>', 'File with the token, or - for standard input')
-    .option('--audience <audience>', 'The token must be for this audience')
+    .option(
+      '--audience <audience>',
+      'Also check that the token was issued for this audience (the "aud" claim)',
+    )
     .action((file: string, { audience }: { readonly audience?: string }, command: Command) => {
       const token = readUserText(file, MAX_TOKEN_FILE_BYTES).trim();
       return withClient(command, options, async (session) => {

@@ -150,7 +150,7 @@ export class EtcdClient {
       const failure = FAILURE.safeParse(parseJson(error.text)).data;
       if (failure !== undefined) {
         const message = [
-          `etcd answered ${JSON.stringify(failure.message.slice(0, 200))}`,
+          `etcd returned the error ${JSON.stringify(failure.message.slice(0, 200))}`,
           advice[failure.code] ?? [],
         ]
           .flat()

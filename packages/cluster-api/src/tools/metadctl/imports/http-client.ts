@@ -36,7 +36,7 @@ export class SourceRefusal extends CommandError {
   readonly text: string;
 
   constructor(url: string, { status, text }: { readonly status: number | null; readonly text: string }) {
-    super(`${url} answered${status === null ? '' : ` ${status}`}: ${text.trim().slice(0, 200)}`);
+    super(`${url} returned ${status === null ? 'an error' : `HTTP ${status}`}: ${text.trim().slice(0, 200)}`);
     this.httpStatus = status;
     this.text = text;
   }
@@ -122,5 +122,5 @@ export async function bytesOf(response: AsyncIterable<Buffer>): Promise<Buffer> 
 
 /** Builds the error for a response that does not have the expected form. */
 export function unexpected(source: string, expected: string): CommandError {
-  return new CommandError(`${source} did not answer with ${expected}; check the address and the port`);
+  return new CommandError(`${source} did not respond with ${expected}; check the address and the port`);
 }

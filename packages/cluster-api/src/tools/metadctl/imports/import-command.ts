@@ -16,29 +16,39 @@ export function importCommand(options: ProgramOptions): Command {
   };
   const metad = serverCommand(
     'metad',
-    'Copy data, mappings and rules from the manage port of the original Metad.',
+    'Import data, mappings and access rules from the manage port of a server that runs the original, etcd-based Metad.',
   )
-    .option('--network <network>', 'Network for the imported mappings and rules', parseNetwork)
+    .option(
+      '--network <network>',
+      'Network (named address space) to import the clients\' mappings and access rules into. Default: the network "default"',
+      parseNetwork,
+    )
     .action((url: URL, flags: ImportFlags, command: Command) => run({ type: 'metad', url }, flags, command));
-  const etcd = serverCommand('etcd', "Copy keys from etcd. The original Metad's groups become networks.")
-    .option('--prefix <path>', 'Only the data below this path, which becomes the root', (path) =>
-      canonicalPath(path),
+  const etcd = serverCommand(
+    'etcd',
+    'Import keys from etcd. If the original Metad stored groups of mappings and access rules there, each group becomes a network.',
+  )
+    .option(
+      '--prefix <path>',
+      'Import only the data keys below this prefix, and strip the prefix from their paths',
+      (path) => canonicalPath(path),
     )
     .option(
       '--group <group[=network]>',
-      'Import only this group of the original Metad (repeatable)',
+      'Import mappings and access rules only from this group of the original Metad (repeatable). ' +
+        'The group becomes a network with the same name, unless you write GROUP=NETWORK. Default: all groups',
       addGroup,
     )
     .option('--source_user <name>', 'User name for etcd authentication')
     .option('--source_password_file <path>', 'File with the password of the etcd user')
     .action((url: URL, flags: ImportFlags, command: Command) => run({ type: 'etcd', url }, flags, command));
-  const consul = sourceCommand('consul', 'Copy the keys from the output of consul kv export.')
-    .argument('<file>', 'The export; - is standard input')
+  const consul = sourceCommand('consul', 'Import keys from a file written by consul kv export.')
+    .argument('<file>', 'File with the output of consul kv export, or - to read standard input')
     .action((file: string, flags: ImportFlags, command: Command) =>
       run({ type: 'consul', file }, flags, command),
     );
   return new Command('import')
-    .description('Copy the content of the original Metad, etcd or Consul.')
+    .description('Import data from etcd, Consul or the original Metad.')
     .addCommand(metad)
     .addCommand(etcd)
     .addCommand(consul);
@@ -47,17 +57,23 @@ export function importCommand(options: ProgramOptions): Command {
 function sourceCommand(name: string, description: string): Command {
   return planCommand(name, description).option(
     '--max_value_size <size>',
-    "The nodes' max_value_size, if it is not the default. Larger values are left out",
+    "Skip values larger than this size. Set this option to match the max_value_size setting of the cluster's nodes. Default: 1MiB",
     (text) => flagParser(size({ min: 1, max: MAX_FILE_BYTES }))(text),
   );
 }
 
 function serverCommand(name: string, description: string): Command {
   return sourceCommand(name, description)
-    .argument('<url>', 'HOST:PORT or http(s)://HOST:PORT', parseUrl)
-    .option('--source_ca <path>', 'CA certificates for verifying the source (PEM)')
-    .option('--source_cert <path>', 'Client certificate for the source (PEM)')
-    .option('--source_key <path>', 'Private key of --source_cert (PEM)');
+    .argument('<url>', 'Address of the server to import from, as HOST:PORT or http(s)://HOST:PORT', parseUrl)
+    .option(
+      '--source_ca <path>',
+      'PEM file with the CA certificates for verifying the server that you import from',
+    )
+    .option(
+      '--source_cert <path>',
+      'PEM file with a TLS client certificate for the server that you import from',
+    )
+    .option('--source_key <path>', 'PEM file with the private key for --source_cert');
 }
 
 function parseUrl(text: string): URL {

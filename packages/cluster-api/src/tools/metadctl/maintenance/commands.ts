@@ -16,13 +16,16 @@ import type { ClusterFlags, KnownCluster } from './known-cluster.ts';
 
 // Declares `cluster`. The code of a command is loaded when it runs.
 
-const NEW_PACKAGE = ['--package <file>', 'Install this Debian package where metad is missing'] as const;
+const NEW_PACKAGE = [
+  '--package <file>',
+  'Debian package (.deb file) to install on machines that do not have metad yet',
+] as const;
 const NO_QUORUM = 'Restart a voter even if the cluster loses its quorum during the restart';
 const MAX_MACHINES = 1000;
 
 export function clusterCommand(options: ProgramOptions): Command {
   const group = new Command('cluster').description(
-    'Upgrade, repair, move or restore the machines of a cluster.',
+    'Upgrade, repair, move or restore the nodes of a cluster over SSH.',
   );
   const run = async (
     flags: ClusterFlags,
@@ -34,60 +37,87 @@ export function clusterCommand(options: ProgramOptions): Command {
 
   group
     .command('upgrade')
-    .description('Take a backup, and install a package on one node after the other.')
-    .argument('[addresses...]', 'Only these machines. Default: all', addMachines)
-    .requiredOption('--package <file>', 'The new Debian package')
+    .description('Take a backup, then install a new metad package over SSH, one node at a time.')
+    .argument('[addresses...]', 'Addresses of the nodes to upgrade. Default: all nodes', addMachines)
+    .requiredOption('--package <file>', 'Debian package (.deb file) of the metad release to install')
     .option(
       '--renew',
-      'Also renew the certificates, without confirmation, if any was issued for a year or less',
+      "After the upgrade, renew the nodes' TLS certificates without asking if any certificate has a total lifetime of one year or less. " +
+        'The new certificates are valid until the CA expires',
     )
     .option('--force', NO_QUORUM)
     .action((addresses, flags) => run(flags, (code, cluster) => code.upgrade(addresses, flags, cluster)));
 
   group
     .command('renew')
-    .description('Give the nodes new certificates, even if the current certificates have expired.')
-    .argument('[addresses...]', 'Only these machines. Default: all', addMachines)
+    .description(
+      'Install new TLS certificates on the nodes over SSH. This also works after the current certificates have expired.',
+    )
+    .argument(
+      '[addresses...]',
+      'Addresses of the nodes whose certificates to renew. Default: all nodes',
+      addMachines,
+    )
     .addOption(daysOption())
     .action((addresses, flags) => run(flags, (code, cluster) => code.renew(addresses, flags.days, cluster)));
 
   group
     .command('schedule-backups')
     .description('Schedule encrypted backups on the voters, and take the first backup.')
-    .argument('[target]', 's3://BUCKET/PREFIX, or a folder on each voter')
+    .argument(
+      '[target]',
+      'Where to store the backups: s3://BUCKET/PREFIX, or the absolute path of a folder on each voter. ' +
+        'Required unless a schedule already exists',
+    )
     .option(
       '--recipient <keys>',
-      'Encrypt for these age public keys, separated by commas. Default: generate a key in pki/backup.key',
+      'Public keys from age-keygen to encrypt the backups for, separated by commas. ' +
+        'By default, a new schedule uses the key in pki/backup.key, which is generated if it is missing',
     )
     .addOption(identityOption())
-    .option('--every <time>', 'Interval between backups. Default: 1d', checkedBy(parseTimerPeriod))
-    .option('--keep <count>', 'Number of backups to keep. Default: all', checkedBy(parseKeep))
+    .option(
+      '--every <time>',
+      'Interval between backups, at least 1h. Default for a new schedule: 1d',
+      checkedBy(parseTimerPeriod),
+    )
+    .option(
+      '--keep <count>',
+      'Number of most recent backups to keep; older backups are deleted. Default for a new schedule: all',
+      checkedBy(parseKeep),
+    )
     .addHelpText('after', SCHEDULE_NOTES)
     .action((target, flags) => run(flags, (code, cluster) => code.scheduleBackups(target, flags, cluster)));
 
   group
     .command('add-learner')
-    .description('Set up an invited learner (a non-voting read replica) that gateways can use.')
-    .argument('<address>', 'Address of the machine for the learner', nodeAddress)
+    .description(
+      'Set up a machine over SSH as an invited learner: a read-only node that joins with an invitation and never votes.',
+    )
+    .argument('<address>', 'IP address or host name of the machine to set up as a learner', nodeAddress)
     .option(
       '--for <hypervisors>',
-      'Configure the gateways at these addresses over SSH to prefer the learner. Without SSH, use gateway assign --prefer',
+      'Addresses of hypervisors, separated by commas, whose gateways (metadata proxies) should try the new learner first. ' +
+        'The gateways are configured over SSH. ' +
+        'If you have no SSH access, use metadctl gateway assign --prefer instead',
       addMachines,
     )
-    .option('--reports', 'Allow the learner to forward the SSH host keys and passwords that guests report')
-    .option('--tokens', 'Allow the learner to forward requests for identity tokens')
-    .option('--force', 'Add the learner even if its address belonged to a voter')
+    .option(
+      '--reports',
+      'Allow the learner to forward the SSH host keys and passwords that VMs post after booting',
+    )
+    .option('--tokens', "Allow the learner to forward VMs' requests for identity tokens (JWTs)")
+    .option('--force', 'Add the learner even if a voter previously used the same address')
     .option(...NEW_PACKAGE)
     .addHelpText('after', TWINS.learner)
     .action((address, flags) => run(flags, (code, cluster) => code.addLearner(address, flags, cluster)));
 
   group
     .command('replace')
-    .description('Replace a dead voter, or one that has lost its data.')
+    .description('Replace a voter that has failed or lost its data, and set up the replacement over SSH.')
     .argument('<id>', 'ID of the voter to replace', flagParser(identifier()))
     .argument(
       '[address]',
-      'Address of a new machine. Default: reuse the old machine, and move its data to a subfolder',
+      "Address of the replacement machine. By default, the old machine is reused, and the old node's data is moved to a subfolder",
       nodeAddress,
     )
     .option(...NEW_PACKAGE)
@@ -96,25 +126,40 @@ export function clusterCommand(options: ProgramOptions): Command {
 
   group
     .command('move')
-    .description('Move nodes to the new addresses of their machines.')
-    .argument('<addresses...>', 'The new addresses', addAddress)
+    .description('Reconfigure nodes over SSH after the addresses of their machines have changed.')
+    .argument(
+      '<addresses...>',
+      'New IP addresses or host names of the machines whose address has changed',
+      addAddress,
+    )
     .option('--force', `${NO_QUORUM}, and move nodes even if gateways would lose contact with the cluster`)
     .addHelpText('after', TWINS.move)
     .action((addresses, flags) => run(flags, (code, cluster) => code.move(addresses, cluster)));
 
   group
     .command('restore')
-    .description('Create a new cluster from a backup, on old or new machines.')
-    .argument('[source]', 'A backup, or a folder or s3://BUCKET/PREFIX to use the newest backup there')
-    .argument('[addresses...]', 'The machines of the voters. Default: the current voters', addAddress)
+    .description('Create a new cluster from a backup over SSH, on the existing machines or on new machines.')
+    .argument(
+      '[source]',
+      'Backup to restore. If you pass a folder or s3://BUCKET/PREFIX, the newest backup there is restored',
+    )
+    .argument(
+      '[addresses...]',
+      'Addresses of the machines that become the voters of the new cluster. Default: the machines of the current voters',
+      addAddress,
+    )
     .option(
       '--checksum <hex>',
-      'Require the backup checksum to start with these digits. Skips the confirmation, unless a node has newer data',
+      "Restore only if the backup's checksum starts with these hex digits (at least 16). " +
+        'You are then not asked for confirmation, unless a node has newer data than the backup',
       parseChecksum,
     )
-    .option('--force', 'Restore even if the existing cluster has a quorum, or may have one')
+    .option(
+      '--force',
+      'Restore even if the existing cluster still has a quorum, or a quorum cannot be ruled out',
+    )
     .addOption(
-      new Option('--abandon', 'Give up an unfinished restore, and keep the old cluster').conflicts([
+      new Option('--abandon', 'Cancel an unfinished restore, and keep the old cluster').conflicts([
         'checksum',
         'force',
       ]),
@@ -133,19 +178,24 @@ export function clusterCommand(options: ProgramOptions): Command {
 
   for (const command of group.commands)
     command
-      .option('--dry_run', 'Show the machines and the plan, and change nothing')
-      .option('--yes', 'Answer each question with yes')
+      .option('--dry_run', 'Show the state of the machines and the planned steps, and change nothing')
+      .option('--yes', 'Answer yes to all confirmation prompts')
       .option(
         '--ssh <user>',
-        'SSH user: root, or a user with sudo. Default: the user from the last change, or root',
+        'User to log in as over SSH: root, or a user with sudo. ' +
+          'Default: the SSH user saved by metadctl init or by a later metadctl cluster command, otherwise root',
         userName,
       )
       .option(
         '--dir <path>',
-        'Directory with the keys. Default: the key directory of the context, or pki',
+        "Directory in which metadctl init stored the cluster's CA and tokens. " +
+          'Default: the directory that the context (saved connection) uses, or ./pki',
         flagParser(path()),
       )
-      .option('--context <name>', 'Context of the cluster. Default: the current one');
+      .option(
+        '--context <name>',
+        'Name of the context (saved connection) that selects the cluster. Default: the current context',
+      );
   return group.addHelpText('after', NOTES);
 }
 

@@ -31,7 +31,7 @@ import { editProxies, type ProxyFlags, proxyOptions } from './proxies.ts';
 
 const NETWORK = [
   '<network>',
-  'Name of the network; "default" is the network of addresses without @NETWORK',
+  'Name of the network. Addresses that are written without @NETWORK belong to the network "default"',
   parseNetwork,
 ] as const;
 /** The list of proxies can be long, so it comes last. */
@@ -46,15 +46,18 @@ type SetFlags = WriteFlags & ProxyFlags & { readonly enroll?: readonly string[] 
  * in two networks is two clients.
  */
 export function networkCommand(options: ProgramOptions): Command {
-  const network = new Command('network').description('Manage the settings of networks.');
+  const network = new Command('network').description(
+    'Manage the settings of networks (named address spaces).',
+  );
   for (const make of [setCommand, listCommand, showCommand, removeCommand]) network.addCommand(make(options));
   return network;
 }
 
 function setCommand(options: ProgramOptions): Command {
-  const set = writeCommand('set', 'Change the settings of a network. Omitted settings are kept.').argument(
-    ...NETWORK,
-  );
+  const set = writeCommand(
+    'set',
+    'Change the settings of a network (a named address space). Settings that you omit keep their values.',
+  ).argument(...NETWORK);
   for (const [, setting] of NETWORK_SETTINGS) for (const option of optionsOf(setting)) set.addOption(option);
   return set.action((name: string, flags: SetFlags, command: Command) =>
     withClient(command, options, (session) =>
@@ -115,7 +118,10 @@ async function planSettings(name: string, flags: SetFlags, session: ManageSessio
 }
 
 function removeCommand(options: ProgramOptions): Command {
-  return writeCommand('remove', 'Remove the settings of a network. Its hosts and ranges stay.')
+  return writeCommand(
+    'remove',
+    'Remove the settings of a network. The hosts and IP ranges in the network are kept.',
+  )
     .argument(...NETWORK)
     .action((name: string, flags: WriteFlags, command: Command) =>
       withClient(command, options, (session) => {
@@ -136,7 +142,10 @@ function removeCommand(options: ProgramOptions): Command {
 
 function listCommand(options: ProgramOptions): Command {
   return manageCommand('list', 'List the networks that have settings or hosts.')
-    .option('--all', 'With --output json, yaml or value: also list those without settings, as the table does')
+    .option(
+      '--all',
+      'Include networks that have hosts but no settings in json, yaml and value output. Table output always includes these networks',
+    )
     .action((flags: { readonly all?: true }, command: Command) =>
       withClient(command, options, async (session) => {
         await expectLevel('a network', session);

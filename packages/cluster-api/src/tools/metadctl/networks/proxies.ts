@@ -15,8 +15,14 @@ export function proxyOptions(flag: string, help: string): Option[] {
     new Option(flags, description).argParser(collectProxies).conflicts('proxies');
   return [
     new Option(`${flag} <addresses>`, help).argParser(splitList),
-    edit('--add_proxies <addresses>', 'Add these proxies, and keep the others'),
-    edit('--remove_proxies <addresses>', 'Remove these proxies, and keep the others'),
+    edit(
+      '--add_proxies <addresses>',
+      "Add these IP addresses or CIDR ranges, separated by commas, to the network's trusted proxies",
+    ),
+    edit(
+      '--remove_proxies <addresses>',
+      "Remove these IP addresses or CIDR ranges, separated by commas, from the network's trusted proxies",
+    ),
   ];
 }
 

@@ -17,7 +17,11 @@ import { type WriteFlags, writeCommand, writeRetrying } from '../framework/write
 import { addGrantOptions, REMOVE_RULE } from '../hosts/grant-flags.ts';
 import { formatGrant, GRANT_HEADINGS, grantCells, shownGrant } from '../hosts/grant-output.ts';
 
-const RANGE = ['<range>', 'Such as 10.0.8.0/24, or 10.0.8.0/24@red', parseRange] as const;
+const RANGE = [
+  '<range>',
+  'IP range in CIDR notation, such as 10.0.8.0/24, or 10.0.8.0/24@red for a range in the network "red"',
+  parseRange,
+] as const;
 
 type RangeFlags = WriteFlags & GrantFlags;
 
@@ -37,20 +41,35 @@ export function rangeCommand(options: ProgramOptions): Command {
         return writeRetrying(plan, flags, session);
       }),
     );
-  const set = addGrantOptions(writeCommand('set', 'Create a range, or replace its mapping and its rules.'));
-  const edit = addGrantOptions(writeCommand('edit', 'Change some keys or rules of a range.'));
+  const set = addGrantOptions(
+    writeCommand(
+      'set',
+      'Create an IP range, or replace its /self mapping and access rules. ' +
+        'A range applies to clients that have no host, mapping or rules of their own.',
+    ),
+  );
+  const edit = addGrantOptions(
+    writeCommand('edit', 'Change individual /self keys or access rules of an IP range, and keep the rest.'),
+  );
   set.addHelpText(
     'after',
     '\nUnlike network set, this removes the mapping keys and rules that you omit. To keep them, use metadctl range edit.',
   );
   edit.addHelpText('after', '\nTo create a range, or to replace it whole, use metadctl range set.');
   return new Command('range')
-    .description('Manage IP ranges, which give a mapping and rules to addresses that have no host.')
+    .description(
+      'Manage IP ranges, which define what clients can read if they are not registered individually.',
+    )
     .addCommand(writing(set, (_, flags) => newGrant(flags)))
     .addCommand(listCommand(options))
     .addCommand(showCommand(options))
     .addCommand(writing(edit.option(...REMOVE_RULE), (range, flags) => editGrant(expectGrant(range), flags)))
-    .addCommand(writing(writeCommand('remove', 'Remove a range.'), (range) => expectGrant(range) && null));
+    .addCommand(
+      writing(
+        writeCommand('remove', 'Remove an IP range, with its /self mapping and access rules.'),
+        (range) => expectGrant(range) && null,
+      ),
+    );
 }
 
 function newGrant(flags: GrantFlags): Grant {
@@ -74,8 +93,8 @@ function expectGrant({ range, grant }: Range): Grant {
 }
 
 function listCommand(options: ProgramOptions): Command {
-  return manageCommand('list', 'List the ranges.')
-    .option('--network <network>', 'Only ranges in this network', parseNetwork)
+  return manageCommand('list', 'List the IP ranges, with their /self mappings and access rules.')
+    .option('--network <network>', 'List only the IP ranges in this network', parseNetwork)
     .action(({ network }: { network?: string }, command: Command) =>
       withClient(command, options, async (session) => {
         await expectLevel('a range', session);
@@ -104,7 +123,7 @@ function entryOf(range: string, grant: Grant) {
 }
 
 function showCommand(options: ProgramOptions): Command {
-  return manageCommand('show', 'Show the mapping and the rules of a range.')
+  return manageCommand('show', 'Show the /self mapping and access rules of an IP range.')
     .argument(...RANGE)
     .action((range: string, _flags: unknown, command: Command) =>
       withClient(command, options, async (session) => {

@@ -49,22 +49,33 @@ Boot files take effect only at a VM's first boot. Hosts read the profile's data 
 
 /** `profile`: manages the boot files and the data that many hosts share. */
 export function profileCommand(options: ProgramOptions): Command {
-  const profile = new Command('profile').description('Manage the boot files and data that hosts share.');
+  const profile = new Command('profile').description(
+    'Manage profiles: cloud-init files and data that hosts share.',
+  );
   for (const make of [setCommand, listCommand, showCommand, removeCommand]) profile.addCommand(make(options));
   return profile;
 }
 
 function setCommand(options: ProgramOptions): Command {
-  return writeCommand('set', 'Create a profile, or change one. Omitted settings are kept.')
+  return writeCommand(
+    'set',
+    'Create or change a profile: cloud-init files and data that hosts share. Settings that you omit keep their values.',
+  )
     .argument(...PROFILE)
     .option(...CLOUD_INIT_OPTION)
     .option(...REMOVE_FILE_OPTION)
-    .option('--merge', 'Add its user-data and vendor-data to those of earlier profiles')
+    .option(
+      '--merge',
+      "Merge this profile's user-data and vendor-data with the files from profiles earlier in a host's profile list, instead of replacing those files",
+    )
     .addOption(noMergeOption())
-    .option('--data <file>', 'Replace /profiles/NAME with this JSON or YAML file; - is standard input')
+    .option(
+      '--data <file>',
+      "Replace the profile's data at /profiles/NAME with this JSON or YAML file. Use - to read standard input",
+    )
     .option(
       '--tenant <name>',
-      'Tenant that owns the profile; using it for a host of another tenant causes a warning; empty for none',
+      'Tenant that owns the profile, or "" for no tenant. Assigning the profile to another tenant\'s host causes a warning',
     )
     .addHelpText('after', SET_NOTES)
     .action((name: string, flags: SetFlags, command: Command) => {
@@ -119,9 +130,12 @@ async function withData(
 }
 
 function removeCommand(options: ProgramOptions): Command {
-  return writeCommand('remove', 'Remove a profile that no host or network uses, with its boot files.')
+  return writeCommand(
+    'remove',
+    'Remove a profile and its cloud-init files. The profile must not be in use by any host or network.',
+  )
     .argument(...PROFILE)
-    .option('--data', 'Remove its data at /profiles/NAME, too')
+    .option('--data', "Also delete the profile's data at /profiles/NAME")
     .action((name: string, flags: WriteFlags & { readonly data?: true }, command: Command) =>
       withClient(command, options, (session) => {
         const plan = async () => {
@@ -141,20 +155,26 @@ function cellsOf({ name, hosts, tenant = '-', files, merge }: ManagedProfile): s
 }
 
 function listCommand(options: ProgramOptions): Command {
-  return manageCommand('list', 'List the profiles.').action((_flags: unknown, command: Command) =>
-    withClient(command, options, async (session) => {
-      const profiles = await allProfiles(session);
-      const listing = new Listing(session, HEADINGS);
-      listing.add(profiles.map((one) => ({ document: one, cells: cellsOf(one), value: one.name })));
-      listing.end('There are no profiles. Create one with metadctl profile set NAME.');
-    }),
+  return manageCommand('list', 'List the profiles (cloud-init files and data that hosts share).').action(
+    (_flags: unknown, command: Command) =>
+      withClient(command, options, async (session) => {
+        const profiles = await allProfiles(session);
+        const listing = new Listing(session, HEADINGS);
+        listing.add(profiles.map((one) => ({ document: one, cells: cellsOf(one), value: one.name })));
+        listing.end('There are no profiles. Create one with metadctl profile set NAME.');
+      }),
   );
 }
 
 function showCommand(options: ProgramOptions): Command {
-  return manageCommand('show', 'Show a profile, or print one of its boot files.')
+  return manageCommand('show', 'Show a profile, or print one of its cloud-init files.')
     .argument(...PROFILE)
-    .addOption(new Option('--file <name>', 'Print this boot file as it was stored').choices(BOOT_FILES))
+    .addOption(
+      new Option(
+        '--file <name>',
+        'Print this cloud-init file of the profile, exactly as it was stored',
+      ).choices(BOOT_FILES),
+    )
     .action((name: string, { file }: { readonly file?: BootFile }, command: Command) =>
       withClient(command, options, async (session) => {
         const { value: profile } = await readExistingProfile(name, session);

@@ -22,7 +22,9 @@ export function certCommand({ print }: ProgramOptions): Command {
       .command('ca')
       .description('Create a private certificate authority: ca.crt and ca.key.')
       .addOption(
-        new Option('--name <name>', 'Name of the authority').argParser(authorityName).default('metad CA'),
+        new Option('--name <name>', 'Common name in the CA certificate')
+          .argParser(authorityName)
+          .default('metad CA'),
       ),
     AUTHORITY_DAYS,
   ).action(async (flags: AuthorityFlags) => (await import('./make-cert.ts')).makeAuthority(flags, print));
@@ -42,7 +44,10 @@ export function certCommand({ print }: ProgramOptions): Command {
   withCommonFlags(
     cert
       .command('learner')
-      .description('Create a server-only certificate for an invited learner.')
+      .description(
+        'Create a TLS server certificate for an invited learner (a read-only node that joins with an invitation). ' +
+          'The certificate is not valid for client authentication.',
+      )
       .requiredOption(
         '--address <hosts>',
         'IP addresses and host names of the learner, separated by commas',
@@ -54,14 +59,18 @@ export function certCommand({ print }: ProgramOptions): Command {
     cert
       .command('client')
       .description('Create the certificate of a client: NAME.crt and NAME.key.')
-      .requiredOption('--name <name>', 'Name of the client', clientName),
+      .requiredOption(
+        '--name <name>',
+        'Name of the client, used in the certificate and in the file names',
+        clientName,
+      ),
     CLIENT_DAYS,
   ).action(async (flags: ClientFlags) => (await import('./make-cert.ts')).makeClient(flags, print));
   return cert;
 }
 
 export function daysOption(days?: number): Option {
-  const help = `Days until the certificate expires${days === undefined ? '. Default: it expires together with the CA' : ''}`;
+  const help = `Days until the certificate expires${days === undefined ? '. By default, the certificate is valid until the CA expires' : ''}`;
   return new Option('--days <number>', help)
     .argParser(flagParser(integer({ min: 1, max: MAX_DAYS })))
     .default(days);
@@ -70,12 +79,15 @@ export function daysOption(days?: number): Option {
 function withCommonFlags(command: Command, days?: number): Command {
   return command
     .addOption(
-      new Option('--dir <path>', 'Directory of the certificate authority and of the new files')
+      new Option(
+        '--dir <path>',
+        'Directory that holds ca.crt and ca.key, and to which the new files are written',
+      )
         .argParser(flagParser(path()))
         .default('.', 'current directory'),
     )
     .addOption(daysOption(days))
-    .option('--force', 'Replace the files if they exist')
+    .option('--force', 'Overwrite the certificate and key files if they exist')
     .addHelpText('after', EXIT_CODE);
 }
 

@@ -4,7 +4,7 @@ import type { ProgramOptions } from '../framework/manage-command.ts';
 /** `completion`: prints the script for tab completion in bash, zsh or fish. */
 export function completionCommand({ print }: ProgramOptions): Command {
   return new Command('completion')
-    .description('Print a script that completes commands, options, paths and hosts.')
+    .description('Print a shell script for tab completion of commands, options, paths and hosts.')
     .addArgument(new Argument('<shell>', 'Shell that will run the script').choices(Object.keys(SCRIPTS)))
     .addHelpText('after', NOTES)
     .action((shell: keyof typeof SCRIPTS) => print(SCRIPTS[shell].trim()));

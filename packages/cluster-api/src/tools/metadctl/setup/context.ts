@@ -18,7 +18,9 @@ export function contextCommand({ print }: ProgramOptions): Command {
   );
   context.addHelpText('after', NOTES);
 
-  addConnectionOptions(context.command('add').description('Save the options for a connection under a name.'))
+  addConnectionOptions(
+    context.command('add').description('Save the options for connecting to a cluster as a named context.'),
+  )
     .argument('<name>', 'Name of the new context')
     .option('--force', 'Replace the context if it exists')
     .action(async (name: string, { force, ...flags }: ConnectionFlags & { force?: true }) => {
@@ -34,8 +36,8 @@ export function contextCommand({ print }: ProgramOptions): Command {
 
   context
     .command('use')
-    .description('Choose the context that later commands use.')
-    .argument('<context>', 'Name of a context')
+    .description('Choose the context (saved connection) that later commands use by default.')
+    .argument('<context>', 'Name of the context, as shown by metadctl context list')
     .action(async (name: string) => {
       const file = new ContextFile();
       const { endpoints } = file.get(name);
@@ -45,7 +47,7 @@ export function contextCommand({ print }: ProgramOptions): Command {
 
   context
     .command('list')
-    .description('List the contexts. An asterisk marks the one in use.')
+    .description('List the contexts (saved connections). An asterisk marks the current context.')
     .addOption(outputOption())
     .action(({ output }: { output: OutputForm }) => {
       const { contexts, current } = new ContextFile();
@@ -59,8 +61,10 @@ export function contextCommand({ print }: ProgramOptions): Command {
 
   context
     .command('remove')
-    .description('Remove a context. The cluster, and the token and certificate files, are not affected.')
-    .argument('<context>', 'Name of a context')
+    .description(
+      'Remove a context (saved connection). The cluster and the token and certificate files are not affected.',
+    )
+    .argument('<context>', 'Name of the context, as shown by metadctl context list')
     .action(async (name: string) => {
       const file = new ContextFile();
       file.get(name);

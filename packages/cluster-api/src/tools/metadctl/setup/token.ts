@@ -12,18 +12,29 @@ interface CreateFlags {
 
 /** `token`: the credentials of programs and people for the manage and the cluster port. */
 export function tokenCommand(options: ProgramOptions): Command {
-  const create = manageCommand('create', 'Create a token. Existing tokens with the same name remain valid.')
-    .argument('<name>', 'Name of a program or a person, recorded in the history as the author of changes')
+  const create = manageCommand(
+    'create',
+    'Create an access token for the management API. Existing tokens with the same name remain valid.',
+  )
+    .argument(
+      '<name>',
+      'Name of the program or person that will use the token. The history shows this name as the author of changes',
+    )
     .requiredOption(
       '--scope <scope>',
-      `Allowed requests: ${SCOPES.join(', ')}. Can be repeated. read=/PATH and write=/PATH allow only a part of the data, addresses=NETWORK only one network`,
+      `Permission to grant (repeatable): ${SCOPES.join(', ')}. ` +
+        'Use read=/PATH or write=/PATH to limit access to the data at and below a path. ' +
+        'Use addresses=NETWORK to allow assigning host addresses in only one network',
       addScope,
     )
     .option(
       '--expires <when>',
-      'A date such as 2027-01-31, or a time from now such as 90d or 12h. Default: never',
+      'When the token expires: a date such as 2027-01-31, or a duration from now such as 90d or 12h. Default: never',
     )
-    .option('--certificate', 'Accept client certificates with this name, instead of a token')
+    .option(
+      '--certificate',
+      'Instead of creating a token, grant the scopes to TLS client certificates that were issued for this name',
+    )
     .addHelpText('after', CREATE_EXAMPLE)
     .action((name: string, { scope, expires, certificate }: CreateFlags, command: Command) =>
       withClient(command, options, async ({ client, signal, show }) => {
@@ -36,7 +47,7 @@ export function tokenCommand(options: ProgramOptions): Command {
 
   const list = manageCommand(
     'list',
-    'List the tokens and certificates, with their scopes and expiration times.',
+    'List the access tokens and accepted client certificate names, with their scopes and expiration times.',
   ).action((_: unknown, command: Command) =>
     withClient(command, options, async ({ client, signal, show }) => {
       const found = await client.credentials.list({ signal });
@@ -52,8 +63,11 @@ export function tokenCommand(options: ProgramOptions): Command {
     'revoke',
     'Revoke all tokens with this name, and stop accepting client certificates with this name.',
   )
-    .argument('<name>', 'Name of a program or a person')
-    .option('--keep_newest', 'Revoke only the older tokens')
+    .argument('<name>', 'Name of the token or client certificate, as shown by metadctl token list')
+    .option(
+      '--keep_newest',
+      'Keep the newest token with this name and revoke only the older tokens, to finish a token rotation',
+    )
     .action((name: string, { keep_newest: keeps }: { keep_newest?: true }, command: Command) =>
       withClient(command, options, async ({ client, signal, show }) => {
         await client.credentials.revoke(name, { signal, keep: keeps && 'newest' });
@@ -62,7 +76,7 @@ export function tokenCommand(options: ProgramOptions): Command {
       }),
     );
 
-  const token = new Command('token').description('Manage the tokens of programs and people.');
+  const token = new Command('token').description('Manage access tokens for the management API.');
   for (const command of [create, list, revoke]) token.addCommand(command);
   return token;
 }
