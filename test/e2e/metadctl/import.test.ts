@@ -46,7 +46,7 @@ test('the original Metad is read through its manage port', async () => {
   expect(await selfOf('10.0.1.6@old')).toEqual({ host: { zone: 'c' } });
   expect(await run(`metad ${stores.address}/wrong`)).toMatchObject({
     code: 1,
-    output: expect.stringContaining('answered 404'),
+    output: expect.stringContaining('returned HTTP 404'),
   });
 });
 
