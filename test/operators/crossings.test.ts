@@ -242,7 +242,7 @@ describe('an undo of a deletion', () => {
     for (const line of [undo, `${undo} --dry-run`])
       expect(await site.run(line)).toEqual({
         code: 4,
-        output: expect.stringMatching(/db got .* add --expose/),
+        output: expect.stringMatching(/content to db, whose .* add --expose/),
       });
     await site.must(`${undo} --expose`);
   });

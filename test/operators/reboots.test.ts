@@ -131,7 +131,9 @@ describe('a VM that runs before its registration', () => {
     const hosts = nics.map((nic, n) => [`h${n}`, { macs: [nic], cloudInit: { 'user-data': '#!/bin/sh' } }]);
     expect(await warningsOf(`apply ${site.fileWith({ hosts: Object.fromEntries(hosts) })} --yes`)).toEqual([
       expect.stringMatching(/^"h0" and 5 more: the VM is already running/),
-      expect.stringMatching(/^"h0" and 5 more: a reboot .* host list --reboot at-risk/),
+      expect.stringMatching(
+        /^"h0" and 5 more: cloud-init needs the cluster at every reboot.* host list --reboot at-risk/,
+      ),
     ]);
   });
 

@@ -241,7 +241,7 @@ describe('the gateway', skipFor(whyNoHypervisor()), () => {
       'metad-gateway attach',
     );
     expect(await outputOf(`metad-gateway attach tap9 --mac ${WEB}`)).toMatch(
-      /not served: vnet5 had.*\nexit code 1/,
+      /not served: vnet5 already uses.*\nexit code 1/,
     );
     expect(await run('metad-gateway attach fc0 --mac 02-54-00-00-00-01; ask new; poll new')).toBe(
       `fc0 is served as ${HOSTS.new}.\nnew`,

@@ -269,7 +269,7 @@ test('a change of the plan stops the write, and a change beside it does not', as
   await client.data.merge('/a/b', { x: '1', y: '1' });
   const file = fileOf('a.yaml', 'data: {a: {b: {x: 2}}, c: 2}');
   const meanwhile = (path: string) => async (writes: number) => writes === 0 && client.data.merge(path, '3');
-  await expect(applyWith(file, meanwhile('/a/b/x'))).rejects.toThrow(/meanwhile; nothing was written/);
+  await expect(applyWith(file, meanwhile('/a/b/x'))).rejects.toThrow(/in the meantime; nothing was written/);
   expect(await client.data.get('/c')).toMatchObject({ found: false });
   await applyWith(file, meanwhile('/a/b/y'));
   expect(await client.data.get('/a/b')).toMatchObject({ value: { x: '2', y: '3' } });
@@ -340,7 +340,9 @@ test('host list prints a table without formulas that apply reads back, and an in
   expect(output).toBe(`name,address,note\nweb,10.0.0.1,"'=1+1;""x"""\nweb,fd00::1@red,"'=1+1;""x"""\n`);
   expect((await run(`apply ${fileOf('hosts.csv', output)}`)).output).toBe('Nothing to change.\n');
   expect((await run('host list --format csv --column note --network red')).output).toBe(output);
-  expect((await run('host list --format csv --column diskSize')).output).toContain('another key, disksize');
+  expect((await run('host list --format csv --column diskSize')).output).toContain(
+    'a different key, disksize',
+  );
   const customTags = [{ tag: '!unsafe', resolve: (text: string) => ({ unsafe: text }) }];
   expect(parse((await run('host list --format ansible --column t')).output, { customTags }).all).toEqual({
     hosts: { web: { ansible_host: '10.0.0.1', metad_t: { unsafe: '{{ x }}\n' } } },

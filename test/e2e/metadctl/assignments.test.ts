@@ -83,7 +83,7 @@ test('a new hypervisor gets the networks of another, and holds up a handover unt
   await ctl('gateway off hv2');
   await ctl('gateway assign --all --withdraw red');
   await confirm();
-  expect(await ctl('gateway assign --all --wait')).toEqual(ended(0, /are off: hv2/));
+  expect(await ctl('gateway assign --all --wait')).toEqual(ended(0, /are marked as off: hv2/));
   expect(await ctl('gateway assign hv1 --network blue=br1:20')).toEqual(
     ended(1, /not confirmed by hv2; wait .* after a restore/),
   );
