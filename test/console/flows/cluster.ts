@@ -27,7 +27,7 @@ export function clusterFlows(stage: Stage): void {
     await tab.shows(tab.page.locator('figcaption'), [
       expect.stringMatching(/^Reads\/s · node 1 [\d.]+$/),
       expect.stringMatching(/^Writes\/s · cluster [\d.]+$/),
-      'Waits · node 1 1',
+      'Watches · node 1 1',
     ]);
     await stream.body?.cancel();
   });
