@@ -246,7 +246,7 @@ func (g *gateway) handleMetrics(w http.ResponseWriter, r *http.Request) {
 		return "metad_gateway_" + name
 	}
 	fmt.Fprintf(w, "%s{version=%q} 1\n", describe("build_info", "gauge", "Version of the gateway."), g.Version)
-	name := describe("ports", "gauge", "NICs of running VMs, by state: served, unserved or ignored.")
+	name := describe("ports", "gauge", "NICs of running VMs, by state: served, unserved (the NIC should get metadata, but does not) or ignored.")
 	for _, state := range []discovery.State{discovery.Served, discovery.Unserved, discovery.Ignored} {
 		fmt.Fprintf(w, "%s{state=%q} %d\n", name, state, counts[state])
 	}

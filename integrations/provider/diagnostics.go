@@ -22,7 +22,7 @@ func addError(diagnostics *diag.Diagnostics, summary string, err error) {
 	case errors.Is(err, client.ErrUnknownOutcome):
 		detail += "\n\nRun a new plan to see whether the write was applied. If it created a resource, that resource is missing from the state, so import it."
 	case client.HasStatus(err, http.StatusUnauthorized):
-		detail = "The token or certificate is missing, wrong or expired. Set token_file or token, or cert and key."
+		detail = "The token or certificate is missing, wrong, expired or revoked. Set token_file or token, or cert and key."
 	case isUntrusted:
 		detail += "\n\nSet ca to the ca.crt of the cluster."
 	}

@@ -92,7 +92,7 @@ var networkName = regexp.MustCompile(`^[a-z0-9][a-z0-9._-]{0,62}$`)
 
 func checkNetworkName(name string) error {
 	if !networkName.MatchString(name) {
-		return fmt.Errorf(`%q is not the name of a network; expected up to 63 lower-case letters, digits, ".", "_" and "-"`, name)
+		return fmt.Errorf(`%q is not the name of a network; expected up to 63 lower-case letters, digits, ".", "_" and "-", starting with a letter or digit`, name)
 	}
 	return nil
 }

@@ -147,7 +147,7 @@ function resetPosition(db: Database.Database, plan: RestorePlan): Position {
       'damaged',
       `${backup} is damaged: its record of the last applied log entry is missing; use another backup`,
     );
-  const before = decoding(backup, () => decodePosition(row));
+  const before = decoding(backup, () => decodePosition(row), 'use another backup');
   const applied = { term: term(1), leader: identity.node, index: logIndex(1) };
   const next = versionAfterRestore(version(Math.max(before.version, afterVersion)));
   const history = new HistoryTable(db, HISTORY_LIMITS);

@@ -66,7 +66,7 @@ function readSide(db: Database.Database, file: string, schema: string): Side {
       'damaged',
       `${file} is damaged: its record of the last applied log entry is missing; ${ADVICE}`,
     );
-  return { schema, position: decoding(file, () => decodePosition(row)) };
+  return { schema, position: decoding(file, () => decodePosition(row), ADVICE) };
 }
 
 function compare(db: Database.Database, sides: readonly [Side, Side], limit: number): StateDifferences {

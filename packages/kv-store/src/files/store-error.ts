@@ -101,11 +101,11 @@ export function isSystemError(error: unknown): error is NodeJS.ErrnoException {
 }
 
 /** Runs `decode` on rows of `file`. Any error means that the file is damaged. */
-export function decoding<T>(file: string, decode: () => T): T {
+export function decoding<T>(file: string, decode: () => T, advice = REBUILD_ADVICE): T {
   try {
     return decode();
   } catch (error) {
-    throw new StoreError('damaged', `${file} is damaged: it has invalid values; ${REBUILD_ADVICE}`, {
+    throw new StoreError('damaged', `${file} is damaged: it has invalid values; ${advice}`, {
       cause: error,
       damagedFile: file,
     });
@@ -129,7 +129,9 @@ function describe(file: string, error: InstanceType<typeof Database.SqliteError>
     case 'locked':
       return `${what}: another process is using this data directory`;
     case 'damaged':
-      return `${what}: the file is damaged; ${advice}`;
+      return error.code === 'SQLITE_NOTADB'
+        ? `${what}: either this is not a metad backup or database, or the file is damaged; ${advice}`
+        : `${what}: the file is damaged; ${advice}`;
     default:
       return withAdvice(what, diskAdvice(error.code));
   }

@@ -162,7 +162,11 @@ function readManifest(
     throw new StoreError('newerFormat', `${what}: run a newer release`);
   }
   checkKnownLevel(featureLevel, `${file} has`, 'use the same release as the cluster that created this file');
-  const { applied, version, digest, membership } = decoding(file, () => decodePosition(position));
+  const { applied, version, digest, membership } = decoding(
+    file,
+    () => decodePosition(position),
+    SNAPSHOT_FILE.advice,
+  );
   const manifest = {
     format,
     featureLevel,

@@ -146,9 +146,13 @@ export function bootFileOf({
 }
 
 function messageOf(answer: NodeAnswer): string | null {
-  // Errors of the metadata port are plain text. Other text may be the page of a proxy.
-  if (answer.headers['x-metad-error'] !== undefined) return answer.text.trim();
   const document = documentOf(answer);
+  // Errors of the metadata port are plain text, and those of the cluster port have the field `err`. Text without this
+  // header may be the page of a proxy.
+  if (answer.headers['x-metad-error'] !== undefined)
+    return Object(document).err?.code === 404
+      ? 'an endpoint is a cluster port; use the manage port of that node (9611 by default)'
+      : answer.text.trim();
   if (typeof document !== 'object' || document === null || !('message' in document)) return null;
   return typeof document.message === 'string' ? document.message : null;
 }

@@ -66,7 +66,7 @@ export function explainUsage(chain: readonly X509Certificate[], usage: keyof typ
   return chain.flatMap((certificate, depth) => {
     // In Node.js, `keyUsage` is the extended key usage. Without that extension, every usage is allowed.
     if (certificate.keyUsage?.includes(id) ?? true) return [];
-    const lack = `${nameAt(certificate, depth)} lacks the extended key usage ${usage}`;
+    const lack = `${nameAt(certificate, depth)} does not have the extended key usage ${usage}`;
     return { kind: usage, text: `${lack}, which a node needs to ${use}; issue it again with ${usage}` };
   });
 }

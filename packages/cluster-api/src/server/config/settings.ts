@@ -117,13 +117,18 @@ export const SETTINGS = z.object({
     null,
     'Join a cluster as a learner, using the invitation in this file. See metadctl member invite',
   ),
-  leave_on_stop: cluster(flag(), null, 'false', 'Leave the cluster on shutdown (invited learners only)'),
+  leave_on_stop: cluster(
+    flag(),
+    null,
+    'false',
+    'Leave the cluster on shutdown (only for a learner that joined with an invitation)',
+  ),
   standby: cluster(flag(), null, 'false', 'If the data directory is empty, wait to be added to a cluster'),
   join: cluster(
     nodeAddresses().nullable(),
     '<addresses>',
     null,
-    'If the data directory is empty, ask these members of a cluster to add this node: HOST:PORT,... An invited learner also looks for voters at these addresses',
+    'If the data directory is empty, ask these members of a cluster to add this node: HOST:PORT,... A learner that joins with an invitation also looks for voters at these addresses',
   ),
   initial_cluster: cluster(
     members().nullable(),

@@ -75,7 +75,8 @@ export function buildProgram(options: ProgramOptions, wanted = ''): Command {
     .helpOption('-h, --help', 'Show this help')
     .helpCommand(false)
     .addHelpText('after', '\nFor the options of a command, run metadctl COMMAND --help.')
-    .configureHelp({ groupItems })
+    // By default, commander does not wrap descriptions that have fewer than 40 columns, as in `host --help`.
+    .configureHelp({ groupItems, minWidthToWrap: 20 })
     .configureOutput({
       outputError: (text, write) =>
         write(withoutControls(withoutSecrets(withOptionHint(text))).replace(/^error: /, 'metadctl: ')),

@@ -61,7 +61,7 @@ const CAUSES: Readonly<
   unavailable: {
     reason: "the nodes that they query are unavailable, or further behind than the network's maxLag",
     remedy: (network) =>
-      `repair the nodes that are stale, or raise the maxLag of the network ${network}. ${SEE_REQUESTS}`,
+      `fix the nodes that are stale, or raise the maxLag of the network ${network}. ${SEE_REQUESTS}`,
   },
   overloaded: {
     reason: 'they exceed the client limits of the nodes',

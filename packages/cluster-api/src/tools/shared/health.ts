@@ -181,7 +181,7 @@ function bringBackRemedy(voters: readonly Member[]): string {
   return [
     ...(down.length > 0 ? [`start ${listNodes(down)}`] : []),
     ...(others.length > 0
-      ? [`repair ${listNodes(others)}, as advised by the other tests of metadctl check health`]
+      ? [`follow the advice for ${listNodes(others)} in the other tests of metadctl check health`]
       : []),
   ].join(', and ');
 }
@@ -191,7 +191,8 @@ function quorumRemedy({ asked, members }: ClusterView): string {
   if (missing.every(({ status }) => status !== null)) return bringBackRemedy(missing);
   return (
     `${bringBackRemedy(missing)}. If those nodes are running, node ${asked.id} is cut off: repair its network. If their addresses have ` +
-    'changed, run metadctl member move. If a majority is lost for good, restore a backup'
+    'changed, run metadctl member move. If a majority is lost for good, first back up a surviving node with metadctl backup FILE --local, ' +
+    'and then restore that backup: see "A lost majority" in docs/operations/incidents.md'
   );
 }
 
@@ -292,7 +293,7 @@ function warningsAbout({ id, status, role }: Member, { asked, members }: Cluster
   );
   if (id !== asked.id && role !== 'quarantined' && unlinked.length > 0)
     warnings.push(
-      warn('links', `it has no connection to ${listNodes(unlinked)}`, 'repair the network between them'),
+      warn('links', `it has no connection to ${listNodes(unlinked)}`, 'fix the network between them'),
     );
   return warnings;
 }

@@ -21,6 +21,8 @@ interface AffectedMembers {
   readonly address: string;
   /** ` --learner`, if none of them votes. */
   readonly learner: string;
+  /** Whether the cluster has the quorum that a change of its members needs. */
+  readonly hasQuorum: boolean;
 }
 
 /** A health check of one member, for one problem. */
@@ -41,7 +43,7 @@ export function checkMembers(
 ): Fault | null {
   const groups = Map.groupBy(members, (member) => checks.find(({ has }) => has(member, view)));
   return joinFaults(
-    [...groups].flatMap(([check, group]) => check?.describe(affectedMembersOf(group), view) ?? []),
+    [...groups].flatMap(([check, group]) => check?.describe(affectedMembersOf(group, view), view) ?? []),
   );
 }
 
@@ -53,7 +55,7 @@ export function joinFaults(faults: readonly Fault[]): Fault | null {
   };
 }
 
-function affectedMembersOf(members: readonly Member[]): AffectedMembers {
+function affectedMembersOf(members: readonly Member[], { hasQuorum }: ClusterView): AffectedMembers {
   const only = members.length === 1 ? members[0] : undefined;
   return {
     members,
@@ -61,6 +63,7 @@ function affectedMembersOf(members: readonly Member[]): AffectedMembers {
     id: String(only?.id ?? 'ID'),
     address: only?.address ?? 'ADDRESS',
     learner: members.some(({ isVoter }) => isVoter) ? '' : ' --learner',
+    hasQuorum,
   };
 }
 
@@ -86,14 +89,18 @@ function replaceRemedy({ id, learner }: AffectedMembers, steps: string): string 
     : steps;
 }
 
+const NEEDS_QUORUM = 'A member can be replaced or removed only while the cluster has a quorum';
+
 function rebuildRemedy(affected: AffectedMembers): string {
   const { nodes, id, address, learner } = affected;
   const steps = `start ${nodes} with --standby and a new, empty data directory (keep the old one), and run metadctl member replace ${id} ${id} ${address}${learner}`;
-  return replaceRemedy(affected, steps);
+  const remedy = replaceRemedy(affected, steps);
+  return affected.hasQuorum ? remedy : `${remedy}. ${NEEDS_QUORUM}`;
 }
 
 function ifLostRemedy(affected: AffectedMembers): string {
-  const { id, learner } = affected;
+  const { id, learner, hasQuorum } = affected;
+  if (!hasQuorum) return NEEDS_QUORUM;
   return learner === ''
     ? `If a voter is lost for good, ${replaceRemedy(affected, 'use metadctl member replace')}`
     : `If a learner is lost for good, run metadctl member remove ${id}`;
@@ -174,7 +181,7 @@ export const UNREACHABLE: readonly MemberCheck[] = [
       !isConnected && role !== 'quarantined' && asked.state !== 'Shutdown',
     describe: ({ nodes }, { asked }) => ({
       fault: `node ${asked.id} has no connection to ${nodes}, although both ends are running`,
-      remedy: `repair the network between node ${asked.id} and ${nodes}. If one refuses the other, their logs say why`,
+      remedy: `fix the network between node ${asked.id} and ${nodes}. If one refuses the other, their logs say why`,
     }),
   },
 ];
@@ -291,7 +298,7 @@ export const STALE: readonly MemberCheck[] = [
   ),
   staleBy(
     ({ status }, { leader }) => status !== null && leader !== null && status.links[leader.id] === false,
-    ({ nodes }, { leader }) => `repair the network between ${nodes} and the leader, node ${leader?.id}`,
+    ({ nodes }, { leader }) => `fix the network between ${nodes} and the leader, node ${leader?.id}`,
   ),
   staleBy(
     awaitsSnapshot,

@@ -17,6 +17,6 @@ export function findLack(identity: Identity, { scopes, path }: Need): Problem | 
   if (isAllowed) return null;
   const needed = scopes.map((scope) => `"${scope}"`).join(' or ');
   const where = path === null ? '' : path === '/' ? ' for all paths' : ` for ${path}`;
-  const message = `the credential ${JSON.stringify(identity.name ?? '')} lacks the scope ${needed}${where}`;
+  const message = `the credential ${JSON.stringify(identity.name ?? '')} does not have the scope ${needed}${where}`;
   return { reason: 'forbidden', message };
 }

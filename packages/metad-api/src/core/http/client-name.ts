@@ -7,7 +7,7 @@ import { canonicalAddress } from './ip-address.ts';
 
 export const NETWORK_NAME = /^[a-z0-9][a-z0-9._-]{0,62}$/;
 export const EXPECTED_NETWORK =
-  'expected the name of a network: up to 63 lower-case letters, digits, ".", "_" and "-"';
+  'expected the name of a network: up to 63 lower-case letters, digits, ".", "_" and "-", starting with a letter or digit';
 
 /** The name under which a canonical address or range of a network is stored. */
 export function inNetwork(address: string, network: string): string {

@@ -58,7 +58,7 @@ export function createGuard({
 }: GuardOptions): Guard {
   const unauthorized: Problem = {
     reason: 'unauthorized',
-    message: `the ${port} token is missing, wrong or expired; send it as "Authorization: Bearer TOKEN"`,
+    message: `the ${port} token is missing, wrong, expired or revoked; send it as "Authorization: Bearer TOKEN"`,
     headers: { 'WWW-Authenticate': 'Bearer' },
   };
   const isOwnToken = createTokenCheck();

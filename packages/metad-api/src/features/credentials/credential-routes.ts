@@ -244,7 +244,7 @@ function revokeRoute(app: PortApp, parts: ManageParts): void {
 const LOCKED_OUT: Problem = {
   reason: 'conflict',
   message:
-    'this port is open to everybody, and the first credential would turn authentication on and lock you out; start the nodes with --manage_token_file first, and send that token',
+    'this port is open to everybody, and the first credential would turn authentication on and lock you out; first start all nodes with --manage_token_file and --cluster_token_file (the nodes need the cluster token to query each other), and send the manage token',
 };
 
 const TOO_MANY: Problem = {

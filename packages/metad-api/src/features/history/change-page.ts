@@ -49,8 +49,12 @@ const REMOVED = 1;
  */
 export function* readChangePage(view: StateView, query: ChangeQuery): Steps<Checked<Page<Document>>> {
   const { from } = query;
+  if (from > view.version())
+    return mustListAgain(
+      `version ${from} is higher than the current version ${view.version()}: either the number is wrong, or the cluster was restored or replaced`,
+    );
   // The history of a restored cluster does not have the versions that were lost, so it can't say how they were reverted.
-  if (from > view.version() || Math.floor(from / VERSION_STEP) < Math.floor(view.version() / VERSION_STEP))
+  if (Math.floor(from / VERSION_STEP) < Math.floor(view.version() / VERSION_STEP))
     return mustListAgain(`the cluster was restored or replaced since version ${from}`);
   if (from < view.historyStart()) return mustListAgain(`version ${from} is no longer kept`);
   const found = yield* collect(view, query);

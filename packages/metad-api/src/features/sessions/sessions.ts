@@ -41,11 +41,12 @@ const MAX_TTL_SECONDS = 6 * 60 * 60;
 const MAX_LEFT_MS = (MAX_TTL_SECONDS + 600) * 1000;
 
 const CHALLENGE = 'Metad-Token realm="metadata"';
-const ADVICE = `get one with PUT ${TOKEN_PATH} and send it as X-Metad-Token`;
+/** The messages with this advice must fit the 160 characters that the request log keeps. */
+const ADVICE = `get one via PUT ${TOKEN_PATH} (header ${TTL_HEADERS[0]}: 60) and send it as X-Metad-Token`;
 
 export const TOKEN_NEEDED: Problem = {
   reason: 'unauthorized',
-  message: `the session token is missing, has expired or belongs to another client; ${ADVICE}`,
+  message: `the session token is missing, expired or another client's; ${ADVICE}`,
   headers: { 'WWW-Authenticate': CHALLENGE },
 };
 /**

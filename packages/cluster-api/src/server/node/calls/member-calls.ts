@@ -146,7 +146,7 @@ export class MemberCalls {
         this.#recordOf(id) === undefined
           ? `start it with --id ${id} --standby, and specify the port of its --listen_cluster`
           : 'start it';
-      const message = `node ${id} does not answer at ${addr} (${outcome.reason}): ${advice}`;
+      const message = `node ${id} does not respond at ${addr} (${outcome.reason}): ${advice}`;
       return { refusal: { type: 'unreachable', message } };
     }
     const { node, cluster, instance, levels } = outcome.identity;

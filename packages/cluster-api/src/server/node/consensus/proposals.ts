@@ -192,6 +192,6 @@ export function refusalOf(
 function describeUnresponsiveVoters(nodes: readonly NodeId[]): string {
   const names = nodes.map((node) => `node ${node}`).join(', ');
   return nodes.length === 1
-    ? `${names} does not answer the leader, and the new voters have no majority without it: start it first, or choose other voters`
-    : `${names} do not answer the leader, and the new voters have no majority without them: start them first, or choose other voters`;
+    ? `${names} does not respond to the leader, and the new voters have no majority without it: start it first, or choose other voters`
+    : `${names} do not respond to the leader, and the new voters have no majority without them: start them first, or choose other voters`;
 }

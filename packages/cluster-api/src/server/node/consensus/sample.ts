@@ -53,7 +53,7 @@ function nodeGauges({ node, store, transport, config }: SampleSources): Reading[
     ],
     [
       'metad_max_feature_level',
-      'Highest feature level that this node allows: that of its release, or max_feature_level.',
+      'Highest feature level that this node allows: the highest level that its release supports, or the max_feature_level setting if that is lower.',
       supportedLevels(config.maxFeatureLevel).allowed,
     ],
     [
@@ -141,7 +141,7 @@ function samplePeers(sample: MetricRegistry, { node, transport }: SampleSources)
   sample
     .gauge(
       'metad_invited_learners_absent',
-      'On a voter: the number of invited learners that are not connected to it.',
+      'On a voter: the number of invited learners (non-voting nodes that joined with an invitation) that are not connected to this voter.',
     )
     .set(links.filter(([peer, isLinked]) => invited.has(peer) && !isLinked).length);
   for (const [peer, { matched }] of status.peers) {

@@ -99,7 +99,7 @@ export class LearnerMembership {
     this.transport.stopDialling();
     const outcome = await Promise.race([
       state.execute({ type: 'removeLearner', node: node.id }),
-      setTimeout(LEAVE_TIMEOUT_MS, { type: 'unknown', message: 'the leader has not answered' } as const, {
+      setTimeout(LEAVE_TIMEOUT_MS, { type: 'unknown', message: 'the leader has not responded' } as const, {
         ref: false,
       }),
     ]);

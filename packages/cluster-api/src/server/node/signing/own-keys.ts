@@ -51,7 +51,9 @@ export class OwnKeys {
       const [read] = await Promise.allSettled([readKeyText(text ?? '')]);
       const key = read.status === 'fulfilled' && read.value.id === id ? read.value : null;
       if (key === null)
-        this.#logger.warn(`${this.#fileOf(id)} is damaged; this node will generate a new signing key`);
+        this.#logger.warn(
+          `this node will generate a new signing key, because its key file is damaged: ${this.#fileOf(id)}`,
+        );
       this.#keys.set(id, key);
     }
   }

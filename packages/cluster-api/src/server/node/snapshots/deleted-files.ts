@@ -67,7 +67,7 @@ export class DeletedFiles {
     if (file === null) return;
     if (file !== this.#lastLogged)
       logger.error(
-        `${file} ${DELETED}; don't stop the node until it has saved its state, which needs enough free disk space for a copy of the database`,
+        `a database file is gone: ${file} ${DELETED}; don't stop the node until it has saved its state, which needs enough free disk space for a copy of the database`,
       );
     this.#lastLogged = file;
     if (spareBytes() < store.state.usedBytes) return;

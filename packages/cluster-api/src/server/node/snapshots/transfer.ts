@@ -173,7 +173,7 @@ export class SnapshotTransfer {
     await this.#answered();
     if (this.#answers.length > 0) return null;
     if (channel.closed.aborted) return { type: 'broken' };
-    const timedOut = `the peer has not answered for ${limits.stallMs} ms`;
+    const timedOut = `the peer has not responded for ${limits.stallMs} ms`;
     return { type: 'failed', reason: signal.aborted ? String(signal.reason) : timedOut };
   }
 

@@ -101,7 +101,7 @@ export function Rollout({ version, limit }: { readonly version: number; readonly
           {rollout.hosts.length > 0 && (
             <div class="readers">
               <Table
-                label="Hosts that lack the change"
+                label="Hosts without the change"
                 heads={['Host', 'State', 'Last request', 'Path', 'Has version', 'Note']}
               >
                 {rollout.hosts.map((one) => (

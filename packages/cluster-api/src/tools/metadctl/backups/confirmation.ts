@@ -24,6 +24,6 @@ export function warningAbout({ confirmedBy, featureLevel }: Confirmation): strin
   const cause =
     featureLevel < COMPARISON_LEVEL
       ? `Consistency checks need feature level ${COMPARISON_LEVEL}; upgrade all nodes`
-      : 'Too few voters responded, or their data differs; run metadctl check data';
+      : 'Too few voters responded, or their data differs. If the quorum is lost, this is expected, and you can still restore the backup. Otherwise, run metadctl check data';
   return `no quorum has confirmed this backup, so it may contain undetected damage from its source node. ${cause}`;
 }

@@ -3,7 +3,8 @@ import { reasonOf } from '../../../common/process/reason.ts';
 import { SETTINGS } from '../../../server/for-tools.ts';
 import { findPreferredVoter } from '../../shared/cluster-view.ts';
 import { slowNoteOf } from '../../shared/slow-nodes.ts';
-import { CommandError } from '../framework/command-error.ts';
+import { printable } from '../../shared/text.ts';
+import { CommandError, EXIT } from '../framework/command-error.ts';
 import { flagParser } from '../framework/flag-parser.ts';
 import { manageCommand, type ProgramOptions, withClient } from '../framework/manage-command.ts';
 import { waitUntil } from '../framework/progress.ts';
@@ -25,8 +26,14 @@ export function transferLeaderCommand(options: ProgramOptions): Command {
       withClient(command, options, async ({ client, signal, print, warn }) => {
         const { current_leader: last } = await client.cluster.status({ signal });
         await client.cluster.transferLeader(id ?? null, { signal }).catch((error: unknown) => {
-          // The wait below shows whether it has happened.
-          if (id !== undefined || Object(error).kind !== 'unknownOutcome') throw error;
+          if (Object(error).kind !== 'unknownOutcome') throw error;
+          // The wait below shows whether another node has become the leader.
+          if (id === undefined) return;
+          const reason = printable(reasonOf(error)).replace('the write may', 'the transfer may');
+          throw new CommandError(
+            `could not confirm that node ${id} became the leader: ${reason}. Run metadctl status to see which node leads, and whether node ${id} responds`,
+            EXIT.unavailable,
+          );
         });
         const { current_leader: next } = await waitUntil(
           () => client.cluster.status({ signal }),

@@ -8,6 +8,7 @@ import { expiredNodeAdvice, readTokenFile } from '../../../server/for-tools.ts';
 import { printable } from '../../shared/text.ts';
 import { CommandError, EXIT } from './command-error.ts';
 import { ContextFile } from './context-file.ts';
+import { failureAdvice } from './failure-advice.ts';
 import { formatDocument, forStream, OUTPUT_FORMS, type OutputForm, type TextForms } from './output.ts';
 import {
   type EndpointClient,
@@ -144,7 +145,9 @@ export async function withClient<T>(
   const { output }: ManageFlags = command.opts();
   const flags = connectionFlagsOf(command);
   try {
-    return await withConnection({ ...flags, output }, options, act);
+    return await withConnection({ ...flags, output }, options, act, (error, hasSentWrite) =>
+      failureAdvice(command, error, hasSentWrite),
+    );
   } catch (error) {
     const isGuess =
       flags.endpoints === DEFAULT_ENDPOINTS && command.getOptionValueSource('endpoints') === 'default';
@@ -158,6 +161,7 @@ export async function withConnection<T>(
   { output = 'table', ...flags }: ConnectionFlags & { readonly output?: OutputForm },
   { print: printText, interruption, isOutputClosed = () => false }: ProgramOptions,
   act: (session: ManageSession) => Promise<T>,
+  adviceFor: (error: MetadError, hasSentWrite: boolean) => string[] = () => [],
 ): Promise<T> {
   const options = connectionOf(flags);
   const times = probeTimes();
@@ -173,7 +177,15 @@ export async function withConnection<T>(
     options.endpoints.map((endpoint) => ({ endpoint, client: open({ ...more, endpoints: [endpoint] }) }));
   const signal = interruption();
   const probes = openEach(ONE_ATTEMPT);
-  const guards = guardWrites(probes, signal, times);
+  const sameCluster = guardWrites(probes, signal, times);
+  let hasSentWrite = false;
+  const guards = {
+    ...sameCluster,
+    async beforeWrite() {
+      hasSentWrite = true;
+      await sameCluster.beforeWrite?.();
+    },
+  };
   try {
     // A table is printed as it is: its cells are already escaped, and escaping it again would break its colours.
     const print = (text: string) => printText(output === 'table' ? text : forStream(process.stdout, text));
@@ -194,7 +206,9 @@ export async function withConnection<T>(
       show,
     });
   } catch (error) {
-    throw error instanceof ClientError ? explain(error, flags) : error;
+    if (!(error instanceof ClientError)) throw error;
+    const { message, exitCode } = explain(error, flags);
+    throw new CommandError([message, ...adviceFor(error, hasSentWrite)].join('. '), exitCode);
   } finally {
     for (const client of clients) client.close();
   }
@@ -308,12 +322,12 @@ function readPair(certFile: string, keyFile: string): { readonly cert: string; r
 function explain({ kind, message, status, cause }: MetadError, { ca }: ConnectionFlags): CommandError {
   if (status === 401)
     return new CommandError(
-      'the token or certificate is missing, wrong or expired; pass a valid one with --token_file, or with --cert and --key',
+      'the token or certificate is missing, wrong, expired or revoked; pass a valid one with --token_file, or with --cert and --key',
     );
   const code = cause instanceof Error && 'code' in cause ? cause.code : null;
   let advice = UNKNOWN_AUTHORITY.has(code) ? '; pass the ca.crt of the cluster with --ca' : '';
   if (code === 'CERT_HAS_EXPIRED') advice = `; ${expiredNodeAdvice(ca === undefined ? null : readPem(ca))}`;
-  return new CommandError(printable(message) + advice, EXIT_OF[kind] ?? EXIT.failed);
+  return new CommandError(printable(message.trimEnd()) + advice, EXIT_OF[kind] ?? EXIT.failed);
 }
 
 /** Codes of OpenSSL for a certificate that none of the known authorities has signed. */

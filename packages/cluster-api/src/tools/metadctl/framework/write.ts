@@ -30,6 +30,8 @@ interface Plan {
   readonly needsConsent?: boolean;
   /** Replaces "Nothing to change.", for a plan that spares something. */
   readonly whenUnchanged?: string;
+  /** Replaces "Done.", for a write with an effect that the differences don't show. */
+  readonly whenDone?: string;
   /** Replaces the question that counts the values. */
   readonly consentQuestion?: string;
   /**
@@ -221,14 +223,14 @@ function showResult(
 }
 
 function resultText(
-  { differences, reachReport = {}, whenUnchanged = 'Nothing to change.' }: Plan,
+  { differences, reachReport = {}, whenUnchanged = 'Nothing to change.', whenDone = 'Done.' }: Plan,
   result: WriteResult | null,
 ): string {
   if (result === null) return differences.length === 0 ? whenUnchanged : formatReachReport(reachReport);
   // `from` is undefined if the old value could not be read. Such a write may have changed nothing, and then returns the
   // version of an earlier write. The advice to undo that version would be wrong.
   const mayBeUnchanged = differences.some(({ from }) => from === undefined);
-  return mayBeUnchanged ? 'Done.' : `Done. ${undoAdvice(result)}`;
+  return mayBeUnchanged ? whenDone : `${whenDone} ${undoAdvice(result)}`;
 }
 
 /**

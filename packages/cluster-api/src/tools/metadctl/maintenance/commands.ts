@@ -201,8 +201,9 @@ export function clusterCommand(options: ProgramOptions): Command {
 
 const NOTES = `
 These commands need the directory pki, and the Debian package on the machines.
-Each command inspects all machines over SSH before it changes any, and deletes no data.
-Only one command can run at a time. After a failure or an interruption, run it again.`;
+Each command inspects all machines over SSH before it changes any, and deletes
+no data. Only one command can run at a time. After a failure or an interruption,
+run it again.`;
 
 const TWINS = {
   learner: `

@@ -71,7 +71,7 @@ function findKeys({ dir, context }: ClusterFlags): KeyDirectory {
     throw conflict(`both ${path} and ${other} have the keys of a cluster; choose one with --dir`);
   if (path !== undefined) return new KeyDirectory(path);
   throw new CommandError(
-    'found no cluster keys; specify the key directory with --dir. If metadctl setup created the cluster, run this command as root',
+    'found no cluster keys; specify the key directory with --dir. If metadctl setup created the cluster, run this command as root. Without a key directory, use the manual procedures instead, such as metadctl restore or metadctl member replace',
   );
 }
 

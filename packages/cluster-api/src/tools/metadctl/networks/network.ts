@@ -1,4 +1,4 @@
-import { ENROLLMENT_LEVEL } from '@metad/kv-store/internal';
+import { DEFAULT_NETWORK, ENROLLMENT_LEVEL } from '@metad/kv-store/internal';
 import type { ManagedNetwork, NetworkSettings } from '@metad/metad-api/client';
 import { readSeconds } from '@metad/metad-api/internal';
 import {
@@ -108,7 +108,10 @@ async function planSettings(name: string, flags: SetFlags, session: ManageSessio
     warnings.push(
       `these profiles have no user-data or vendor-data, so new VMs boot unconfigured; run metadctl profile set ${profiles[0]?.name} --cloud-init FILE`,
     );
+  // Any name is accepted, so the result must reveal a typo.
+  const isNew = before === null && name !== DEFAULT_NETWORK;
   return {
+    ...(isNew && { whenDone: `Done. Created a new network record for "${name}".` }),
     warnings,
     differences: hasNothingToChange ? [] : networkDifferences(name, before, after),
     send: () => session.client.networks.put(name, after, { onlyIf, signal: session.signal }),

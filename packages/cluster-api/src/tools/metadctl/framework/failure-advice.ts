@@ -1,0 +1,23 @@
+import type { MetadError } from '@metad/metad-api/client';
+import type { Command } from 'commander';
+
+/** Returns the sentences to append to the error of a request to `--endpoints`: the outcome and the next step. */
+export function failureAdvice(command: Command, error: MetadError, hasSentWrite: boolean): string[] {
+  if (error.kind !== 'unavailable') return [];
+  // These commands read before they write, so without a quorum their error is about a read.
+  const isWriteCommand = command.options.some(({ long }) => long === '--dry_run');
+  const outcome = isWriteCommand && !hasSentWrite ? ['Nothing was written'] : [];
+  const step = nextStep(command, error);
+  return step === null ? outcome : [...outcome, step];
+}
+
+function nextStep(command: Command, { status, cause, message }: MetadError): string | null {
+  if (status === 503 && /leader|quorum|stale/.test(message) && command.name() !== 'health')
+    return 'To find the cause, run metadctl check health';
+  if (Object(cause).code === 'ECONNREFUSED')
+    return 'Nothing is listening at that address; start the node, or pass the manage port of a running node (9611 by default) in --endpoints';
+  // This is OpenSSL's error for a response in plain text.
+  if (message.includes('wrong version number'))
+    return 'That port does not use TLS; check the port number, or write http:// instead of https:// in --endpoints';
+  return null;
+}
