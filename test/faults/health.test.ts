@@ -85,7 +85,7 @@ describe('three voters and a learner', () => {
     hang(3);
     await expectFailures(cluster, 1).toMatchObject({
       disks: expect.stringMatching(/node 3: an fsync/),
-      failures: expect.stringMatching(/ => repair node 3/),
+      failures: expect.stringMatching(/ => follow the advice for node 3/),
     });
     rmSync(trigger);
     await recovered();

@@ -102,7 +102,7 @@ export function changeFlows(stage: Stage): void {
       .getByRole('link', { name: /^version/ })
       .click();
     await tab.region('Changes').waitFor();
-    await tab.shows(tab.rows('Hosts that lack the change').locator('th'), ['roll-1']);
+    await tab.shows(tab.rows('Hosts without the change').locator('th'), ['roll-1']);
     await tab.expectAccessible();
 
     const { version } = await client.data.get('/rolled/release');

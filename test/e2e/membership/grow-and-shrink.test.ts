@@ -170,7 +170,7 @@ test('a cluster of three works without its leader', async () => {
   expect(await cluster.changeMembership(one, [one, killed])).toEqual({
     Err: {
       APIError: {
-        Unreachable: { message: expect.stringMatching(`^node ${killed} does not answer the leader`) },
+        Unreachable: { message: expect.stringMatching(`^node ${killed} does not respond to the leader`) },
       },
     },
   });

@@ -49,7 +49,7 @@ test('a token allows only its scopes until it is revoked', async () => {
   expect((await as('first', 'diff', '/apps', '--from', '0')).output).toBe('There are no differences.\n');
   expect(await as('first', 'get', '/secret')).toMatchObject({
     code: 1,
-    output: expect.stringContaining('lacks the scope'),
+    output: expect.stringContaining('does not have the scope'),
   });
   expect((await as('own', 'token', 'list')).output).toMatch(
     /^ci +token +\d{4}-\d\d-\d\d \d\d:\d\d UTC +\d{4}-\d\d-\d\d \d\d:\d\d UTC +read=\/apps read=\/zones addresses=red metrics$/m,
@@ -92,5 +92,7 @@ test('a token that may only write can store a value', async () => {
   expect(await as('writer', 'put', '/apps/web', '1')).toEqual(done);
   expect((await as('own', 'get', '/apps/web')).output).toBe('1\n');
   expect((await as('writer', 'put', '/secret', '1')).code).toBe(1);
-  expect((await as('writer', 'put', '/apps', '1', '--replace')).output).toContain('lacks the scope "read"');
+  expect((await as('writer', 'put', '/apps', '1', '--replace')).output).toContain(
+    'does not have the scope "read"',
+  );
 });

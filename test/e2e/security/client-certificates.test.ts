@@ -155,7 +155,7 @@ test('metadctl shows a certificate instead of a token', async () => {
     output: expect.stringMatching(/^1 .* leader /m),
   });
   for (const [code, words, reason] of [
-    [1, ['transfer-leader', ...own], 'the credential "ops" lacks the scope "membership"'],
+    [1, ['transfer-leader', ...own], 'the credential "ops" does not have the scope "membership"'],
     [1, ['status', ...endpoint], 'token'],
     [2, ['status', ...endpoint, '--cert', opsCert], '--cert and --key must be used together'],
     [1, ['status', ...endpoint, '--cert', key, '--key', opsKey], 'expected PEM files'],

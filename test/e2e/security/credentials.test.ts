@@ -86,7 +86,7 @@ test.each(['manage', 'cluster'] as const)('every route of the %s port needs its 
   const operations = await operationsOf(port);
   expect(operations.length).toBeGreaterThan(10);
   const isRefused = ({ status, text, headers }: Reply): boolean =>
-    status === 403 && `${text} ${headers['x-metad-error']}`.includes('lacks the scope');
+    status === 403 && `${text} ${headers['x-metad-error']}`.includes('does not have the scope');
   for (const { method, path, scopes } of operations) {
     // The scope `rules` is enough for the history of rules, not for that of data.
     const query = /^\/v1\/(?:history|diff|changes)/.test(path) ? '?tree=rule' : '';

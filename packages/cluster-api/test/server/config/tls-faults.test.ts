@@ -39,10 +39,10 @@ function reload(before: Files, after: Files, ...flags: string[]) {
 }
 
 test.for<[string, Files]>([
-  ['lacks the extended key usage clientAuth', await node({ usages: ['serverAuth'] })],
-  ['lacks the extended key usage serverAuth', await node({ usages: ['clientAuth'] })],
+  ['does not have the extended key usage clientAuth', await node({ usages: ['serverAuth'] })],
+  ['does not have the extended key usage serverAuth', await node({ usages: ['clientAuth'] })],
   [
-    '"CN=web" lacks the extended key usage',
+    '"CN=web" does not have the extended key usage',
     await node({}, await authority('web', root, { usages: ['serverAuth'] })),
   ],
   ['needs the key usage digitalSignature', await node({ keyUsage: 'keyEncipherment' })],

@@ -270,8 +270,8 @@ const MEMBER_CASES: readonly [
     'has no link with the leader',
     (id) => ({ ...reporting(id, { stale: true }), cut: [1, id] }),
     {
-      connections: 'no connection to node #.* => repair the network',
-      current: ' => repair the network between node # and the leader, node 1',
+      connections: 'no connection to node #.* => fix the network',
+      current: ' => fix the network between node # and the leader, node 1',
     },
     false,
   ],
@@ -356,7 +356,7 @@ test.for<[string, Situation, Said]>([
     'the disks of two voters hang',
     { reports: { 2: HANGS, 3: HANGS } },
     {
-      writes: /no quorum.* => repair node 2, node 3[^.]*$/,
+      writes: /no quorum.* => follow the advice for node 2, node 3[^.]*$/,
       failures: /no quorum/,
       disks: /node 2, node 3: an fsync/,
     },
@@ -379,7 +379,7 @@ test.for<[string, Situation, Said]>([
       leader: /node 1 is the leader, but .* => .*Resume or restart/,
       writes: /node 1 is the leader, but/,
       connections: /no response from node 1/,
-      failures: / => repair node 1/,
+      failures: / => follow the advice for node 1/,
     },
   ],
   [

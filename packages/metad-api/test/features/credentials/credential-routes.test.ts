@@ -238,7 +238,7 @@ describe('a limit to paths', () => {
       return status === 200 ? status : message;
     };
     const lacks = (position: string, scope: string, path: string) =>
-      `${position}: the credential "ci" lacks the scope ${scope} for ${path}`;
+      `${position}: the credential "ci" does not have the scope ${scope} for ${path}`;
     expect(await batch({ do: [put('/apps/a'), put('/new')] })).toBe(200);
     expect(await batch({ do: [put('/apps/a'), put('/secret')] })).toBe(lacks('do[1]', '"write"', '/secret'));
     const rule = { put: '/v1/rule', value: { '10.0.0.1': [] } };
@@ -291,7 +291,10 @@ describe('a limit to paths', () => {
       await ci('POST', '/v1/undo', { version }),
       await admin('POST', '/v1/undo', { version }),
     ];
-    expect(messages.map(({ message }) => message.split(' got')[0])).toEqual(['a client', '10.0.0.7']);
+    expect(messages.map(({ message }) => /content to (.*), whose/.exec(message)?.[1])).toEqual([
+      'a client',
+      '10.0.0.7',
+    ]);
   });
 
   test('hides the versions whose changes are unknown', async () => {

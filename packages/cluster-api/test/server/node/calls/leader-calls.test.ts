@@ -289,7 +289,7 @@ describe('a change of voters', () => {
       type: 'refused',
       error: {
         type: 'unreachable',
-        message: expect.stringMatching(`^node ${dead.id} does not answer the leader`),
+        message: expect.stringMatching(`^node ${dead.id} does not respond to the leader`),
       },
     });
     const meant = [leader.id, other.id].sort();

@@ -262,7 +262,7 @@ test("a network's profiles must exist, and one of a tenant gets a warning", asyn
     return `${response.status} ${[...response.headers.values()]} ${await response.text()}`;
   };
   const set = (body: object) => answerTo('PATCH', '/v1/networks/red', body);
-  expect(await set({ enrollChoices: ['typo'] })).toMatch(/^409 .*the network red would enroll/);
+  expect(await set({ enrollChoices: ['typo'] })).toMatch(/^409 .*the network red cannot enroll/);
   expect(await set({ enroll: Array.from({ length: 17 }, (_, i) => `p${i}`) })).toMatch(/^400 .*at most 16/);
   expect(await answerTo('DELETE', '/v1/profiles/web')).toMatch(/^409 .*the network red enrolls VMs with/);
   await cluster.write('PUT', '/v1/profiles/shop', { tenant: 'shop' });
