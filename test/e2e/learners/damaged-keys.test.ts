@@ -37,8 +37,8 @@ test('a voter generates a new key and keeps its data', async () => {
     /node-key is damaged.*delete the file.*a new invitation/,
   );
   rmSync(join(cluster.node(VOTER).dataDir, 'node-key'));
-  await cluster.start(VOTER);
-  await startWithNewInvitation();
+  // Even an invitation from the first moment after the start must have the new key.
+  await Promise.all([cluster.start(VOTER), startWithNewInvitation()]);
   expect((await cluster.manage(VOTER, 'GET', '/v1/data/kept')).text).toContain('yes');
 });
 

@@ -470,6 +470,7 @@ export class NodeParts {
       learners: this.learners,
       replicated: this.#replicatedState,
       voterLists: this.#voterLists,
+      updateVoterList: () => this.learners.keeper.update(),
       tickMs: this.#options.config.heartbeatIntervalMs,
       security: this.#options.credentials,
     });

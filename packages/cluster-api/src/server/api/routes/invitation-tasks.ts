@@ -42,6 +42,7 @@ export interface InvitationTaskDeps {
   readonly node: Pick<Node, 'until'>;
   readonly replicated: ReplicatedState;
   readonly voterLists: Pick<VoterLists, 'last'>;
+  readonly updateVoterList: () => Promise<void>;
   readonly tickMs: number;
 }
 
@@ -102,6 +103,8 @@ async function make({ expires, ...terms }: Terms, author: string, deps: Invitati
   );
   const problem = await store([settingOfInvitation(made), ...removals], author, replicated);
   if (problem !== null) return problem;
+  // If this node has just started with a new key, the last list still has the old key, which no voter can prove.
+  await deps.updateVoterList();
   // The leader writes the first voter list when it sees the first invitation.
   await node.until(() => deps.voterLists.last !== undefined, Math.ceil(VOTER_LIST_WAIT_MS / tickMs));
   const voterList = deps.voterLists.last;

@@ -45,15 +45,20 @@ export class VoterListKeeper {
     });
   }
 
+  /** Like `check`, but waits for the write. */
+  async update(): Promise<void> {
+    await this.#writing;
+    this.check();
+    await this.#writing;
+  }
+
   /**
    * Puts new voters into the voter list, then executes the membership change. The order matters: the change may remove
    * all voters that could sign the list.
    */
   async announcing<T>(added: readonly NodeId[], change: () => Promise<T>): Promise<T> {
     this.#announced.add(added);
-    await this.#writing;
-    this.check();
-    await this.#writing;
+    await this.update();
     return await change().finally(() => this.#announced.delete(added));
   }
 
