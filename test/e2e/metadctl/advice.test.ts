@@ -87,7 +87,7 @@ test('a write without a quorum, a dead node and https:// on a plain port each ge
   );
   expect(put).toEqual(ended(5, /Nothing was written\. To find the cause, run metadctl check health/));
   expect(dead).toEqual(ended(5, /ECONNREFUSED \S+ Nothing is listening at that address; start the node/));
-  expect(plain).toEqual(ended(5, /does not use TLS; .*write http:\/\//));
+  expect(plain).toEqual(ended(5, /does not use TLS, write http:\/\//));
 });
 
 test('the advice for a lost majority recovers the data of the surviving node', async () => {

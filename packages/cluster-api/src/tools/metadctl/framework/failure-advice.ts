@@ -11,13 +11,11 @@ export function failureAdvice(command: Command, error: MetadError, hasSentWrite:
   return step === null ? outcome : [...outcome, step];
 }
 
-function nextStep(command: Command, { status, cause, message }: MetadError): string | null {
-  if (status === 503 && /leader|quorum|stale/.test(message) && command.name() !== 'health')
-    return 'To find the cause, run metadctl check health';
+function nextStep(command: Command, { status, cause }: MetadError): string | null {
+  if (status === 503 && command.name() !== 'health') return 'To find the cause, run metadctl check health';
   if (Object(cause).code === 'ECONNREFUSED')
     return 'Nothing is listening at that address; start the node, or pass the manage port of a running node (9611 by default) in --endpoints';
-  // This is OpenSSL's error for a response in plain text.
-  if (message.includes('wrong version number'))
-    return 'That port does not use TLS; check the port number, or write http:// instead of https:// in --endpoints';
+  if (Object(cause).code === 'EPROTO')
+    return 'The TLS handshake failed. If that port does not use TLS, write http:// instead of https:// in --endpoints';
   return null;
 }

@@ -151,7 +151,7 @@ function lossAt(node: NodeFacts, isLive: boolean, backup: RestoreRequest['backup
   const has = `${name} has version ${data.version}`;
   if (backup === undefined) return `${has}. Its writes since the backup will be lost.`;
   if (data.cluster !== backup.cluster && (successor === null || data.version > backup.version))
-    return `${has} of the cluster ${data.cluster}, but the backup is of another cluster. The writes that are not in the backup will be lost.`;
+    return `${has} of the cluster ${data.cluster}, but the backup is of another cluster. The writes that the backup lacks will be lost.`;
   if (data.version > backup.version)
     return `${has}, but the backup has only version ${backup.version}. The writes in between will be lost.`;
   return data.version + data.unapplied > backup.version
