@@ -94,7 +94,7 @@ components:
                     items:
                       type: integer
                       minimum: 0
-                  description: The voters. There are two lists while they change
+                  description: The ids of the voters. There are two lists during a membership change (joint consensus)
                 nodes:
                   type: object
                   additionalProperties:
@@ -119,7 +119,7 @@ components:
               - integer
               - "null"
             format: int64
-          description: When each member last answered, in nanoseconds since 1970. Only the leader knows
+          description: When each member last responded, in nanoseconds since 1970. Only the leader reports this field
         replication:
           type:
             - object
@@ -147,7 +147,7 @@ components:
             required:
               - leader_id
               - index
-          description: The last log entry on each member. Only the leader knows
+          description: The last log entry replicated to each member. Only the leader reports this field
         cluster:
           type:
             - string
@@ -163,7 +163,7 @@ components:
           description: Whether the node was removed from the cluster
         left_behind:
           type: boolean
-          description: Whether most of its voters belong to another cluster now
+          description: Whether most of the voters in this node's membership now belong to another cluster, for example after a restore
         links:
           type: object
           additionalProperties:
@@ -172,7 +172,7 @@ components:
         fault_tolerance:
           type: integer
           minimum: 0
-          description: How many more voters may fail
+          description: How many more voters can fail without a loss of quorum
         release:
           type: string
           description: The version of the program
@@ -191,21 +191,21 @@ components:
         erased_version:
           type: integer
           minimum: 0
-          description: The version of the last erase in the node's state
+          description: The data version of the last permanent erase that the node has applied
         cleared_version:
           type: integer
           minimum: 0
-          description: The version of the last erase that has left the node's files
+          description: The data version of the last permanent erase whose data has also been purged from the node's files
         rewrite:
           type:
             - string
             - "null"
-          description: What a rewrite of its files is doing, or why the last one failed
+          description: The progress of the current rewrite of the node's database files, or why the last rewrite failed
         disk_free_bytes:
           type: number
         disk_short:
           type: boolean
-          description: Whether the disk has no room for more writes
+          description: Whether the disk has too little free space for more writes
         writable_bytes:
           type: object
           additionalProperties:
@@ -214,19 +214,19 @@ components:
         state_bytes:
           type: integer
           minimum: 0
-          description: The size of the state
+          description: The size of the replicated state
         max_state_bytes:
           type: integer
           minimum: 0
-          description: The limit of the state while this node leads (0 = no limit)
+          description: The size limit of the replicated state that applies while this node is the leader (0 = no limit)
         stale:
           type: boolean
-          description: Whether the node lacks a recent proof that it has all committed writes
+          description: Whether the node may be out of date, because it has not recently confirmed that it has all committed writes
         sync_fault:
           type:
             - string
             - "null"
-          description: Why the node can't sync its log
+          description: Why the node can't sync its Raft log to disk
         delays_ms:
           type: object
           properties:
@@ -265,7 +265,7 @@ components:
             - cause
             - delay_ms
             - fastest_ms
-          description: "If the node is slow: its main delay, and the same delay on the fastest other voter"
+          description: "If the node is slow: the main cause, the delay that it adds, and the same measurement on the fastest other voter"
         round_trips_ms:
           type: object
           additionalProperties:
@@ -286,7 +286,7 @@ components:
           required:
             - election_timeout
             - propose_timeout
-          description: The settings that must allow for the round trips
+          description: The node's timeout settings, which must be long enough for the round trips between voters
         snapshots_to:
           type: array
           items:
@@ -313,7 +313,7 @@ components:
           description: Log lines that the node has dropped since its start
         config_invalid:
           type: boolean
-          description: Whether metad --check would refuse the node's files as they are now
+          description: Whether metad --check would reject the node's current configuration files
         exposures:
           type: array
           items:
@@ -345,7 +345,7 @@ components:
             required:
               - id
               - host
-          description: Nodes of other clusters that have taken this node for a member in the last seconds
+          description: Nodes of other clusters that tried to connect in the last few seconds because they list this node as a member
         invited:
           type: object
           additionalProperties:
@@ -353,22 +353,22 @@ components:
             properties:
               invitation:
                 type: string
-                description: The id of its invitation
+                description: The id of the invitation with which the learner joined
               admits:
                 type: boolean
-                description: Whether that invitation would admit a new learner now
+                description: Whether new learners can still join with this learner's invitation
               absent_ms:
                 type:
                   - integer
                   - "null"
                 minimum: 0
-                description: How long this node has had no link with it
+                description: How long the learner has been disconnected from this node
               remove_after_ms:
                 type:
                   - integer
                   - "null"
                 minimum: 0
-                description: "The leader removes it after such an absence. Null: never"
+                description: "How long the learner may be disconnected before the leader removes it. Null: it is never removed"
             required:
               - invitation
               - admits
@@ -392,7 +392,7 @@ components:
               - id
               - name
               - reason
-          description: Invited learners that were refused in the last seconds
+          description: Invited learners that were refused in the last few seconds
         expiries:
           type: array
           items:
@@ -409,12 +409,12 @@ components:
                 type: string
               left_ms:
                 type: number
-                description: "Negative: it has expired"
+                description: The time until expiry. Negative if the item has already expired
             required:
               - kind
               - name
               - left_ms
-          description: The things that expire soon or have expired, up to 20 of each kind
+          description: The certificates, CAs, invitations and credentials that expire soon or have expired, up to 20 of each kind
         last_backup:
           type:
             - object
@@ -423,7 +423,7 @@ components:
             cluster:
               type: string
               maxLength: 100
-              description: The id of the cluster that it is from
+              description: The id of the cluster from which the backup was taken
             location:
               type: string
               minLength: 1
@@ -439,24 +439,24 @@ components:
             bytes:
               type: integer
               minimum: 0
-              description: The size as stored
+              description: The size of the stored backup file
             encrypted:
               type: boolean
             every_seconds:
               type: integer
               minimum: 1
               maximum: 31622400
-              description: How often a backup is planned
+              description: The expected interval between backups
             time:
               type: string
               format: date-time
-              description: When it was recorded, by the cluster's time
+              description: When the backup was recorded, by the cluster's clock
             age_ms:
               type: integer
               minimum: 0
             overdue:
               type: boolean
-              description: Whether it is older than twice every_seconds, or of the cluster from which this one was restored
+              description: Whether the backup is older than twice every_seconds, or was taken before this cluster was restored
           required:
             - cluster
             - location
@@ -481,7 +481,7 @@ components:
               cluster:
                 type: string
                 maxLength: 100
-                description: The id of the cluster that it is from
+                description: The id of the cluster from which the backup was taken
               location:
                 type: string
                 minLength: 1
@@ -497,30 +497,30 @@ components:
               bytes:
                 type: integer
                 minimum: 0
-                description: The size as stored
+                description: The size of the stored backup file
               encrypted:
                 type: boolean
               every_seconds:
                 type: integer
                 minimum: 1
                 maximum: 31622400
-                description: How often a backup is planned
+                description: The expected interval between backups
               time:
                 type: string
                 format: date-time
-                description: When it was recorded, by the cluster's time
+                description: When the backup was recorded, by the cluster's clock
               age_ms:
                 type: integer
                 minimum: 0
               overdue:
                 type: boolean
-                description: Whether it is older than twice every_seconds, or of the cluster from which this one was restored
+                description: Whether the backup is older than twice every_seconds, or was taken before this cluster was restored
               checked:
                 type: boolean
-                description: Whether the sender has found the backup in a listing of the place
+                description: Whether the client that stored the backup confirmed that it exists by listing the folder or bucket prefix
               watched:
                 type: boolean
-                description: Whether more backups are expected here. Only then can it be overdue
+                description: Whether regular backups are expected in this place. If not, the place is never reported as overdue
             required:
               - name
               - cluster
@@ -535,7 +535,7 @@ components:
               - overdue
               - checked
               - watched
-          description: "The last backup in each place, by name. Null: the feature level is below 6"
+          description: "The last backup in each place (folder or bucket prefix), by name. Null: the feature level is below 6"
         comparison:
           type:
             - object
@@ -544,17 +544,17 @@ components:
             index:
               type: integer
               minimum: 0
-              description: The index of the log at which the rows were compared
+              description: The Raft log index at which the rows were compared
             time:
               type: string
               format: date-time
-              description: When it began, by the cluster's time
+              description: When the consistency check started, by the cluster's clock
             trusted:
               type:
                 - integer
                 - "null"
               minimum: 1
-              description: The voter whose rows an operator has declared to be right
+              description: The voter whose rows an operator has declared to be the correct copy
             result:
               type: string
               enum:
@@ -563,7 +563,7 @@ components:
                 - outvoted
                 - disputed
                 - incomplete
-              description: "alone: there is nobody to compare with. outvoted: some nodes differ from a quorum. disputed: nodes differ, and no quorum decides. incomplete: too few voters have confirmed the rows"
+              description: "alone: there is no other node to compare with. outvoted: some nodes differ from a quorum. disputed: nodes differ, and no quorum agrees on one copy. incomplete: too few voters have confirmed the rows"
             nodes:
               type: object
               additionalProperties:
@@ -577,18 +577,18 @@ components:
                       - disputed
                       - unconfirmed
                       - absent
-                    description: "unconfirmed: it has reported in an incomplete comparison. absent: it has not reported"
+                    description: "unconfirmed: the node reported its hash, but the consistency check was incomplete. absent: the node did not report"
                   hash:
                     type:
                       - string
                       - "null"
-                    description: "The hash of its rows. Null: it is absent, or SQLite reports its state as corrupt"
+                    description: The hash of the node's rows. Null if the node did not report, or if SQLite reports that its database is corrupt
                   unconfirmed_copy_of:
                     type:
                       - integer
                       - "null"
                     minimum: 1
-                    description: The node that sent it a snapshot which no quorum had confirmed. It is a witness only against that node
+                    description: The sender of a snapshot that this node installed although no quorum had verified it. This node's hash can contradict the sender's hash, but cannot confirm it
                 required:
                   - verdict
                   - hash
@@ -599,21 +599,21 @@ components:
             - trusted
             - result
             - nodes
-          description: The last comparison of the nodes' rows since this node's start
+          description: The last consistency check of the nodes' data since this node started
         comparison_overdue:
           type: boolean
-          description: Whether no comparison has confirmed this node's rows in the planned time
+          description: Whether this node's data has not been verified by a consistency check within the expected interval
         damage:
           type:
             - string
             - "null"
-          description: Why the node serves nothing until it is repaired, and what the repair waits for
+          description: The damage that keeps the node from serving requests, and what its repair is waiting for
         repairing:
           type: array
           items:
             type: integer
             minimum: 0
-          description: The other members that ask for a repair
+          description: The other members that have requested a repair of their damaged data
         last_repair:
           type:
             - object
@@ -627,23 +627,23 @@ components:
             cause:
               type: string
               maxLength: 64
-              description: "`deletedFile`: the state was whole, and only its file was gone"
+              description: "`deletedFile`: the data was intact, but the database file had been deleted"
             kept_file:
               type:
                 - string
                 - "null"
-              description: "Where the node keeps the replaced state. Null: an erase has removed it"
+              description: The file in which the node keeps its database from before the repair. Null if a permanent erase of data has removed the file
           required:
             - time
             - reason
             - kept_file
-          description: When and why the node last replaced its state
+          description: When and why the node last repaired itself by replacing its state database
         unconfirmed_copy_of:
           type:
             - integer
             - "null"
           minimum: 0
-          description: The node whose snapshot it has installed, until a comparison confirms those rows
+          description: The sender of the snapshot that this node installed. Null once a consistency check has verified the data
         running_state:
           type: object
           properties:
@@ -696,7 +696,7 @@ components:
           required:
             - leader_id
             - index
-          description: The last entry of the newest snapshot taken here
+          description: The last entry of the newest snapshot that this node has taken
         purged:
           type:
             - object
@@ -730,7 +730,7 @@ components:
             - integer
             - "null"
           format: int64
-          description: In nanoseconds since 1970. Only the leader knows
+          description: When a quorum last acknowledged the leader, in nanoseconds since 1970. Only the leader reports this field
         instance:
           type: string
           description: The id of the node's data directory
@@ -740,7 +740,7 @@ components:
             type:
               - string
               - "null"
-          description: The same for each member, as the membership records it
+          description: The id of each member's data directory, as recorded in the membership
       required:
         - id
         - state
@@ -818,11 +818,11 @@ paths:
           description: The process is running
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -837,14 +837,14 @@ paths:
                 required:
                   - status
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -852,11 +852,11 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
             X-Metad-Error:
-              description: The message
+              description: The error message
               schema:
                 type: string
           content:
@@ -951,27 +951,27 @@ paths:
           description: Done
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             X-Metad-Warning:
-              description: A JSON list of texts, if the write is probably a mistake
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
               schema:
                 type: string
             X-Metad-Warning-Details:
-              description: A JSON list with the ProblemDetails of each warning, or null
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
               schema:
                 type: string
             Idempotency-Replayed:
-              description: '"true" if an earlier request with this key made the write'
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -981,14 +981,14 @@ paths:
                 enum:
                   - OK
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -996,11 +996,11 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
             X-Metad-Error:
-              description: The message
+              description: The error message
               schema:
                 type: string
           content:
@@ -1043,11 +1043,11 @@ paths:
           description: The value
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -1060,14 +1060,14 @@ paths:
                 required:
                   - OK
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -1075,11 +1075,11 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
             X-Metad-Error:
-              description: The message
+              description: The error message
               schema:
                 type: string
           content:
@@ -1118,7 +1118,7 @@ paths:
       operationId: readAll
       tags:
         - kv
-      summary: Read all keys and values of one version
+      summary: Read a consistent snapshot of all keys and values
       security:
         - {}
         - token:
@@ -1138,11 +1138,11 @@ paths:
           description: Keys and values
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -1165,14 +1165,14 @@ paths:
                 required:
                   - OK
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -1180,11 +1180,11 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
             X-Metad-Error:
-              description: The message
+              description: The error message
               schema:
                 type: string
           content:
@@ -1223,7 +1223,7 @@ paths:
       operationId: join
       tags:
         - members
-      summary: Add the node that sends this request, signed with the cluster token
+      summary: Add the calling node as a learner. The request must be signed with the cluster token
       security: []
       parameters:
         - schema:
@@ -1253,11 +1253,11 @@ paths:
           description: Done, with the new membership
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -1306,7 +1306,7 @@ paths:
                               items:
                                 type: integer
                                 minimum: 0
-                            description: The voters. There are two lists while they change
+                            description: The ids of the voters. There are two lists during a membership change (joint consensus)
                           nodes:
                             type: object
                             additionalProperties:
@@ -1326,14 +1326,14 @@ paths:
                 required:
                   - Ok
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -1341,11 +1341,11 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
             X-Metad-Error:
-              description: The message
+              description: The error message
               schema:
                 type: string
           content:
@@ -1384,7 +1384,7 @@ paths:
       operationId: getStatus
       tags:
         - node
-      summary: Show the status of this node and its view of the cluster, in the form of openraft
+      summary: Show the status of this node and its view of the cluster, in the JSON format of the openraft library
       security:
         - {}
         - token:
@@ -1395,11 +1395,11 @@ paths:
           description: Metrics
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -1418,7 +1418,7 @@ paths:
                         - integer
                         - "null"
                       format: int64
-                    description: When each member last answered, in nanoseconds since 1970. Only the leader knows
+                    description: When each member last responded, in nanoseconds since 1970. Only the leader reports this field
                   replication:
                     type:
                       - object
@@ -1446,20 +1446,20 @@ paths:
                       required:
                         - leader_id
                         - index
-                    description: The last log entry on each member. Only the leader knows
+                    description: The last log entry replicated to each member. Only the leader reports this field
                 required:
                   - Ok
                   - heartbeat
                   - replication
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -1467,11 +1467,11 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
             X-Metad-Error:
-              description: The message
+              description: The error message
               schema:
                 type: string
           content:
@@ -1545,11 +1545,11 @@ paths:
           description: Done, with the new membership
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -1598,7 +1598,7 @@ paths:
                               items:
                                 type: integer
                                 minimum: 0
-                            description: The voters. There are two lists while they change
+                            description: The ids of the voters. There are two lists during a membership change (joint consensus)
                           nodes:
                             type: object
                             additionalProperties:
@@ -1618,14 +1618,14 @@ paths:
                 required:
                   - Ok
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -1633,11 +1633,11 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
             X-Metad-Error:
-              description: The message
+              description: The error message
               schema:
                 type: string
           content:
@@ -1695,11 +1695,11 @@ paths:
           description: Done, with the new membership
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -1748,7 +1748,7 @@ paths:
                               items:
                                 type: integer
                                 minimum: 0
-                            description: The voters. There are two lists while they change
+                            description: The ids of the voters. There are two lists during a membership change (joint consensus)
                           nodes:
                             type: object
                             additionalProperties:
@@ -1768,14 +1768,14 @@ paths:
                 required:
                   - Ok
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -1783,11 +1783,11 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
             X-Metad-Error:
-              description: The message
+              description: The error message
               schema:
                 type: string
           content:
@@ -1848,11 +1848,11 @@ paths:
           description: Done, with the new membership
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -1901,7 +1901,7 @@ paths:
                               items:
                                 type: integer
                                 minimum: 0
-                            description: The voters. There are two lists while they change
+                            description: The ids of the voters. There are two lists during a membership change (joint consensus)
                           nodes:
                             type: object
                             additionalProperties:
@@ -1921,14 +1921,14 @@ paths:
                 required:
                   - Ok
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -1936,11 +1936,11 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
             X-Metad-Error:
-              description: The message
+              description: The error message
               schema:
                 type: string
           content:
@@ -1992,17 +1992,17 @@ paths:
           application/json:
             schema:
               type: integer
-              description: Without a body, or with null, the leader chooses
+              description: The id of the new leader. If the body is missing or null, the current leader chooses its successor
       responses:
         "200":
           description: Done, with the new membership
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -2051,7 +2051,7 @@ paths:
                               items:
                                 type: integer
                                 minimum: 0
-                            description: The voters. There are two lists while they change
+                            description: The ids of the voters. There are two lists during a membership change (joint consensus)
                           nodes:
                             type: object
                             additionalProperties:
@@ -2071,14 +2071,14 @@ paths:
                 required:
                   - Ok
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -2086,11 +2086,11 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
             X-Metad-Error:
-              description: The message
+              description: The error message
               schema:
                 type: string
           content:
@@ -2129,7 +2129,7 @@ paths:
       operationId: moveMembers
       tags:
         - members
-      summary: Tell this node new addresses of members. The leader records them, as soon as there is one
+      summary: Give this node the new addresses of members. They are saved in the membership as soon as the cluster has a leader
       security:
         - {}
         - token:
@@ -2167,11 +2167,11 @@ paths:
           description: Accepted
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -2184,14 +2184,14 @@ paths:
                 required:
                   - Ok
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -2199,11 +2199,11 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
             X-Metad-Error:
-              description: The message
+              description: The error message
               schema:
                 type: string
           content:
@@ -2242,7 +2242,7 @@ paths:
       operationId: found
       tags:
         - members
-      summary: Let the members in initial_cluster found their cluster. ?without=3,4 leaves these members out
+      summary: Allow the members in initial_cluster to bootstrap their cluster. ?without=3,4 excludes nodes 3 and 4
       security:
         - {}
         - token:
@@ -2274,14 +2274,14 @@ paths:
               additionalProperties: false
       responses:
         "200":
-          description: Allowed. They found it as soon as all of them answer
+          description: Bootstrap is allowed, and starts as soon as all included members are reachable
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -2294,14 +2294,14 @@ paths:
                 required:
                   - Ok
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -2309,11 +2309,11 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
             X-Metad-Error:
-              description: The message
+              description: The error message
               schema:
                 type: string
           content:
@@ -2360,14 +2360,14 @@ paths:
       parameters: []
       responses:
         "200":
-          description: The position and size of the snapshot
+          description: The log position and size of the snapshot
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -2410,14 +2410,14 @@ paths:
                 required:
                   - Ok
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -2425,11 +2425,11 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
             X-Metad-Error:
-              description: The message
+              description: The error message
               schema:
                 type: string
           content:
@@ -2468,7 +2468,7 @@ paths:
       operationId: shrink
       tags:
         - node
-      summary: Rewrite the files of this node, to give their free pages back to the disk
+      summary: Rewrite the database files of this node to return unused space to the file system
       security:
         - {}
         - token:
@@ -2476,14 +2476,14 @@ paths:
       parameters: []
       responses:
         "200":
-          description: The size of the state and the log, before and after
+          description: The total size of the state database and the Raft log, before and after the rewrite
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -2504,14 +2504,14 @@ paths:
                 required:
                   - Ok
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -2519,11 +2519,11 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
             X-Metad-Error:
-              description: The message
+              description: The error message
               schema:
                 type: string
           content:
@@ -2562,7 +2562,7 @@ paths:
       operationId: getBackup
       tags:
         - node
-      summary: Download a backup. With consistency=local, the state of this node as it is, which needs no quorum
+      summary: Download a backup. With consistency=local, no quorum is needed, but the backup may be missing recent writes
       security:
         - {}
         - token:
@@ -2582,11 +2582,11 @@ paths:
           description: A backup for metadctl restore
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -2595,14 +2595,14 @@ paths:
                 type: string
                 format: binary
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -2610,11 +2610,11 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
             X-Metad-Error:
-              description: The message
+              description: The error message
               schema:
                 type: string
           content:
@@ -2653,7 +2653,7 @@ paths:
       operationId: compareRows
       tags:
         - members
-      summary: Let all nodes compare their rows. It makes no version, and needs feature level 6
+      summary: Check that all nodes have the same data. Does not create a data version. Requires feature level 6
       security:
         - {}
         - token:
@@ -2672,18 +2672,18 @@ paths:
                 trust:
                   type: integer
                   minimum: 1
-                  description: The rows of this voter count as right, and every node that differs replaces its own
+                  description: The voter whose data is declared correct. Every node with different data replaces its own copy
               additionalProperties: false
       responses:
         "200":
-          description: The result. A voter sees all members, a learner only the voters
+          description: The result of the consistency check. A voter reports on all members, and a learner only on the voters
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -2697,17 +2697,17 @@ paths:
                       index:
                         type: integer
                         minimum: 0
-                        description: The index of the log at which the rows were compared
+                        description: The Raft log index at which the rows were compared
                       time:
                         type: string
                         format: date-time
-                        description: When it began, by the cluster's time
+                        description: When the consistency check started, by the cluster's clock
                       trusted:
                         type:
                           - integer
                           - "null"
                         minimum: 1
-                        description: The voter whose rows an operator has declared to be right
+                        description: The voter whose rows an operator has declared to be the correct copy
                       result:
                         type: string
                         enum:
@@ -2716,7 +2716,7 @@ paths:
                           - outvoted
                           - disputed
                           - incomplete
-                        description: "alone: there is nobody to compare with. outvoted: some nodes differ from a quorum. disputed: nodes differ, and no quorum decides. incomplete: too few voters have confirmed the rows"
+                        description: "alone: there is no other node to compare with. outvoted: some nodes differ from a quorum. disputed: nodes differ, and no quorum agrees on one copy. incomplete: too few voters have confirmed the rows"
                       nodes:
                         type: object
                         additionalProperties:
@@ -2730,18 +2730,18 @@ paths:
                                 - disputed
                                 - unconfirmed
                                 - absent
-                              description: "unconfirmed: it has reported in an incomplete comparison. absent: it has not reported"
+                              description: "unconfirmed: the node reported its hash, but the consistency check was incomplete. absent: the node did not report"
                             hash:
                               type:
                                 - string
                                 - "null"
-                              description: "The hash of its rows. Null: it is absent, or SQLite reports its state as corrupt"
+                              description: The hash of the node's rows. Null if the node did not report, or if SQLite reports that its database is corrupt
                             unconfirmed_copy_of:
                               type:
                                 - integer
                                 - "null"
                               minimum: 1
-                              description: The node that sent it a snapshot which no quorum had confirmed. It is a witness only against that node
+                              description: The sender of a snapshot that this node installed although no quorum had verified it. This node's hash can contradict the sender's hash, but cannot confirm it
                           required:
                             - verdict
                             - hash
@@ -2755,14 +2755,14 @@ paths:
                 required:
                   - Ok
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -2770,11 +2770,11 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
             X-Metad-Error:
-              description: The message
+              description: The error message
               schema:
                 type: string
           content:
@@ -2813,7 +2813,7 @@ paths:
       operationId: getOpenApi
       tags:
         - node
-      summary: This document
+      summary: Get this OpenAPI document
       security:
         - {}
         - token:
@@ -2825,11 +2825,11 @@ paths:
           description: OpenAPI 3.1
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -2839,14 +2839,14 @@ paths:
                 properties: {}
                 additionalProperties: {}
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -2854,11 +2854,11 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
             X-Metad-Error:
-              description: The message
+              description: The error message
               schema:
                 type: string
           content:

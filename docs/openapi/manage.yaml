@@ -31,7 +31,7 @@ components:
       properties:
         cause:
           type: string
-          description: What is wrong, without `position`, `parameter` and `advice`
+          description: The description of the problem, without the parts that are in `position`, `parameter` and `advice`
         position:
           type: object
           properties:
@@ -46,25 +46,25 @@ components:
           required:
             - list
             - index
-          description: The refused item of a batch
+          description: The position of the batch item that was refused
         parameter:
           type: string
           description: The refused parameter or header
         path:
           type: string
-          description: The path of the data that this is about
+          description: The data path that the message refers to
         file:
           type: string
-          description: The boot file that this is about. `cause` starts with this name
+          description: The boot file that the message refers to. `cause` starts with this name
         advice:
           type: string
-          description: What to do, in words
+          description: The suggested next step, as human-readable text
         remedy:
           type: string
-          description: "What would help: takeOver, overwrite, expose, readHistory, listAnew, useRange, sessionOff, fillTarget, listWarnings, waitForBackup. Later releases may add names"
+          description: "The suggested next step, as a code for programs: takeOver, overwrite, expose, readHistory, listAnew, useRange, sessionOff, fillTarget, listWarnings, waitForBackup. Later releases may add codes"
       required:
         - cause
-      description: The parts of a message. Its words may change in any release
+      description: The structured parts of an error or warning. The wording of messages may change in any release
     Confirmation:
       type: object
       properties:
@@ -81,61 +81,6 @@ components:
       required:
         - code
         - type
-    NamePage:
-      type: object
-      properties:
-        names:
-          type: array
-          items:
-            type: string
-          description: Branches end with a slash
-        cursor:
-          type:
-            - string
-            - "null"
-          description: Null on the last page. Other pages may be empty
-      required:
-        - names
-        - cursor
-    MatchPage:
-      type: object
-      properties:
-        matches:
-          type: object
-          additionalProperties:
-            type: string
-          description: Values by path. The path of a branch ends with a slash, and its value is empty
-        hidden:
-          type: array
-          items:
-            type: string
-          description: The matches that are hidden values, if there are any
-        cursor:
-          type:
-            - string
-            - "null"
-          description: Null on the last page. Other pages may be empty
-      required:
-        - matches
-        - cursor
-    HiddenPage:
-      type: object
-      properties:
-        values:
-          type: object
-          additionalProperties:
-            type:
-              - string
-              - "null"
-          description: "By path. The first page also has those above the path: null if the sender may not read them"
-        cursor:
-          type:
-            - string
-            - "null"
-          description: Null on the last page. Other pages may be empty
-      required:
-        - values
-        - cursor
     Rules:
       type: object
       additionalProperties:
@@ -154,9 +99,64 @@ components:
           enum:
             - 0
             - 1
-          description: 1 allows; 0, null or none forbids
+          description: 1 allows reading the path; 0, null or an omitted mode forbids it
       required:
         - path
+    NamePage:
+      type: object
+      properties:
+        names:
+          type: array
+          items:
+            type: string
+          description: The names of the path's children. A name ends with a slash if it has children of its own
+        cursor:
+          type:
+            - string
+            - "null"
+          description: The cursor for the next page; null on the last page. A page may be empty even if more pages follow
+      required:
+        - names
+        - cursor
+    MatchPage:
+      type: object
+      properties:
+        matches:
+          type: object
+          additionalProperties:
+            type: string
+          description: Values by path. The path of a branch ends with a slash, and its value is empty
+        hidden:
+          type: array
+          items:
+            type: string
+          description: The paths of the matches that are hidden values (such as /a while /a/b exists), if there are any
+        cursor:
+          type:
+            - string
+            - "null"
+          description: The cursor for the next page; null on the last page. A page may be empty even if more pages follow
+      required:
+        - matches
+        - cursor
+    HiddenPage:
+      type: object
+      properties:
+        values:
+          type: object
+          additionalProperties:
+            type:
+              - string
+              - "null"
+          description: The hidden values by path. The first page also lists those above the requested path, as null if the caller may not read them
+        cursor:
+          type:
+            - string
+            - "null"
+          description: The cursor for the next page; null on the last page. A page may be empty even if more pages follow
+      required:
+        - values
+        - cursor
     ProfilePage:
       type: object
       properties:
@@ -180,19 +180,19 @@ components:
           type: string
         merge:
           type: boolean
-          description: Its user-data and vendor-data add to those of earlier profiles. Shown only if set
+          description: Whether the profile's user-data and vendor-data are merged with those of a host's earlier profiles. Shown only if set
         files:
           type: array
           items:
             type: string
         hosts:
           type: integer
-          description: The number of hosts that have it. /v1/hosts?profile=NAME lists them
+          description: The number of hosts that use the profile. /v1/hosts?profile=NAME lists them
         warnings:
           type: array
           items:
             type: string
-          description: About its boot files. Not in lists
+          description: Warnings about the profile's boot files. Omitted in lists of profiles
       required:
         - name
         - files
@@ -203,15 +203,15 @@ components:
         cloudInit:
           type: object
           additionalProperties: {}
-          description: 'Replaces the boot files user-data, vendor-data, meta-data, network-config, network_data.json. Each is a text, or {"base64": "…"}'
+          description: 'Replaces the boot files user-data, vendor-data, meta-data, network-config, network_data.json. Each is a string, or {"base64": "…"}'
         data:
-          description: Replaces /profiles/NAME
+          description: Replaces the profile's data at /profiles/NAME
         tenant:
           type: string
-          description: Giving the profile to a host of another tenant warns; empty for none
+          description: The profile's owner; empty for none. Giving the profile to a host of another tenant causes a warning
         merge:
           type: boolean
-          description: Its user-data and vendor-data add to those of earlier profiles. Needs the scope "admin", and feature level 8
+          description: Whether the profile's user-data and vendor-data are merged with those of a host's earlier profiles, instead of replacing them. Needs the scope "admin", and feature level 8
       additionalProperties: false
     RangePage:
       type: object
@@ -235,14 +235,14 @@ components:
         mapping:
           type: object
           additionalProperties:
-            description: A path of the data, a list of 1 to 16 paths (later ones win), or an object with more keys
+            description: A data path, a list of 1 to 16 data paths to merge (later paths override earlier ones), or an object with nested mapping keys
         rules:
           type:
             - array
             - "null"
           items:
             $ref: "#/components/schemas/Rule"
-          description: "null: the targets of the mapping are readable"
+          description: The access rules. If null, the client may read all paths that its mapping points to
       required:
         - range
         - mapping
@@ -268,7 +268,7 @@ components:
           type: string
         id:
           type: string
-          description: Of this life of the host. No other host ever gets it
+          description: The unique id of this host record. It is never reused, not even for a new host with the same name
         instanceId:
           type: string
         tenant:
@@ -281,7 +281,7 @@ components:
             - required
         merge:
           type: boolean
-          description: Its user-data and vendor-data add to those of its profiles, instead of replacing them. Shown only if set. Needs feature level 8
+          description: Whether the host's user-data and vendor-data are merged with those of its profiles, instead of replacing them. Shown only if set. Needs feature level 8
         identity:
           type: object
           properties:
@@ -289,12 +289,12 @@ components:
               type: array
               items:
                 type: string
-              description: The host may ask for a token for each of these
+              description: The audiences for which the guest may request identity tokens
             claims:
               type: object
               additionalProperties:
                 type: string
-              description: Further claims of its tokens
+              description: Additional JWT claims in the host's identity tokens
           required:
             - audiences
             - claims
@@ -306,70 +306,70 @@ components:
           type: array
           items:
             type: string
-          description: Its IP addresses
+          description: The host's IP addresses
         macs:
           type: array
           items:
             type: string
-          description: Its MAC addresses, if it has any
+          description: The host's MAC addresses, if it has any
         networks:
           type: array
           items:
             type: string
-          description: Those of its IP addresses, and those that a write has named
+          description: The networks of the host's IP addresses, and the networks that were added explicitly
         mapping:
           type: object
           additionalProperties:
-            description: A path of the data, a list of 1 to 16 paths (later ones win), or an object with more keys
+            description: A data path, a list of 1 to 16 data paths to merge (later paths override earlier ones), or an object with nested mapping keys
         rules:
           type:
             - array
             - "null"
           items:
             $ref: "#/components/schemas/Rule"
-          description: "null: the targets of the mapping are readable"
+          description: The access rules. If null, the client may read all paths that its mapping points to
         next:
           type: object
           additionalProperties:
             $ref: "#/components/schemas/Grant"
-          description: "By network: what a released address saw, if that differs. The next address there gets no more"
+          description: For each network, the mapping and rules of an address that the host has released, if they differ from those of the host. The next address that the host gets in that network receives no more access than this
         profiles:
           type: array
           items:
             type: string
-          description: Later ones win
+          description: The host's profiles. Later profiles override earlier ones
         profileFiles:
           type: object
           additionalProperties:
             type: array
             items:
               type: string
-          description: The boot files that come from profiles, each with the names of these. Not in lists
+          description: The boot files that the host inherits, each with the profiles that provide it. Omitted in lists of hosts
         files:
           type: array
           items:
             type: string
-          description: The names of its boot files
+          description: The names of the host's own boot files
         warnings:
           type: array
           items:
             type: string
-          description: About its boot files. Only for a single host, and if the sender may read the files
+          description: Warnings about the host's boot files. Omitted in lists of hosts, and if the caller may not read the files
         macWarnings:
           type: array
           items:
             type: string
-          description: Like `warnings`, about files that name none of its MAC addresses
+          description: Warnings about network configuration files that contain none of the host's MAC addresses
         differs:
           type: object
           additionalProperties:
             $ref: "#/components/schemas/Grant"
-          description: The IP addresses whose mapping or rules are not those of the first address
+          description: The IP addresses whose mapping or rules differ from those of the host's first address
         macsDiffer:
           type: object
           additionalProperties:
             $ref: "#/components/schemas/Grant"
-          description: The same for MAC addresses, if any differs
+          description: The MAC addresses whose mapping or rules differ from those of the host's first address, if there are any
       required:
         - name
         - id
@@ -387,13 +387,13 @@ components:
           type: string
         uuid:
           type: string
-          description: Through gateways, the host serves only the VM with this UUID
+          description: Through gateways, only the VM with this UUID gets the host's metadata
         vm:
           type: string
-          description: The VM's name at that time. Its owner has chosen it, and it need not be unique
+          description: The VM's name when it was enrolled. The VM's owner chose the name, and it need not be unique
         proof:
           type: string
-          description: The hypervisor's id for the VM, which outlasts its NICs and its UUID
+          description: "The VM's fingerprint: an id from the hypervisor that stays the same when the VM's NICs or UUID change"
         fqdn:
           type: boolean
           description: True if the guest gets `vm` as its FQDN
@@ -437,7 +437,7 @@ components:
               type: string
             name:
               type: string
-              description: Its present name. Any text
+              description: The VM's current name, which can be any text
             uuid:
               type: string
             proof:
@@ -448,14 +448,14 @@ components:
                 type: string
             own:
               type: boolean
-              description: False if it could be another VM that has copied a MAC address or the UUID
+              description: False if this could be another VM that has copied the host's MAC address or UUID
             drive:
               type: string
               enum:
                 - snippet
                 - plain
                 - unknown
-              description: Its cloud-init drive. Absent if it has none, or is stopped
+              description: The state of the VM's cloud-init drive. Absent if the VM has no such drive, or is stopped
           required:
             - gateway
             - name
@@ -475,14 +475,14 @@ components:
         mapping:
           type: object
           additionalProperties:
-            description: A path of the data, a list of 1 to 16 paths (later ones win), or an object with more keys
+            description: A data path, a list of 1 to 16 data paths to merge (later paths override earlier ones), or an object with nested mapping keys
         rules:
           type:
             - array
             - "null"
           items:
             $ref: "#/components/schemas/Rule"
-          description: "null: the targets of the mapping are readable"
+          description: The access rules. If null, the client may read all paths that its mapping points to
       required:
         - mapping
         - rules
@@ -508,14 +508,14 @@ components:
         mapping:
           type: object
           additionalProperties:
-            description: A path of the data, a list of 1 to 16 paths (later ones win), or an object with more keys
+            description: A data path, a list of 1 to 16 data paths to merge (later paths override earlier ones), or an object with nested mapping keys
         rules:
           type:
             - array
             - "null"
           items:
             $ref: "#/components/schemas/Rule"
-          description: "null: the targets of the mapping are readable"
+          description: The access rules. If null, the client may read all paths that its mapping points to
       required:
         - address
         - mapping
@@ -527,7 +527,7 @@ components:
           type: string
         id:
           type: string
-          description: Of this life of the host. No other host ever gets it
+          description: The unique id of this host record. It is never reused, not even for a new host with the same name
         instanceId:
           type: string
         tenant:
@@ -540,7 +540,7 @@ components:
             - required
         merge:
           type: boolean
-          description: Its user-data and vendor-data add to those of its profiles, instead of replacing them. Shown only if set. Needs feature level 8
+          description: Whether the host's user-data and vendor-data are merged with those of its profiles, instead of replacing them. Shown only if set. Needs feature level 8
         identity:
           type: object
           properties:
@@ -548,12 +548,12 @@ components:
               type: array
               items:
                 type: string
-              description: The host may ask for a token for each of these
+              description: The audiences for which the guest may request identity tokens
             claims:
               type: object
               additionalProperties:
                 type: string
-              description: Further claims of its tokens
+              description: Additional JWT claims in the host's identity tokens
           required:
             - audiences
             - claims
@@ -565,70 +565,70 @@ components:
           type: array
           items:
             type: string
-          description: Its IP addresses
+          description: The host's IP addresses
         macs:
           type: array
           items:
             type: string
-          description: Its MAC addresses, if it has any
+          description: The host's MAC addresses, if it has any
         networks:
           type: array
           items:
             type: string
-          description: Those of its IP addresses, and those that a write has named
+          description: The networks of the host's IP addresses, and the networks that were added explicitly
         mapping:
           type: object
           additionalProperties:
-            description: A path of the data, a list of 1 to 16 paths (later ones win), or an object with more keys
+            description: A data path, a list of 1 to 16 data paths to merge (later paths override earlier ones), or an object with nested mapping keys
         rules:
           type:
             - array
             - "null"
           items:
             $ref: "#/components/schemas/Rule"
-          description: "null: the targets of the mapping are readable"
+          description: The access rules. If null, the client may read all paths that its mapping points to
         next:
           type: object
           additionalProperties:
             $ref: "#/components/schemas/Grant"
-          description: "By network: what a released address saw, if that differs. The next address there gets no more"
+          description: For each network, the mapping and rules of an address that the host has released, if they differ from those of the host. The next address that the host gets in that network receives no more access than this
         profiles:
           type: array
           items:
             type: string
-          description: Later ones win
+          description: The host's profiles. Later profiles override earlier ones
         profileFiles:
           type: object
           additionalProperties:
             type: array
             items:
               type: string
-          description: The boot files that come from profiles, each with the names of these. Not in lists
+          description: The boot files that the host inherits, each with the profiles that provide it. Omitted in lists of hosts
         files:
           type: array
           items:
             type: string
-          description: The names of its boot files
+          description: The names of the host's own boot files
         warnings:
           type: array
           items:
             type: string
-          description: About its boot files. Only for a single host, and if the sender may read the files
+          description: Warnings about the host's boot files. Omitted in lists of hosts, and if the caller may not read the files
         macWarnings:
           type: array
           items:
             type: string
-          description: Like `warnings`, about files that name none of its MAC addresses
+          description: Warnings about network configuration files that contain none of the host's MAC addresses
         differs:
           type: object
           additionalProperties:
             $ref: "#/components/schemas/Grant"
-          description: The IP addresses whose mapping or rules are not those of the first address
+          description: The IP addresses whose mapping or rules differ from those of the host's first address
         macsDiffer:
           type: object
           additionalProperties:
             $ref: "#/components/schemas/Grant"
-          description: The same for MAC addresses, if any differs
+          description: The MAC addresses whose mapping or rules differ from those of the host's first address, if there are any
     HostInput:
       type: object
       properties:
@@ -637,7 +637,7 @@ components:
           items:
             type: string
           maxItems: 256
-          description: IP addresses, each as ADDRESS or ADDRESS@NETWORK. Only a body with "macs" may lack it
+          description: IP addresses, each as ADDRESS or ADDRESS@NETWORK. Required in a PUT, unless the body has "macs"
         macs:
           type: array
           items:
@@ -650,36 +650,36 @@ components:
             type: string
             pattern: ^[a-z0-9][a-z0-9._-]{0,62}$
           maxItems: 256
-          description: Further networks in which the scope "addresses" may give the host an address
+          description: Additional networks in which a credential with the scope "addresses" may add an address to the host
         mapping:
           type: object
           additionalProperties:
-            description: A path of the data, a list of 1 to 16 paths (later ones win), or an object with more keys
+            description: A data path, a list of 1 to 16 data paths to merge (later paths override earlier ones), or an object with nested mapping keys
         rules:
           type:
             - array
             - "null"
           items:
             $ref: "#/components/schemas/Rule"
-          description: "null: the targets of the mapping are readable"
+          description: The access rules. If null, the client may read all paths that its mapping points to
         next:
           type: object
           additionalProperties:
             $ref: "#/components/schemas/Grant"
-          description: "By network: what a released address saw, if that differs. The next address there gets no more"
+          description: For each network, the mapping and rules of an address that the host has released, if they differ from those of the host. The next address that the host gets in that network receives no more access than this
         data:
-          description: Replaces /nodes/NAME
+          description: Replaces the host's data at /nodes/NAME
         cloudInit:
           type: object
           additionalProperties: {}
-          description: 'Replaces the boot files user-data, vendor-data, meta-data, network-config, network_data.json. Each is a text, or {"base64": "…"}'
+          description: 'Replaces the boot files user-data, vendor-data, meta-data, network-config, network_data.json. Each is a string, or {"base64": "…"}'
         profiles:
           type: array
           items:
             type: string
             pattern: ^[a-zA-Z\d][\w.-]{0,62}$
           maxItems: 16
-          description: Replaces its profiles, of which later ones win
+          description: Replaces the host's list of profiles. Later profiles override earlier ones
         instanceId:
           type: string
         tenant:
@@ -696,7 +696,7 @@ components:
             - null
         merge:
           type: boolean
-          description: Its user-data and vendor-data add to those of its profiles, instead of replacing them. Shown only if set. Needs feature level 8
+          description: Whether the host's user-data and vendor-data are merged with those of its profiles, instead of replacing them. Shown only if set. Needs feature level 8
         identity:
           type:
             - object
@@ -706,15 +706,15 @@ components:
               type: array
               items:
                 type: string
-              description: The host may ask for a token for each of these
+              description: The audiences for which the guest may request identity tokens
             claims:
               type: object
               additionalProperties:
                 type: string
-              description: Further claims of its tokens
+              description: Additional JWT claims in the host's identity tokens
           required:
             - audiences
-          description: Lets the host ask for identity tokens; null for none. Only an admin may change a host that has one
+          description: Lets the guest request identity tokens; null turns this off. Only an admin may change a host that has this setting
         reattach:
           type: object
           properties:
@@ -727,10 +727,10 @@ components:
           required:
             - uuid
           additionalProperties: false
-          description: Makes an enrolled host serve the VM with this UUID. Needs the scope "admin", and feature level 8
+          description: Attaches an enrolled host record to the VM with this UUID. Needs the scope "admin", and feature level 8
         takeOver:
           type: boolean
-          description: Take the addresses from their present owners
+          description: Reassign the addresses to this host if they are already in use
       required:
         - addresses
       additionalProperties: false
@@ -742,7 +742,7 @@ components:
           items:
             type: string
           maxItems: 256
-          description: IP addresses, each as ADDRESS or ADDRESS@NETWORK. Only a body with "macs" may lack it
+          description: IP addresses, each as ADDRESS or ADDRESS@NETWORK. Required in a PUT, unless the body has "macs"
         macs:
           type: array
           items:
@@ -755,36 +755,36 @@ components:
             type: string
             pattern: ^[a-z0-9][a-z0-9._-]{0,62}$
           maxItems: 256
-          description: Further networks in which the scope "addresses" may give the host an address
+          description: Additional networks in which a credential with the scope "addresses" may add an address to the host
         mapping:
           type: object
           additionalProperties:
-            description: A path of the data, a list of 1 to 16 paths (later ones win), or an object with more keys
+            description: A data path, a list of 1 to 16 data paths to merge (later paths override earlier ones), or an object with nested mapping keys
         rules:
           type:
             - array
             - "null"
           items:
             $ref: "#/components/schemas/Rule"
-          description: "null: the targets of the mapping are readable"
+          description: The access rules. If null, the client may read all paths that its mapping points to
         next:
           type: object
           additionalProperties:
             $ref: "#/components/schemas/Grant"
-          description: "By network: what a released address saw, if that differs. The next address there gets no more"
+          description: For each network, the mapping and rules of an address that the host has released, if they differ from those of the host. The next address that the host gets in that network receives no more access than this
         data:
-          description: Replaces /nodes/NAME
+          description: Replaces the host's data at /nodes/NAME
         cloudInit:
           type: object
           additionalProperties: {}
-          description: 'Replaces the boot files user-data, vendor-data, meta-data, network-config, network_data.json. Each is a text, or {"base64": "…"}'
+          description: 'Replaces the boot files user-data, vendor-data, meta-data, network-config, network_data.json. Each is a string, or {"base64": "…"}'
         profiles:
           type: array
           items:
             type: string
             pattern: ^[a-zA-Z\d][\w.-]{0,62}$
           maxItems: 16
-          description: Replaces its profiles, of which later ones win
+          description: Replaces the host's list of profiles. Later profiles override earlier ones
         instanceId:
           type: string
         tenant:
@@ -801,7 +801,7 @@ components:
             - null
         merge:
           type: boolean
-          description: Its user-data and vendor-data add to those of its profiles, instead of replacing them. Shown only if set. Needs feature level 8
+          description: Whether the host's user-data and vendor-data are merged with those of its profiles, instead of replacing them. Shown only if set. Needs feature level 8
         identity:
           type:
             - object
@@ -811,15 +811,15 @@ components:
               type: array
               items:
                 type: string
-              description: The host may ask for a token for each of these
+              description: The audiences for which the guest may request identity tokens
             claims:
               type: object
               additionalProperties:
                 type: string
-              description: Further claims of its tokens
+              description: Additional JWT claims in the host's identity tokens
           required:
             - audiences
-          description: Lets the host ask for identity tokens; null for none. Only an admin may change a host that has one
+          description: Lets the guest request identity tokens; null turns this off. Only an admin may change a host that has this setting
         reattach:
           type: object
           properties:
@@ -832,10 +832,10 @@ components:
           required:
             - uuid
           additionalProperties: false
-          description: Makes an enrolled host serve the VM with this UUID. Needs the scope "admin", and feature level 8
+          description: Attaches an enrolled host record to the VM with this UUID. Needs the scope "admin", and feature level 8
         takeOver:
           type: boolean
-          description: Take the addresses from their present owners
+          description: Reassign the addresses to this host if they are already in use
       additionalProperties: false
     FleetCounts:
       type: object
@@ -884,24 +884,24 @@ components:
                   - string
                   - "null"
                 format: date-time
-                description: Its last request that a node remembers
+                description: The time of the host's last request in any node's request log
               status:
                 type:
                   - integer
                   - "null"
-                description: Of that request
+                description: The HTTP status of the last request
               waiting:
                 type: boolean
-                description: Whether it has an open long poll or stream
+                description: Whether the host has an open long poll or stream
               reported:
                 type:
                   - string
                   - "null"
                 format: date-time
-                description: When its guest reported its boot
+                description: When the guest reported its boot
               mayReport:
                 type: boolean
-                description: Whether one of its networks allows reports
+                description: Whether one of the host's networks allows boot reports
             required:
               - id
               - name
@@ -912,7 +912,7 @@ components:
               - mayReport
         complete:
           type: boolean
-          description: "False: a member is silent, or has lost requests"
+          description: False if a cluster member did not respond, or has lost part of its request log
         silent:
           type: array
           items:
@@ -928,7 +928,7 @@ components:
             required:
               - node
               - reason
-          description: The members that have not answered
+          description: The cluster members that did not respond to the query
       required:
         - hosts
         - complete
@@ -949,7 +949,7 @@ components:
               type: integer
             failed:
               type: integer
-              description: Those, in any state, that say that they could not apply a change
+              description: The number of guests, in any state, that report that they could not apply a change
             causes:
               type: array
               items:
@@ -973,7 +973,7 @@ components:
                 required:
                   - cause
                   - count
-              description: The commonest first
+              description: The causes of refusals, most common first
           required:
             - hosts
             - served
@@ -996,7 +996,7 @@ components:
                 type: integer
               failed:
                 type: integer
-                description: Those, in any state, that say that they could not apply a change
+                description: The number of guests, in any state, that report that they could not apply a change
               causes:
                 type: array
                 items:
@@ -1020,7 +1020,7 @@ components:
                   required:
                     - cause
                     - count
-                description: The commonest first
+                description: The causes of refusals, most common first
               name:
                 type: string
             required:
@@ -1043,19 +1043,19 @@ components:
             required:
               - network
               - refused
-          description: The refused addresses without a host, the most first
+          description: The number of refused addresses without a host in each network, highest first
         tenants:
           type: array
           items:
             type: string
-          description: Up to 1000
+          description: The names of up to 1000 tenants
         truncated:
           type: boolean
           description: Whether there are more than 10000 networks
         surveyed:
           type: string
           format: date-time
-          description: When the members were asked
+          description: When the cluster members were queried
         silent:
           type: array
           items:
@@ -1071,7 +1071,7 @@ components:
             required:
               - node
               - reason
-          description: The members that have not answered
+          description: The cluster members that did not respond to the query
       required:
         - total
         - networks
@@ -1092,7 +1092,7 @@ components:
                 type: string
               id:
                 type: string
-                description: Of this life of the host. No other host ever gets it
+                description: The unique id of this host record. It is never reused, not even for a new host with the same name
               instanceId:
                 type: string
               tenant:
@@ -1105,7 +1105,7 @@ components:
                   - required
               merge:
                 type: boolean
-                description: Its user-data and vendor-data add to those of its profiles, instead of replacing them. Shown only if set. Needs feature level 8
+                description: Whether the host's user-data and vendor-data are merged with those of its profiles, instead of replacing them. Shown only if set. Needs feature level 8
               identity:
                 type: object
                 properties:
@@ -1113,12 +1113,12 @@ components:
                     type: array
                     items:
                       type: string
-                    description: The host may ask for a token for each of these
+                    description: The audiences for which the guest may request identity tokens
                   claims:
                     type: object
                     additionalProperties:
                       type: string
-                    description: Further claims of its tokens
+                    description: Additional JWT claims in the host's identity tokens
                 required:
                   - audiences
                   - claims
@@ -1130,70 +1130,70 @@ components:
                 type: array
                 items:
                   type: string
-                description: Its IP addresses
+                description: The host's IP addresses
               macs:
                 type: array
                 items:
                   type: string
-                description: Its MAC addresses, if it has any
+                description: The host's MAC addresses, if it has any
               networks:
                 type: array
                 items:
                   type: string
-                description: Those of its IP addresses, and those that a write has named
+                description: The networks of the host's IP addresses, and the networks that were added explicitly
               mapping:
                 type: object
                 additionalProperties:
-                  description: A path of the data, a list of 1 to 16 paths (later ones win), or an object with more keys
+                  description: A data path, a list of 1 to 16 data paths to merge (later paths override earlier ones), or an object with nested mapping keys
               rules:
                 type:
                   - array
                   - "null"
                 items:
                   $ref: "#/components/schemas/Rule"
-                description: "null: the targets of the mapping are readable"
+                description: The access rules. If null, the client may read all paths that its mapping points to
               next:
                 type: object
                 additionalProperties:
                   $ref: "#/components/schemas/Grant"
-                description: "By network: what a released address saw, if that differs. The next address there gets no more"
+                description: For each network, the mapping and rules of an address that the host has released, if they differ from those of the host. The next address that the host gets in that network receives no more access than this
               profiles:
                 type: array
                 items:
                   type: string
-                description: Later ones win
+                description: The host's profiles. Later profiles override earlier ones
               profileFiles:
                 type: object
                 additionalProperties:
                   type: array
                   items:
                     type: string
-                description: The boot files that come from profiles, each with the names of these. Not in lists
+                description: The boot files that the host inherits, each with the profiles that provide it. Omitted in lists of hosts
               files:
                 type: array
                 items:
                   type: string
-                description: The names of its boot files
+                description: The names of the host's own boot files
               warnings:
                 type: array
                 items:
                   type: string
-                description: About its boot files. Only for a single host, and if the sender may read the files
+                description: Warnings about the host's boot files. Omitted in lists of hosts, and if the caller may not read the files
               macWarnings:
                 type: array
                 items:
                   type: string
-                description: Like `warnings`, about files that name none of its MAC addresses
+                description: Warnings about network configuration files that contain none of the host's MAC addresses
               differs:
                 type: object
                 additionalProperties:
                   $ref: "#/components/schemas/Grant"
-                description: The IP addresses whose mapping or rules are not those of the first address
+                description: The IP addresses whose mapping or rules differ from those of the host's first address
               macsDiffer:
                 type: object
                 additionalProperties:
                   $ref: "#/components/schemas/Grant"
-                description: The same for MAC addresses, if any differs
+                description: The MAC addresses whose mapping or rules differ from those of the host's first address, if there are any
               standing:
                 type:
                   - object
@@ -1221,13 +1221,13 @@ components:
                       - noBootFiles
                       - gateway
                       - null
-                    description: Why it is refused
+                    description: Why the guest is refused
                   asked:
                     type:
                       - string
                       - "null"
                     format: date-time
-                    description: When it was last served or refused
+                    description: When the guest was last served or refused
                   failure:
                     type:
                       - object
@@ -1253,7 +1253,7 @@ components:
                   - cause
                   - asked
                   - failure
-                description: Null until the first survey has ended
+                description: The status of the guest. Null until the cluster members have been queried once
               vm:
                 type: object
                 properties:
@@ -1261,7 +1261,7 @@ components:
                     type: string
                   name:
                     type: string
-                    description: The hypervisor's name for it. Any text
+                    description: The hypervisor's name for the VM. May contain arbitrary text
                   uuid:
                     type:
                       - string
@@ -1270,26 +1270,26 @@ components:
                     type:
                       - string
                       - "null"
-                    description: The SMBIOS product. Any text
+                    description: The SMBIOS product name. May contain arbitrary text
                   drive:
                     type: string
                     enum:
                       - snippet
                       - plain
                       - unknown
-                    description: Whether its cloud-init drive has metad's snippet. Absent without a drive
+                    description: Whether the VM's cloud-init drive has metad's snippet. Absent without a drive
                   reboot:
                     type: string
                     enum:
                       - safe
                       - at-risk
                       - unknown
-                    description: Whether a cloud-init guest can reboot without the cluster
+                    description: Whether a cloud-init guest can safely reboot while the cluster is unreachable
                   cause:
                     type:
                       - string
                       - "null"
-                    description: Why it is at risk, or unknown
+                    description: Why `reboot` is `at-risk` or `unknown`
                   remedy:
                     type:
                       - string
@@ -1302,7 +1302,7 @@ components:
                   - reboot
                   - cause
                   - remedy
-                description: Its running VM, if a gateway reports one
+                description: The host's running VM, if a gateway reports one
             required:
               - name
               - id
@@ -1320,13 +1320,13 @@ components:
             - "null"
         total:
           type: integer
-          description: The matching hosts of all pages; absent in the default order
+          description: The number of matching hosts on all pages. Absent with the default sort order
         surveyed:
           type:
             - string
             - "null"
           format: date-time
-          description: When the members were asked
+          description: When the cluster members were queried
         silent:
           type: array
           items:
@@ -1342,7 +1342,7 @@ components:
             required:
               - node
               - reason
-          description: The members that have not answered
+          description: The cluster members that did not respond to the query
       required:
         - hosts
         - cursor
@@ -1390,7 +1390,7 @@ components:
               format: date-time
             address:
               type: string
-              description: The address that sent it
+              description: The address that sent the report
             hostname:
               type: string
             fqdn:
@@ -1416,7 +1416,7 @@ components:
               format: date-time
             address:
               type: string
-              description: The address that sent it
+              description: The address that sent the report
             encrypted:
               type: string
           required:
@@ -1491,7 +1491,7 @@ components:
           type: array
           items:
             $ref: "#/components/schemas/Change"
-          description: As far as the sender may read them
+          description: The changes that the write would make, limited to those that the caller may read
         records:
           type: array
           items:
@@ -1509,7 +1509,7 @@ components:
             anyOf:
               - $ref: "#/components/schemas/ProblemDetails"
               - type: "null"
-          description: One item for each warning. Absent if none has details
+          description: The details of each item in `warnings`. Absent if no warning has details
         undo:
           type: boolean
           description: Whether the write could be undone
@@ -1526,10 +1526,10 @@ components:
               type: boolean
             refused:
               type: integer
-              description: The guests that asked in the last 24 hours, and would be refused
+              description: The number of guests that sent a request in the last 24 hours, and that would be refused after the write
             refusedExact:
               type: boolean
-              description: "False: requests may be missing, so `refused` may be too low"
+              description: False if the request logs are incomplete, so `refused` may be too low
           required:
             - hosts
             - addresses
@@ -1537,7 +1537,7 @@ components:
             - exact
             - refused
             - refusedExact
-          description: With `reach=true`, if the sender may read hosts and rules
+          description: How many hosts, addresses and ranges the write affects. Present with `reach=true`, if the caller may read hosts and rules
         effects:
           type: array
           items:
@@ -1564,10 +1564,10 @@ components:
                     type: array
                     items:
                       type: string
-                    description: The first 50
+                    description: The paths of the first 50 values
                   exact:
                     type: boolean
-                    description: "False: there may be more"
+                    description: False if the node has not checked all values, so `count` may be too low
                 required:
                   - count
                   - paths
@@ -1581,10 +1581,10 @@ components:
                     type: array
                     items:
                       type: string
-                    description: The first 50
+                    description: The paths of the first 50 values
                   exact:
                     type: boolean
-                    description: "False: there may be more"
+                    description: False if the node has not checked all values, so `count` may be too low
                 required:
                   - count
                   - paths
@@ -1595,15 +1595,15 @@ components:
               - range
               - gains
               - losses
-          description: "With `reach`: the present values that changed mappings and rules would show or hide"
+          description: "With `reach`: the existing values that each client would gain or lose access to"
         effectsTruncated:
           type: boolean
-          description: Whether more of them change than were compared
+          description: Whether `effects` is incomplete, because too many mappings and rules change
         emptyTargets:
           type: array
           items:
             type: string
-          description: "With `reach`: up to 20 new targets and layers of mappings that have no data"
+          description: "With `reach`: up to 20 paths that mappings would newly point to, but that have no data"
       required:
         - changes
         - truncated
@@ -1626,12 +1626,12 @@ components:
           type: array
           items:
             type: string
-          description: The mapping target as a list, if it has layers
+          description: The mapping key's target paths (layers), if the key merges several paths
         afterLayers:
           type: array
           items:
             type: string
-          description: The mapping target as a list, if it has layers
+          description: The mapping key's target paths (layers), if the key merges several paths
       required:
         - kind
         - path
@@ -1681,7 +1681,7 @@ components:
             type: array
             items:
               type: string
-          description: The boot files that come from profiles, each with the names of these. Not in lists
+          description: The boot files that the host inherits, each with the profiles that provide it. Omitted in lists of hosts
         path:
           type: string
         rules:
@@ -1746,7 +1746,7 @@ components:
               - status
               - certain
               - reason
-          description: Why the metadata port may refuse the client. `answer` is for a request that meets none of them
+          description: The reasons for which the metadata port may refuse the client. `answer` is the response if none of them applies
         answer:
           type: object
           properties:
@@ -1796,7 +1796,7 @@ components:
           type:
             - string
             - "null"
-          description: Null for a range, and for the next address of a host
+          description: Null for a range, and for a host that will be a reader once it gets an address
         range:
           type:
             - string
@@ -1805,22 +1805,22 @@ components:
           type:
             - string
             - "null"
-          description: The path of one value that it sees. Null if it sees only boot files
+          description: The path of one value that the reader can see. Null if the reader sees only boot files
         keys:
           type: array
           items:
             type: string
-          description: Up to 16 keys of its mapping that show such values below /self
+          description: Up to 16 keys of the reader's mapping through which the requested data appears below /self
         rule:
           type:
             - string
             - "null"
-          description: The path of the rule that allows `value`. Null if it has no rules
+          description: The path of the rule that allows `value`. Null if the reader has no rules
         bootFiles:
           type: array
           items:
             type: string
-          description: Its boot files at or below the path
+          description: The reader's boot files at or below the path
       required:
         - host
         - address
@@ -1853,7 +1853,7 @@ components:
             required:
               - node
               - reason
-          description: The members that have not answered
+          description: The cluster members that did not respond to the query
         gaps:
           type: array
           items:
@@ -1886,25 +1886,25 @@ components:
         time:
           type: string
           format: date-time
-          description: Of the last response, or of the start of an open request
+          description: The time of the last response, or of the start of an open request
         node:
           type: integer
         address:
           type: string
         identified:
           type: boolean
-          description: "False: the request names no client, and `address` is that of its proxy"
+          description: False if the request did not identify a client. `address` is then the address of the proxy
         host:
           type:
             - string
             - "null"
-          description: The host that has the address, if it had it then
+          description: The host that has the address, if it already had the address at the time of the request
         gateway:
           type: string
           description: "For a MAC address: the gateway through which this request came"
         vm:
           type: string
-          description: The hypervisor's name for the VM. Any text
+          description: The hypervisor's name for the VM. May contain arbitrary text
         uuid:
           type: string
           description: The UUID of the VM
@@ -1912,7 +1912,7 @@ components:
           type: string
         path:
           type: string
-          description: Any text that the guest chose, without the query
+          description: The requested path, without the query string. May contain arbitrary text from the guest
         kind:
           type: string
           enum:
@@ -1934,7 +1934,7 @@ components:
           type:
             - string
             - "null"
-          description: Why it was refused
+          description: Why the request was refused
         notEnrolled:
           type: object
           properties:
@@ -1959,7 +1959,7 @@ components:
               maxLength: 160
           required:
             - cause
-          description: The reason as a code with facts, if a VM was not enrolled
+          description: "If the VM was not enrolled: the reason, as a code with details"
         claim:
           anyOf:
             - type: object
@@ -1982,7 +1982,7 @@ components:
               required:
                 - failed
                 - step
-          description: The last one that the guest has made for this path
+          description: The guest's latest report that it has applied a version of this path, or has failed to
       required:
         - time
         - node
@@ -2036,13 +2036,13 @@ components:
                   required:
                     - cause
                     - count
-                description: The commonest first
+                description: The causes of refusals, most common first
               lockedOut:
                 type: boolean
-                description: Whether so many are refused that `metadctl check health` warns
+                description: Whether so many guests are refused that `metadctl check health` shows a warning
               failed:
                 type: integer
-                description: Guests, in any state, that say that they could not apply a change
+                description: Guests, in any state, that report that they could not apply a change
               steps:
                 type: array
                 items:
@@ -2060,7 +2060,7 @@ components:
                   required:
                     - step
                     - count
-                description: The failed guests, the commonest step first
+                description: The number of guests that failed at each step, highest first
               hosts:
                 type: object
                 properties:
@@ -2077,7 +2077,7 @@ components:
                   - refused
                   - silent
                   - failed
-                description: The guests that are hosts
+                description: The counts of guests that are registered as hosts
               addressesWithoutHost:
                 type: object
                 properties:
@@ -2094,7 +2094,7 @@ components:
                   - refused
                   - silent
                   - failed
-                description: The other guests. A silent one counts only if it has failed
+                description: The counts of guests without a host. A guest without recent requests is included only if it has reported a failure
             required:
               - network
               - served
@@ -2123,7 +2123,7 @@ components:
             required:
               - node
               - reason
-          description: The members that have not answered
+          description: The cluster members that did not respond to the query
       required:
         - networks
         - truncated
@@ -2135,20 +2135,20 @@ components:
           type: integer
         complete:
           type: boolean
-          description: Whether no host is behind or unknown; with `applied`, nor failed or only delivered
+          description: True if no host is `behind` or `unknown`. With `applied`, no host may be `failed` or `delivered` either
         exact:
           type: boolean
-          description: "False: the changes of the version, or of a later one, are not known"
+          description: False if the history does not record what this version, or a later version, changed
         unkept:
           type:
             - integer
             - "null"
-          description: That version
+          description: "If `exact` is false: the version whose changes are not recorded"
         supersededBy:
           type:
             - integer
             - "null"
-          description: A later version that has replaced a change before a host got it. Then waiting can't help
+          description: A later version that has replaced a change before a host received it. The rollout can then never complete
         counts:
           type: object
           properties:
@@ -2162,7 +2162,7 @@ components:
               type: integer
             applied:
               type: integer
-              description: This and the next one only with `applied`
+              description: This count and `failed` are present only with applied=true
             failed:
               type: integer
           required:
@@ -2194,7 +2194,7 @@ components:
             required:
               - node
               - reason
-          description: The members that have not answered
+          description: The cluster members that did not respond to the query
       required:
         - version
         - complete
@@ -2225,7 +2225,7 @@ components:
           type:
             - string
             - "null"
-          description: Null for a whole range, and for a host that has none and has not asked
+          description: Null for a whole range, and for a host that has no address and has sent no request
         range:
           type:
             - string
@@ -2234,7 +2234,7 @@ components:
           type:
             - integer
             - "null"
-          description: This and the next four describe the request that decides
+          description: The node that served the request that determines `state`. `path`, `version`, `time` and `waiting` describe the same request
         path:
           type:
             - string
@@ -2243,7 +2243,7 @@ components:
           type:
             - integer
             - "null"
-          description: The last one that was sent for this path
+          description: The last version that was sent for this path
         time:
           type:
             - string
@@ -2255,12 +2255,12 @@ components:
           type:
             - string
             - "null"
-          description: Why it is unknown, or why its last request was refused
+          description: Why the state is `unknown`, or why the host's last request was refused
         supersededBy:
           type:
             - integer
             - "null"
-          description: The later version that has replaced a change that it lacks
+          description: The later version that replaced the change before this host received it
         claim:
           anyOf:
             - type: object
@@ -2284,7 +2284,7 @@ components:
                 - failed
                 - step
             - type: "null"
-          description: "Only with `applied`: the last one for this path"
+          description: "Only with `applied`: the guest's latest report of an applied or failed version for this path"
         failingSince:
           type:
             - integer
@@ -2363,7 +2363,7 @@ components:
           type: object
           additionalProperties:
             type: string
-          description: For each address in `changed`, the host that has had it from this version until now
+          description: For each address in `changed`, the host that has had the address from this version until now
       required:
         - version
         - time
@@ -2377,10 +2377,10 @@ components:
           type: string
         versions:
           type: integer
-          description: The number of versions with old values there
+          description: The number of versions with old values at or below the path
         present:
           type: boolean
-          description: Whether there are present values, which stay
+          description: Whether the path has current values. An erase does not remove them
         hidden:
           type: object
           properties:
@@ -2388,11 +2388,11 @@ components:
               type: integer
             erased:
               type: boolean
-              description: "False below feature level 4: they stay"
+              description: Whether an erase removes the hidden values. False below feature level 4
           required:
             - count
             - erased
-          description: The values that values below them hide, if there are any
+          description: The hidden values, if there are any. A value such as /a is hidden while a value such as /a/b exists
       required:
         - path
         - versions
@@ -2422,7 +2422,7 @@ components:
             type: string
           maxItems: 32
           default: []
-          description: Addresses and ranges of the proxies that may name this network in X-Metad-Network
+          description: Addresses and ranges of the proxies that may specify this network in X-Metad-Network
         maxLag:
           type:
             - number
@@ -2430,7 +2430,7 @@ components:
           minimum: 0
           maximum: 86400
           default: null
-          description: "Seconds that a node may be behind and still serve this network. null: no limit"
+          description: "Seconds that a node may lag behind the leader and still serve this network. null: no limit"
         session:
           type:
             - string
@@ -2441,46 +2441,46 @@ components:
             - required
             - null
           default: null
-          description: "Session mode of the clients that have none from /v1/sessions or their host. null: the default"
+          description: "Whether reads need a session token, unless the client or its host has its own session mode. null: the cluster's default"
         neutron:
           type: boolean
           default: false
-          description: Whether OpenStack's metadata proxy may ask for its hosts
+          description: Whether OpenStack's metadata proxy may request metadata for this network's hosts
         reports:
           type: boolean
           default: false
-          description: Whether its hosts may report their boot, SSH host keys and password
+          description: Whether guests in this network may report that they have booted, and post their SSH host keys and password
         holdUnregistered:
           type: boolean
-          description: Whether an unregistered guest gets 503 on the boot paths, so that it waits. Shown only if true. A write that omits it keeps it. Needs feature level 6
+          description: Whether an unregistered guest gets 503 instead of 404 for its boot files, so that it retries until it is registered. Shown only if true. If a write omits this setting, it stays unchanged. Needs feature level 6
         enroll:
           type: array
           items:
             type: string
             pattern: ^[a-zA-Z\d][\w.-]{0,62}$
           maxItems: 64
-          description: "A VM without a host gets one with these profiles, when it asks a gateway for boot files. Empty: no enrollment. Shown only if set. A write that omits it keeps it. Needs feature level 7"
+          description: "When an unregistered VM requests boot files through a gateway, it is enrolled (registered automatically) as a host with these profiles. Empty: no enrollment. Shown only if set. If a write omits this setting, it stays unchanged. Needs feature level 7"
         enrollChoices:
           type: array
           items:
             type: string
             pattern: ^[a-zA-Z\d][\w.-]{0,62}$
           maxItems: 64
-          description: Further profiles. A VM that is enrolled gets each one for which it has a tag of that name. Shown only if set. A write that omits it keeps it. Needs feature level 7
+          description: Optional profiles. When a VM is enrolled, it also gets each of these profiles whose name matches one of the VM's tags. Shown only if set. If a write omits this setting, it stays unchanged. Needs feature level 7
         enrollLimit:
           type:
             - integer
             - "null"
           minimum: 1
           maximum: 10000
-          description: "How many enrolled hosts it may have. null: 1000. Shown only if set. A write that omits it keeps it. Needs feature level 7"
+          description: "The maximum number of enrolled hosts in this network. null: 1000. Shown only if set. If a write omits this setting, it stays unchanged. Needs feature level 7"
         enrollFqdn:
           type: boolean
-          description: Whether a new VM named web1.example.com gets that FQDN, and the host name web1. Shown only if true. A write that omits it keeps it. Needs feature level 8
+          description: Whether a new VM named web1.example.com gets that FQDN, and the host name web1. Shown only if true. If a write omits this setting, it stays unchanged. Needs feature level 8
         tenant:
           type: string
           pattern: ^\P{C}{0,255}$/u
-          description: Its owner, which each newly enrolled host gets; empty for none. Shown only if set. A write that omits it keeps it. Needs feature level 8
+          description: The network's owner, which becomes the tenant of each newly enrolled host; empty for none. Shown only if set. If a write omits this setting, it stays unchanged. Needs feature level 8
       required:
         - name
     Gateway:
@@ -2498,7 +2498,7 @@ components:
             type: string
             pattern: ^[\w*][\w.+*-]{0,14}$
           maxItems: 16
-          description: Patterns of the bridges on which it may be assigned networks
+          description: Patterns of the bridges on which the gateway may be assigned networks
         fingerprint:
           type: string
           description: The SHA-256 of the public key (SPKI), in hex
@@ -2514,7 +2514,7 @@ components:
           type: array
           items:
             type: string
-          description: "Only for a new key: the bridges and VLANs that it drops, or moves to another tenant"
+          description: "Only when a key is added: warnings about bridges and VLANs that the new key omits, or moves to another tenant"
       required:
         - name
         - networks
@@ -2585,7 +2585,7 @@ components:
             - algorithms
             - lifetime
             - rotation
-          description: "null: identity is off"
+          description: The issuer's settings. null if identity tokens are turned off
         keys:
           type: array
           items:
@@ -2615,7 +2615,7 @@ components:
               expires:
                 type: string
                 format: date-time
-                description: When it leaves the key set
+                description: When the key is removed from the published key set
             required:
               - id
               - node
@@ -2834,7 +2834,7 @@ components:
                     items:
                       type: integer
                       minimum: 0
-                  description: The voters. There are two lists while they change
+                  description: The ids of the voters. There are two lists during a membership change (joint consensus)
                 nodes:
                   type: object
                   additionalProperties:
@@ -2859,7 +2859,7 @@ components:
               - integer
               - "null"
             format: int64
-          description: When each member last answered, in nanoseconds since 1970. Only the leader knows
+          description: When each member last responded, in nanoseconds since 1970. Only the leader reports this field
         replication:
           type:
             - object
@@ -2887,7 +2887,7 @@ components:
             required:
               - leader_id
               - index
-          description: The last log entry on each member. Only the leader knows
+          description: The last log entry replicated to each member. Only the leader reports this field
         cluster:
           type:
             - string
@@ -2903,7 +2903,7 @@ components:
           description: Whether the node was removed from the cluster
         left_behind:
           type: boolean
-          description: Whether most of its voters belong to another cluster now
+          description: Whether most of the voters in this node's membership now belong to another cluster, for example after a restore
         links:
           type: object
           additionalProperties:
@@ -2912,7 +2912,7 @@ components:
         fault_tolerance:
           type: integer
           minimum: 0
-          description: How many more voters may fail
+          description: How many more voters can fail without a loss of quorum
         release:
           type: string
           description: The version of the program
@@ -2931,21 +2931,21 @@ components:
         erased_version:
           type: integer
           minimum: 0
-          description: The version of the last erase in the node's state
+          description: The data version of the last permanent erase that the node has applied
         cleared_version:
           type: integer
           minimum: 0
-          description: The version of the last erase that has left the node's files
+          description: The data version of the last permanent erase whose data has also been purged from the node's files
         rewrite:
           type:
             - string
             - "null"
-          description: What a rewrite of its files is doing, or why the last one failed
+          description: The progress of the current rewrite of the node's database files, or why the last rewrite failed
         disk_free_bytes:
           type: number
         disk_short:
           type: boolean
-          description: Whether the disk has no room for more writes
+          description: Whether the disk has too little free space for more writes
         writable_bytes:
           type: object
           additionalProperties:
@@ -2954,19 +2954,19 @@ components:
         state_bytes:
           type: integer
           minimum: 0
-          description: The size of the state
+          description: The size of the replicated state
         max_state_bytes:
           type: integer
           minimum: 0
-          description: The limit of the state while this node leads (0 = no limit)
+          description: The size limit of the replicated state that applies while this node is the leader (0 = no limit)
         stale:
           type: boolean
-          description: Whether the node lacks a recent proof that it has all committed writes
+          description: Whether the node may be out of date, because it has not recently confirmed that it has all committed writes
         sync_fault:
           type:
             - string
             - "null"
-          description: Why the node can't sync its log
+          description: Why the node can't sync its Raft log to disk
         delays_ms:
           type: object
           properties:
@@ -3005,7 +3005,7 @@ components:
             - cause
             - delay_ms
             - fastest_ms
-          description: "If the node is slow: its main delay, and the same delay on the fastest other voter"
+          description: "If the node is slow: the main cause, the delay that it adds, and the same measurement on the fastest other voter"
         round_trips_ms:
           type: object
           additionalProperties:
@@ -3026,7 +3026,7 @@ components:
           required:
             - election_timeout
             - propose_timeout
-          description: The settings that must allow for the round trips
+          description: The node's timeout settings, which must be long enough for the round trips between voters
         snapshots_to:
           type: array
           items:
@@ -3053,7 +3053,7 @@ components:
           description: Log lines that the node has dropped since its start
         config_invalid:
           type: boolean
-          description: Whether metad --check would refuse the node's files as they are now
+          description: Whether metad --check would reject the node's current configuration files
         exposures:
           type: array
           items:
@@ -3085,7 +3085,7 @@ components:
             required:
               - id
               - host
-          description: Nodes of other clusters that have taken this node for a member in the last seconds
+          description: Nodes of other clusters that tried to connect in the last few seconds because they list this node as a member
         invited:
           type: object
           additionalProperties:
@@ -3093,22 +3093,22 @@ components:
             properties:
               invitation:
                 type: string
-                description: The id of its invitation
+                description: The id of the invitation with which the learner joined
               admits:
                 type: boolean
-                description: Whether that invitation would admit a new learner now
+                description: Whether new learners can still join with this learner's invitation
               absent_ms:
                 type:
                   - integer
                   - "null"
                 minimum: 0
-                description: How long this node has had no link with it
+                description: How long the learner has been disconnected from this node
               remove_after_ms:
                 type:
                   - integer
                   - "null"
                 minimum: 0
-                description: "The leader removes it after such an absence. Null: never"
+                description: "How long the learner may be disconnected before the leader removes it. Null: it is never removed"
             required:
               - invitation
               - admits
@@ -3132,7 +3132,7 @@ components:
               - id
               - name
               - reason
-          description: Invited learners that were refused in the last seconds
+          description: Invited learners that were refused in the last few seconds
         expiries:
           type: array
           items:
@@ -3149,12 +3149,12 @@ components:
                 type: string
               left_ms:
                 type: number
-                description: "Negative: it has expired"
+                description: The time until expiry. Negative if the item has already expired
             required:
               - kind
               - name
               - left_ms
-          description: The things that expire soon or have expired, up to 20 of each kind
+          description: The certificates, CAs, invitations and credentials that expire soon or have expired, up to 20 of each kind
         last_backup:
           type:
             - object
@@ -3163,7 +3163,7 @@ components:
             cluster:
               type: string
               maxLength: 100
-              description: The id of the cluster that it is from
+              description: The id of the cluster from which the backup was taken
             location:
               type: string
               minLength: 1
@@ -3179,24 +3179,24 @@ components:
             bytes:
               type: integer
               minimum: 0
-              description: The size as stored
+              description: The size of the stored backup file
             encrypted:
               type: boolean
             every_seconds:
               type: integer
               minimum: 1
               maximum: 31622400
-              description: How often a backup is planned
+              description: The expected interval between backups
             time:
               type: string
               format: date-time
-              description: When it was recorded, by the cluster's time
+              description: When the backup was recorded, by the cluster's clock
             age_ms:
               type: integer
               minimum: 0
             overdue:
               type: boolean
-              description: Whether it is older than twice every_seconds, or of the cluster from which this one was restored
+              description: Whether the backup is older than twice every_seconds, or was taken before this cluster was restored
           required:
             - cluster
             - location
@@ -3221,7 +3221,7 @@ components:
               cluster:
                 type: string
                 maxLength: 100
-                description: The id of the cluster that it is from
+                description: The id of the cluster from which the backup was taken
               location:
                 type: string
                 minLength: 1
@@ -3237,30 +3237,30 @@ components:
               bytes:
                 type: integer
                 minimum: 0
-                description: The size as stored
+                description: The size of the stored backup file
               encrypted:
                 type: boolean
               every_seconds:
                 type: integer
                 minimum: 1
                 maximum: 31622400
-                description: How often a backup is planned
+                description: The expected interval between backups
               time:
                 type: string
                 format: date-time
-                description: When it was recorded, by the cluster's time
+                description: When the backup was recorded, by the cluster's clock
               age_ms:
                 type: integer
                 minimum: 0
               overdue:
                 type: boolean
-                description: Whether it is older than twice every_seconds, or of the cluster from which this one was restored
+                description: Whether the backup is older than twice every_seconds, or was taken before this cluster was restored
               checked:
                 type: boolean
-                description: Whether the sender has found the backup in a listing of the place
+                description: Whether the client that stored the backup confirmed that it exists by listing the folder or bucket prefix
               watched:
                 type: boolean
-                description: Whether more backups are expected here. Only then can it be overdue
+                description: Whether regular backups are expected in this place. If not, the place is never reported as overdue
             required:
               - name
               - cluster
@@ -3275,7 +3275,7 @@ components:
               - overdue
               - checked
               - watched
-          description: "The last backup in each place, by name. Null: the feature level is below 6"
+          description: "The last backup in each place (folder or bucket prefix), by name. Null: the feature level is below 6"
         comparison:
           type:
             - object
@@ -3284,17 +3284,17 @@ components:
             index:
               type: integer
               minimum: 0
-              description: The index of the log at which the rows were compared
+              description: The Raft log index at which the rows were compared
             time:
               type: string
               format: date-time
-              description: When it began, by the cluster's time
+              description: When the consistency check started, by the cluster's clock
             trusted:
               type:
                 - integer
                 - "null"
               minimum: 1
-              description: The voter whose rows an operator has declared to be right
+              description: The voter whose rows an operator has declared to be the correct copy
             result:
               type: string
               enum:
@@ -3303,7 +3303,7 @@ components:
                 - outvoted
                 - disputed
                 - incomplete
-              description: "alone: there is nobody to compare with. outvoted: some nodes differ from a quorum. disputed: nodes differ, and no quorum decides. incomplete: too few voters have confirmed the rows"
+              description: "alone: there is no other node to compare with. outvoted: some nodes differ from a quorum. disputed: nodes differ, and no quorum agrees on one copy. incomplete: too few voters have confirmed the rows"
             nodes:
               type: object
               additionalProperties:
@@ -3317,18 +3317,18 @@ components:
                       - disputed
                       - unconfirmed
                       - absent
-                    description: "unconfirmed: it has reported in an incomplete comparison. absent: it has not reported"
+                    description: "unconfirmed: the node reported its hash, but the consistency check was incomplete. absent: the node did not report"
                   hash:
                     type:
                       - string
                       - "null"
-                    description: "The hash of its rows. Null: it is absent, or SQLite reports its state as corrupt"
+                    description: The hash of the node's rows. Null if the node did not report, or if SQLite reports that its database is corrupt
                   unconfirmed_copy_of:
                     type:
                       - integer
                       - "null"
                     minimum: 1
-                    description: The node that sent it a snapshot which no quorum had confirmed. It is a witness only against that node
+                    description: The sender of a snapshot that this node installed although no quorum had verified it. This node's hash can contradict the sender's hash, but cannot confirm it
                 required:
                   - verdict
                   - hash
@@ -3339,21 +3339,21 @@ components:
             - trusted
             - result
             - nodes
-          description: The last comparison of the nodes' rows since this node's start
+          description: The last consistency check of the nodes' data since this node started
         comparison_overdue:
           type: boolean
-          description: Whether no comparison has confirmed this node's rows in the planned time
+          description: Whether this node's data has not been verified by a consistency check within the expected interval
         damage:
           type:
             - string
             - "null"
-          description: Why the node serves nothing until it is repaired, and what the repair waits for
+          description: The damage that keeps the node from serving requests, and what its repair is waiting for
         repairing:
           type: array
           items:
             type: integer
             minimum: 0
-          description: The other members that ask for a repair
+          description: The other members that have requested a repair of their damaged data
         last_repair:
           type:
             - object
@@ -3367,23 +3367,23 @@ components:
             cause:
               type: string
               maxLength: 64
-              description: "`deletedFile`: the state was whole, and only its file was gone"
+              description: "`deletedFile`: the data was intact, but the database file had been deleted"
             kept_file:
               type:
                 - string
                 - "null"
-              description: "Where the node keeps the replaced state. Null: an erase has removed it"
+              description: The file in which the node keeps its database from before the repair. Null if a permanent erase of data has removed the file
           required:
             - time
             - reason
             - kept_file
-          description: When and why the node last replaced its state
+          description: When and why the node last repaired itself by replacing its state database
         unconfirmed_copy_of:
           type:
             - integer
             - "null"
           minimum: 0
-          description: The node whose snapshot it has installed, until a comparison confirms those rows
+          description: The sender of the snapshot that this node installed. Null once a consistency check has verified the data
         running_state:
           type: object
           properties:
@@ -3436,7 +3436,7 @@ components:
           required:
             - leader_id
             - index
-          description: The last entry of the newest snapshot taken here
+          description: The last entry of the newest snapshot that this node has taken
         purged:
           type:
             - object
@@ -3470,7 +3470,7 @@ components:
             - integer
             - "null"
           format: int64
-          description: In nanoseconds since 1970. Only the leader knows
+          description: When a quorum last acknowledged the leader, in nanoseconds since 1970. Only the leader reports this field
         instance:
           type: string
           description: The id of the node's data directory
@@ -3480,7 +3480,7 @@ components:
             type:
               - string
               - "null"
-          description: The same for each member, as the membership records it
+          description: The id of each member's data directory, as recorded in the membership
       required:
         - id
         - state
@@ -3627,7 +3627,7 @@ components:
                     items:
                       type: integer
                       minimum: 0
-                  description: The voters. There are two lists while they change
+                  description: The ids of the voters. There are two lists during a membership change (joint consensus)
                 nodes:
                   type: object
                   additionalProperties:
@@ -3651,7 +3651,7 @@ components:
               - integer
               - "null"
             format: int64
-          description: When each member last answered, in nanoseconds since 1970. Only the leader knows
+          description: When each member last responded, in nanoseconds since 1970. Only the leader reports this field
         replication:
           type:
             - object
@@ -3679,7 +3679,7 @@ components:
             required:
               - leader_id
               - index
-          description: The last log entry on each member. Only the leader knows
+          description: The last log entry replicated to each member. Only the leader reports this field
         cluster:
           type:
             - string
@@ -3697,7 +3697,7 @@ components:
           type:
             - boolean
             - "null"
-          description: Whether most of its voters belong to another cluster now
+          description: Whether most of the voters in this node's membership now belong to another cluster, for example after a restore
         links:
           type: object
           additionalProperties:
@@ -3708,7 +3708,7 @@ components:
             - integer
             - "null"
           minimum: 0
-          description: How many more voters may fail
+          description: How many more voters can fail without a loss of quorum
         release:
           type: string
           description: The version of the program
@@ -3731,25 +3731,25 @@ components:
             - integer
             - "null"
           minimum: 0
-          description: The version of the last erase in the node's state
+          description: The data version of the last permanent erase that the node has applied
         cleared_version:
           type:
             - integer
             - "null"
           minimum: 0
-          description: The version of the last erase that has left the node's files
+          description: The data version of the last permanent erase whose data has also been purged from the node's files
         rewrite:
           type:
             - string
             - "null"
-          description: What a rewrite of its files is doing, or why the last one failed
+          description: The progress of the current rewrite of the node's database files, or why the last rewrite failed
         disk_free_bytes:
           type:
             - number
             - "null"
         disk_short:
           type: boolean
-          description: Whether the disk has no room for more writes
+          description: Whether the disk has too little free space for more writes
         writable_bytes:
           type: object
           additionalProperties:
@@ -3760,23 +3760,23 @@ components:
             - integer
             - "null"
           minimum: 0
-          description: The size of the state
+          description: The size of the replicated state
         max_state_bytes:
           type:
             - integer
             - "null"
           minimum: 0
-          description: The limit of the state while this node leads (0 = no limit)
+          description: The size limit of the replicated state that applies while this node is the leader (0 = no limit)
         stale:
           type:
             - boolean
             - "null"
-          description: Whether the node lacks a recent proof that it has all committed writes
+          description: Whether the node may be out of date, because it has not recently confirmed that it has all committed writes
         sync_fault:
           type:
             - string
             - "null"
-          description: Why the node can't sync its log
+          description: Why the node can't sync its Raft log to disk
         delays_ms:
           type:
             - object
@@ -3817,7 +3817,7 @@ components:
             - cause
             - delay_ms
             - fastest_ms
-          description: "If the node is slow: its main delay, and the same delay on the fastest other voter"
+          description: "If the node is slow: the main cause, the delay that it adds, and the same measurement on the fastest other voter"
         round_trips_ms:
           type:
             - object
@@ -3842,7 +3842,7 @@ components:
           required:
             - election_timeout
             - propose_timeout
-          description: The settings that must allow for the round trips
+          description: The node's timeout settings, which must be long enough for the round trips between voters
         snapshots_to:
           type:
             - array
@@ -3879,7 +3879,7 @@ components:
           type:
             - boolean
             - "null"
-          description: Whether metad --check would refuse the node's files as they are now
+          description: Whether metad --check would reject the node's current configuration files
         exposures:
           type:
             - array
@@ -3915,7 +3915,7 @@ components:
             required:
               - id
               - host
-          description: Nodes of other clusters that have taken this node for a member in the last seconds
+          description: Nodes of other clusters that tried to connect in the last few seconds because they list this node as a member
         invited:
           type:
             - object
@@ -3925,22 +3925,22 @@ components:
             properties:
               invitation:
                 type: string
-                description: The id of its invitation
+                description: The id of the invitation with which the learner joined
               admits:
                 type: boolean
-                description: Whether that invitation would admit a new learner now
+                description: Whether new learners can still join with this learner's invitation
               absent_ms:
                 type:
                   - integer
                   - "null"
                 minimum: 0
-                description: How long this node has had no link with it
+                description: How long the learner has been disconnected from this node
               remove_after_ms:
                 type:
                   - integer
                   - "null"
                 minimum: 0
-                description: "The leader removes it after such an absence. Null: never"
+                description: "How long the learner may be disconnected before the leader removes it. Null: it is never removed"
             required:
               - invitation
               - admits
@@ -3966,7 +3966,7 @@ components:
               - id
               - name
               - reason
-          description: Invited learners that were refused in the last seconds
+          description: Invited learners that were refused in the last few seconds
         expiries:
           type:
             - array
@@ -3985,12 +3985,12 @@ components:
                 type: string
               left_ms:
                 type: number
-                description: "Negative: it has expired"
+                description: The time until expiry. Negative if the item has already expired
             required:
               - kind
               - name
               - left_ms
-          description: The things that expire soon or have expired, up to 20 of each kind
+          description: The certificates, CAs, invitations and credentials that expire soon or have expired, up to 20 of each kind
         last_backup:
           type:
             - object
@@ -3999,7 +3999,7 @@ components:
             cluster:
               type: string
               maxLength: 100
-              description: The id of the cluster that it is from
+              description: The id of the cluster from which the backup was taken
             location:
               type: string
               minLength: 1
@@ -4015,24 +4015,24 @@ components:
             bytes:
               type: integer
               minimum: 0
-              description: The size as stored
+              description: The size of the stored backup file
             encrypted:
               type: boolean
             every_seconds:
               type: integer
               minimum: 1
               maximum: 31622400
-              description: How often a backup is planned
+              description: The expected interval between backups
             time:
               type: string
               format: date-time
-              description: When it was recorded, by the cluster's time
+              description: When the backup was recorded, by the cluster's clock
             age_ms:
               type: integer
               minimum: 0
             overdue:
               type: boolean
-              description: Whether it is older than twice every_seconds, or of the cluster from which this one was restored
+              description: Whether the backup is older than twice every_seconds, or was taken before this cluster was restored
           required:
             - cluster
             - location
@@ -4057,7 +4057,7 @@ components:
               cluster:
                 type: string
                 maxLength: 100
-                description: The id of the cluster that it is from
+                description: The id of the cluster from which the backup was taken
               location:
                 type: string
                 minLength: 1
@@ -4073,30 +4073,30 @@ components:
               bytes:
                 type: integer
                 minimum: 0
-                description: The size as stored
+                description: The size of the stored backup file
               encrypted:
                 type: boolean
               every_seconds:
                 type: integer
                 minimum: 1
                 maximum: 31622400
-                description: How often a backup is planned
+                description: The expected interval between backups
               time:
                 type: string
                 format: date-time
-                description: When it was recorded, by the cluster's time
+                description: When the backup was recorded, by the cluster's clock
               age_ms:
                 type: integer
                 minimum: 0
               overdue:
                 type: boolean
-                description: Whether it is older than twice every_seconds, or of the cluster from which this one was restored
+                description: Whether the backup is older than twice every_seconds, or was taken before this cluster was restored
               checked:
                 type: boolean
-                description: Whether the sender has found the backup in a listing of the place
+                description: Whether the client that stored the backup confirmed that it exists by listing the folder or bucket prefix
               watched:
                 type: boolean
-                description: Whether more backups are expected here. Only then can it be overdue
+                description: Whether regular backups are expected in this place. If not, the place is never reported as overdue
             required:
               - name
               - cluster
@@ -4111,7 +4111,7 @@ components:
               - overdue
               - checked
               - watched
-          description: "The last backup in each place, by name. Null: the feature level is below 6"
+          description: "The last backup in each place (folder or bucket prefix), by name. Null: the feature level is below 6"
         comparison:
           type:
             - object
@@ -4120,17 +4120,17 @@ components:
             index:
               type: integer
               minimum: 0
-              description: The index of the log at which the rows were compared
+              description: The Raft log index at which the rows were compared
             time:
               type: string
               format: date-time
-              description: When it began, by the cluster's time
+              description: When the consistency check started, by the cluster's clock
             trusted:
               type:
                 - integer
                 - "null"
               minimum: 1
-              description: The voter whose rows an operator has declared to be right
+              description: The voter whose rows an operator has declared to be the correct copy
             result:
               type: string
               enum:
@@ -4139,7 +4139,7 @@ components:
                 - outvoted
                 - disputed
                 - incomplete
-              description: "alone: there is nobody to compare with. outvoted: some nodes differ from a quorum. disputed: nodes differ, and no quorum decides. incomplete: too few voters have confirmed the rows"
+              description: "alone: there is no other node to compare with. outvoted: some nodes differ from a quorum. disputed: nodes differ, and no quorum agrees on one copy. incomplete: too few voters have confirmed the rows"
             nodes:
               type: object
               additionalProperties:
@@ -4153,18 +4153,18 @@ components:
                       - disputed
                       - unconfirmed
                       - absent
-                    description: "unconfirmed: it has reported in an incomplete comparison. absent: it has not reported"
+                    description: "unconfirmed: the node reported its hash, but the consistency check was incomplete. absent: the node did not report"
                   hash:
                     type:
                       - string
                       - "null"
-                    description: "The hash of its rows. Null: it is absent, or SQLite reports its state as corrupt"
+                    description: The hash of the node's rows. Null if the node did not report, or if SQLite reports that its database is corrupt
                   unconfirmed_copy_of:
                     type:
                       - integer
                       - "null"
                     minimum: 1
-                    description: The node that sent it a snapshot which no quorum had confirmed. It is a witness only against that node
+                    description: The sender of a snapshot that this node installed although no quorum had verified it. This node's hash can contradict the sender's hash, but cannot confirm it
                 required:
                   - verdict
                   - hash
@@ -4175,17 +4175,17 @@ components:
             - trusted
             - result
             - nodes
-          description: The last comparison of the nodes' rows since this node's start
+          description: The last consistency check of the nodes' data since this node started
         comparison_overdue:
           type:
             - boolean
             - "null"
-          description: Whether no comparison has confirmed this node's rows in the planned time
+          description: Whether this node's data has not been verified by a consistency check within the expected interval
         damage:
           type:
             - string
             - "null"
-          description: Why the node serves nothing until it is repaired, and what the repair waits for
+          description: The damage that keeps the node from serving requests, and what its repair is waiting for
         repairing:
           type:
             - array
@@ -4193,7 +4193,7 @@ components:
           items:
             type: integer
             minimum: 0
-          description: The other members that ask for a repair
+          description: The other members that have requested a repair of their damaged data
         last_repair:
           type:
             - object
@@ -4207,23 +4207,23 @@ components:
             cause:
               type: string
               maxLength: 64
-              description: "`deletedFile`: the state was whole, and only its file was gone"
+              description: "`deletedFile`: the data was intact, but the database file had been deleted"
             kept_file:
               type:
                 - string
                 - "null"
-              description: "Where the node keeps the replaced state. Null: an erase has removed it"
+              description: The file in which the node keeps its database from before the repair. Null if a permanent erase of data has removed the file
           required:
             - time
             - reason
             - kept_file
-          description: When and why the node last replaced its state
+          description: When and why the node last repaired itself by replacing its state database
         unconfirmed_copy_of:
           type:
             - integer
             - "null"
           minimum: 0
-          description: The node whose snapshot it has installed, until a comparison confirms those rows
+          description: The sender of the snapshot that this node installed. Null once a consistency check has verified the data
         running_state:
           type:
             - object
@@ -4280,7 +4280,7 @@ components:
           required:
             - leader_id
             - index
-          description: The last entry of the newest snapshot taken here
+          description: The last entry of the newest snapshot that this node has taken
         purged:
           type:
             - object
@@ -4314,7 +4314,7 @@ components:
             - integer
             - "null"
           format: int64
-          description: In nanoseconds since 1970. Only the leader knows
+          description: When a quorum last acknowledged the leader, in nanoseconds since 1970. Only the leader reports this field
         instance:
           type:
             - string
@@ -4328,12 +4328,12 @@ components:
             type:
               - string
               - "null"
-          description: The same for each member, as the membership records it
+          description: The id of each member's data directory, as recorded in the membership
         inferred:
           type: boolean
           enum:
             - true
-          description: It runs release 0.1.0 and can't be asked safely. The node that answers has made this status
+          description: Present if the responding node inferred this status, because the member runs release 0.1.0 and cannot be queried securely
         silent:
           type: object
           additionalProperties:
@@ -4353,16 +4353,16 @@ components:
                   - noLink
               detail:
                 type: string
-                description: The error, or the id of the other node
+                description: The error message, or the id of the unexpected node that responded at the member's address
               damage:
                 type: string
                 enum:
                   - repairing
                   - quarantined
-                description: The member has said that it is damaged
+                description: Present if the member reported that its data is damaged
             required:
               - cause
-          description: The members that gave no status. Only the first status has it
+          description: The members that did not return a status, each with the cause. Only the first status in the list has this field
       required:
         - id
         - state
@@ -4452,12 +4452,12 @@ paths:
       parameters:
         - name: wait
           in: query
-          description: Long poll; see 304
+          description: If true, wait up to a few seconds for a change after the version in If-None-Match (long poll)
           schema:
             type: boolean
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -4468,7 +4468,7 @@ paths:
             type: string
         - name: X-Metad-Version
           in: header
-          description: Same as min_version
+          description: The minimum version that the response must have, like the query parameter min_version
           schema:
             type: string
         - schema:
@@ -4495,9 +4495,9 @@ paths:
             enum:
               - "true"
               - "false"
-            description: Read in pages, and include hidden values, as /v1/changes does
+            description: Return pages that also include hidden values, as /v1/changes does. A value is hidden while its path has children
           required: false
-          description: Read in pages, and include hidden values, as /v1/changes does
+          description: Return pages that also include hidden values, as /v1/changes does. A value is hidden while its path has children
           name: hidden
           in: query
         - schema:
@@ -4530,18 +4530,18 @@ paths:
           in: query
       responses:
         "200":
-          description: All leaves at and below the path, or a page of them
+          description: All values at and below the path, or a page of them
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
           content:
@@ -4553,29 +4553,29 @@ paths:
               schema:
                 type: string
         "304":
-          description: Unchanged since the version in If-None-Match. With wait=true, the node first waits some seconds for a change
+          description: Unchanged since the version in If-None-Match. With wait=true, the node first waits a few seconds for a change
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -4583,7 +4583,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -4610,7 +4610,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -4658,34 +4658,34 @@ paths:
                   items: {}
       responses:
         "200":
-          description: Committed, and applied on this node
+          description: The write was committed, and has been applied on this node
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
             X-Metad-Warning:
-              description: A JSON list of texts, if the write is probably a mistake
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
               schema:
                 type: string
             X-Metad-Warning-Details:
-              description: A JSON list with the ProblemDetails of each warning, or null
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
               schema:
                 type: string
             Idempotency-Replayed:
-              description: '"true" if an earlier request with this key made the write'
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -4699,14 +4699,14 @@ paths:
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -4714,7 +4714,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -4741,7 +4741,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -4789,34 +4789,34 @@ paths:
                   items: {}
       responses:
         "200":
-          description: Committed, and applied on this node
+          description: The write was committed, and has been applied on this node
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
             X-Metad-Warning:
-              description: A JSON list of texts, if the write is probably a mistake
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
               schema:
                 type: string
             X-Metad-Warning-Details:
-              description: A JSON list with the ProblemDetails of each warning, or null
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
               schema:
                 type: string
             Idempotency-Replayed:
-              description: '"true" if an earlier request with this key made the write'
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -4830,14 +4830,14 @@ paths:
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -4845,7 +4845,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -4871,7 +4871,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -4918,34 +4918,34 @@ paths:
           in: header
       responses:
         "200":
-          description: Committed, and applied on this node
+          description: The write was committed, and has been applied on this node
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
             X-Metad-Warning:
-              description: A JSON list of texts, if the write is probably a mistake
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
               schema:
                 type: string
             X-Metad-Warning-Details:
-              description: A JSON list with the ProblemDetails of each warning, or null
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
               schema:
                 type: string
             Idempotency-Replayed:
-              description: '"true" if an earlier request with this key made the write'
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -4959,14 +4959,14 @@ paths:
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -4974,7 +4974,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -5001,12 +5001,12 @@ paths:
       parameters:
         - name: wait
           in: query
-          description: Long poll; see 304
+          description: If true, wait up to a few seconds for a change after the version in If-None-Match (long poll)
           schema:
             type: boolean
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -5017,7 +5017,7 @@ paths:
             type: string
         - name: X-Metad-Version
           in: header
-          description: Same as min_version
+          description: The minimum version that the response must have, like the query parameter min_version
           schema:
             type: string
         - schema:
@@ -5050,9 +5050,9 @@ paths:
             enum:
               - "true"
               - "false"
-            description: Read in pages, and include hidden values, as /v1/changes does
+            description: Return pages that also include hidden values, as /v1/changes does. A value is hidden while its path has children
           required: false
-          description: Read in pages, and include hidden values, as /v1/changes does
+          description: Return pages that also include hidden values, as /v1/changes does. A value is hidden while its path has children
           name: hidden
           in: query
         - schema:
@@ -5085,18 +5085,18 @@ paths:
           in: query
       responses:
         "200":
-          description: All leaves at and below the path, or a page of them
+          description: All values at and below the path, or a page of them
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
           content:
@@ -5108,29 +5108,29 @@ paths:
               schema:
                 type: string
         "304":
-          description: Unchanged since the version in If-None-Match. With wait=true, the node first waits some seconds for a change
+          description: Unchanged since the version in If-None-Match. With wait=true, the node first waits a few seconds for a change
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -5138,7 +5138,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -5165,7 +5165,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -5214,34 +5214,34 @@ paths:
             schema: {}
       responses:
         "200":
-          description: Committed, and applied on this node
+          description: The write was committed, and has been applied on this node
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
             X-Metad-Warning:
-              description: A JSON list of texts, if the write is probably a mistake
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
               schema:
                 type: string
             X-Metad-Warning-Details:
-              description: A JSON list with the ProblemDetails of each warning, or null
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
               schema:
                 type: string
             Idempotency-Replayed:
-              description: '"true" if an earlier request with this key made the write'
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -5255,14 +5255,14 @@ paths:
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -5270,7 +5270,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -5297,7 +5297,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -5346,34 +5346,34 @@ paths:
             schema: {}
       responses:
         "200":
-          description: Committed, and applied on this node
+          description: The write was committed, and has been applied on this node
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
             X-Metad-Warning:
-              description: A JSON list of texts, if the write is probably a mistake
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
               schema:
                 type: string
             X-Metad-Warning-Details:
-              description: A JSON list with the ProblemDetails of each warning, or null
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
               schema:
                 type: string
             Idempotency-Replayed:
-              description: '"true" if an earlier request with this key made the write'
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -5387,14 +5387,14 @@ paths:
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -5402,7 +5402,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -5428,7 +5428,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -5481,34 +5481,34 @@ paths:
           in: header
       responses:
         "200":
-          description: Committed, and applied on this node
+          description: The write was committed, and has been applied on this node
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
             X-Metad-Warning:
-              description: A JSON list of texts, if the write is probably a mistake
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
               schema:
                 type: string
             X-Metad-Warning-Details:
-              description: A JSON list with the ProblemDetails of each warning, or null
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
               schema:
                 type: string
             Idempotency-Replayed:
-              description: '"true" if an earlier request with this key made the write'
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -5522,14 +5522,14 @@ paths:
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -5537,7 +5537,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -5565,12 +5565,12 @@ paths:
       parameters:
         - name: wait
           in: query
-          description: Long poll; see 304
+          description: If true, wait up to a few seconds for a change after the version in If-None-Match (long poll)
           schema:
             type: boolean
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -5581,7 +5581,7 @@ paths:
             type: string
         - name: X-Metad-Version
           in: header
-          description: Same as min_version
+          description: The minimum version that the response must have, like the query parameter min_version
           schema:
             type: string
         - schema:
@@ -5608,9 +5608,9 @@ paths:
             enum:
               - "true"
               - "false"
-            description: Read in pages, and include hidden values, as /v1/changes does
+            description: Return pages that also include hidden values, as /v1/changes does. A value is hidden while its path has children
           required: false
-          description: Read in pages, and include hidden values, as /v1/changes does
+          description: Return pages that also include hidden values, as /v1/changes does. A value is hidden while its path has children
           name: hidden
           in: query
         - schema:
@@ -5644,25 +5644,25 @@ paths:
         - schema:
             type: string
             pattern: ^[a-z0-9][a-z0-9._-]{0,62}$
-            description: The network of the whole collection, and of addresses without "@NETWORK"
+            description: The network to use for requests that cover all clients, and for addresses without an "@NETWORK" suffix
           required: false
-          description: The network of the whole collection, and of addresses without "@NETWORK"
+          description: The network to use for requests that cover all clients, and for addresses without an "@NETWORK" suffix
           name: network
           in: query
       responses:
         "200":
-          description: All leaves at and below the path, or a page of them
+          description: All values at and below the path, or a page of them
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
           content:
@@ -5674,29 +5674,29 @@ paths:
               schema:
                 type: string
         "304":
-          description: Unchanged since the version in If-None-Match. With wait=true, the node first waits some seconds for a change
+          description: Unchanged since the version in If-None-Match. With wait=true, the node first waits a few seconds for a change
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -5704,7 +5704,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -5730,7 +5730,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -5744,9 +5744,9 @@ paths:
         - schema:
             type: string
             pattern: ^[a-z0-9][a-z0-9._-]{0,62}$
-            description: The network of the whole collection, and of addresses without "@NETWORK"
+            description: The network to use for requests that cover all clients, and for addresses without an "@NETWORK" suffix
           required: false
-          description: The network of the whole collection, and of addresses without "@NETWORK"
+          description: The network to use for requests that cover all clients, and for addresses without an "@NETWORK" suffix
           name: network
           in: query
         - schema:
@@ -5783,37 +5783,37 @@ paths:
               additionalProperties:
                 type: object
                 additionalProperties:
-                  description: A path of the data, a list of 1 to 16 paths (later ones win), or an object with more keys
+                  description: A data path, a list of 1 to 16 data paths to merge (later paths override earlier ones), or an object with nested mapping keys
       responses:
         "200":
-          description: Committed, and applied on this node
+          description: The write was committed, and has been applied on this node
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
             X-Metad-Warning:
-              description: A JSON list of texts, if the write is probably a mistake
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
               schema:
                 type: string
             X-Metad-Warning-Details:
-              description: A JSON list with the ProblemDetails of each warning, or null
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
               schema:
                 type: string
             Idempotency-Replayed:
-              description: '"true" if an earlier request with this key made the write'
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -5827,14 +5827,14 @@ paths:
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -5842,7 +5842,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -5868,7 +5868,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -5882,9 +5882,9 @@ paths:
         - schema:
             type: string
             pattern: ^[a-z0-9][a-z0-9._-]{0,62}$
-            description: The network of the whole collection, and of addresses without "@NETWORK"
+            description: The network to use for requests that cover all clients, and for addresses without an "@NETWORK" suffix
           required: false
-          description: The network of the whole collection, and of addresses without "@NETWORK"
+          description: The network to use for requests that cover all clients, and for addresses without an "@NETWORK" suffix
           name: network
           in: query
         - schema:
@@ -5921,37 +5921,37 @@ paths:
               additionalProperties:
                 type: object
                 additionalProperties:
-                  description: A path of the data, a list of 1 to 16 paths (later ones win), or an object with more keys
+                  description: A data path, a list of 1 to 16 data paths to merge (later paths override earlier ones), or an object with nested mapping keys
       responses:
         "200":
-          description: Committed, and applied on this node
+          description: The write was committed, and has been applied on this node
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
             X-Metad-Warning:
-              description: A JSON list of texts, if the write is probably a mistake
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
               schema:
                 type: string
             X-Metad-Warning-Details:
-              description: A JSON list with the ProblemDetails of each warning, or null
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
               schema:
                 type: string
             Idempotency-Replayed:
-              description: '"true" if an earlier request with this key made the write'
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -5965,14 +5965,14 @@ paths:
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -5980,7 +5980,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -6005,7 +6005,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -6028,9 +6028,9 @@ paths:
         - schema:
             type: string
             pattern: ^[a-z0-9][a-z0-9._-]{0,62}$
-            description: The network of the whole collection, and of addresses without "@NETWORK"
+            description: The network to use for requests that cover all clients, and for addresses without an "@NETWORK" suffix
           required: false
-          description: The network of the whole collection, and of addresses without "@NETWORK"
+          description: The network to use for requests that cover all clients, and for addresses without an "@NETWORK" suffix
           name: network
           in: query
         - schema:
@@ -6060,34 +6060,34 @@ paths:
           in: header
       responses:
         "200":
-          description: Committed, and applied on this node
+          description: The write was committed, and has been applied on this node
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
             X-Metad-Warning:
-              description: A JSON list of texts, if the write is probably a mistake
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
               schema:
                 type: string
             X-Metad-Warning-Details:
-              description: A JSON list with the ProblemDetails of each warning, or null
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
               schema:
                 type: string
             Idempotency-Replayed:
-              description: '"true" if an earlier request with this key made the write'
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -6101,14 +6101,14 @@ paths:
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -6116,7 +6116,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -6144,12 +6144,12 @@ paths:
       parameters:
         - name: wait
           in: query
-          description: Long poll; see 304
+          description: If true, wait up to a few seconds for a change after the version in If-None-Match (long poll)
           schema:
             type: boolean
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -6160,7 +6160,7 @@ paths:
             type: string
         - name: X-Metad-Version
           in: header
-          description: Same as min_version
+          description: The minimum version that the response must have, like the query parameter min_version
           schema:
             type: string
         - schema:
@@ -6193,9 +6193,9 @@ paths:
             enum:
               - "true"
               - "false"
-            description: Read in pages, and include hidden values, as /v1/changes does
+            description: Return pages that also include hidden values, as /v1/changes does. A value is hidden while its path has children
           required: false
-          description: Read in pages, and include hidden values, as /v1/changes does
+          description: Return pages that also include hidden values, as /v1/changes does. A value is hidden while its path has children
           name: hidden
           in: query
         - schema:
@@ -6229,25 +6229,25 @@ paths:
         - schema:
             type: string
             pattern: ^[a-z0-9][a-z0-9._-]{0,62}$
-            description: The network of the whole collection, and of addresses without "@NETWORK"
+            description: The network to use for requests that cover all clients, and for addresses without an "@NETWORK" suffix
           required: false
-          description: The network of the whole collection, and of addresses without "@NETWORK"
+          description: The network to use for requests that cover all clients, and for addresses without an "@NETWORK" suffix
           name: network
           in: query
       responses:
         "200":
-          description: All leaves at and below the path, or a page of them
+          description: All values at and below the path, or a page of them
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
           content:
@@ -6259,29 +6259,29 @@ paths:
               schema:
                 type: string
         "304":
-          description: Unchanged since the version in If-None-Match. With wait=true, the node first waits some seconds for a change
+          description: Unchanged since the version in If-None-Match. With wait=true, the node first waits a few seconds for a change
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -6289,7 +6289,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -6315,7 +6315,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -6335,9 +6335,9 @@ paths:
         - schema:
             type: string
             pattern: ^[a-z0-9][a-z0-9._-]{0,62}$
-            description: The network of the whole collection, and of addresses without "@NETWORK"
+            description: The network to use for requests that cover all clients, and for addresses without an "@NETWORK" suffix
           required: false
-          description: The network of the whole collection, and of addresses without "@NETWORK"
+          description: The network to use for requests that cover all clients, and for addresses without an "@NETWORK" suffix
           name: network
           in: query
         - schema:
@@ -6370,37 +6370,37 @@ paths:
         content:
           application/json:
             schema:
-              description: A path of the data, a list of 1 to 16 paths (later ones win), or an object with more keys
+              description: A data path, a list of 1 to 16 data paths to merge (later paths override earlier ones), or an object with nested mapping keys
       responses:
         "200":
-          description: Committed, and applied on this node
+          description: The write was committed, and has been applied on this node
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
             X-Metad-Warning:
-              description: A JSON list of texts, if the write is probably a mistake
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
               schema:
                 type: string
             X-Metad-Warning-Details:
-              description: A JSON list with the ProblemDetails of each warning, or null
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
               schema:
                 type: string
             Idempotency-Replayed:
-              description: '"true" if an earlier request with this key made the write'
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -6414,14 +6414,14 @@ paths:
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -6429,7 +6429,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -6455,7 +6455,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -6475,9 +6475,9 @@ paths:
         - schema:
             type: string
             pattern: ^[a-z0-9][a-z0-9._-]{0,62}$
-            description: The network of the whole collection, and of addresses without "@NETWORK"
+            description: The network to use for requests that cover all clients, and for addresses without an "@NETWORK" suffix
           required: false
-          description: The network of the whole collection, and of addresses without "@NETWORK"
+          description: The network to use for requests that cover all clients, and for addresses without an "@NETWORK" suffix
           name: network
           in: query
         - schema:
@@ -6510,37 +6510,37 @@ paths:
         content:
           application/json:
             schema:
-              description: A path of the data, a list of 1 to 16 paths (later ones win), or an object with more keys
+              description: A data path, a list of 1 to 16 data paths to merge (later paths override earlier ones), or an object with nested mapping keys
       responses:
         "200":
-          description: Committed, and applied on this node
+          description: The write was committed, and has been applied on this node
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
             X-Metad-Warning:
-              description: A JSON list of texts, if the write is probably a mistake
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
               schema:
                 type: string
             X-Metad-Warning-Details:
-              description: A JSON list with the ProblemDetails of each warning, or null
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
               schema:
                 type: string
             Idempotency-Replayed:
-              description: '"true" if an earlier request with this key made the write'
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -6554,14 +6554,14 @@ paths:
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -6569,7 +6569,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -6594,7 +6594,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -6623,9 +6623,9 @@ paths:
         - schema:
             type: string
             pattern: ^[a-z0-9][a-z0-9._-]{0,62}$
-            description: The network of the whole collection, and of addresses without "@NETWORK"
+            description: The network to use for requests that cover all clients, and for addresses without an "@NETWORK" suffix
           required: false
-          description: The network of the whole collection, and of addresses without "@NETWORK"
+          description: The network to use for requests that cover all clients, and for addresses without an "@NETWORK" suffix
           name: network
           in: query
         - schema:
@@ -6655,34 +6655,34 @@ paths:
           in: header
       responses:
         "200":
-          description: Committed, and applied on this node
+          description: The write was committed, and has been applied on this node
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
             X-Metad-Warning:
-              description: A JSON list of texts, if the write is probably a mistake
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
               schema:
                 type: string
             X-Metad-Warning-Details:
-              description: A JSON list with the ProblemDetails of each warning, or null
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
               schema:
                 type: string
             Idempotency-Replayed:
-              description: '"true" if an earlier request with this key made the write'
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -6696,14 +6696,14 @@ paths:
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -6711,747 +6711,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
-              schema:
-                type: string
-          content:
-            application/json:
-              schema:
-                $ref: "#/components/schemas/Problem"
-            application/yaml:
-              schema:
-                $ref: "#/components/schemas/Problem"
-            text/plain; charset=utf-8:
-              schema:
-                type: string
-  /v1/names:
-    get:
-      tags:
-        - data
-      security:
-        - {}
-        - token:
-            - read
-      x-limited-to-paths: true
-      operationId: listNamesRoot
-      summary: List the names directly below a path of the data
-      parameters:
-        - name: Accept
-          in: header
-          description: The format of the response. Without this header it is text
-          schema:
-            type: string
-            default: application/json
-        - name: X-Metad-Version
-          in: header
-          description: Same as min_version
-          schema:
-            type: string
-        - schema:
-            type: integer
-            minimum: 1
-            maximum: 999999999
-          required: false
-          name: limit
-          in: query
-        - schema:
-            type: string
-          required: false
-          name: cursor
-          in: query
-        - schema:
-            type: string
-            description: Format JSON with line breaks; "false" turns it off
-          required: false
-          description: Format JSON with line breaks; "false" turns it off
-          name: pretty
-          in: query
-        - schema:
-            type: string
-            enum:
-              - local
-              - linearizable
-          required: false
-          name: consistency
-          in: query
-        - schema:
-            type: integer
-            minimum: 0
-            maximum: 9007199254740991
-          required: false
-          name: min_version
-          in: query
-        - schema:
-            type: string
-            pattern: ^(?:\d+(?:\.\d+)?)?$
-          required: false
-          name: max_lag
-          in: query
-        - schema:
-            type: string
-            maxLength: 1024
-            description: The start of the names
-          required: false
-          description: The start of the names
-          name: prefix
-          in: query
-      responses:
-        "200":
-          description: A page of names; none for a missing path or a value
-          headers:
-            X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
-              schema:
-                type: string
-            X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
-              schema:
-                type: string
-            ETag:
-              description: For If-Match and If-None-Match, if the response has one
-              schema:
-                type: string
-          content:
-            application/json:
-              schema:
-                $ref: "#/components/schemas/NamePage"
-            application/yaml:
-              schema:
-                $ref: "#/components/schemas/NamePage"
-        default:
-          description: A problem
-          headers:
-            X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
-              schema:
-                type: string
-            X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
-              schema:
-                type: string
-            Retry-After:
-              description: Seconds after which a retry may succeed
-              schema:
-                type: string
-            WWW-Authenticate:
-              description: With status 401
-              schema:
-                type: string
-          content:
-            application/json:
-              schema:
-                $ref: "#/components/schemas/Problem"
-            application/yaml:
-              schema:
-                $ref: "#/components/schemas/Problem"
-            text/plain; charset=utf-8:
-              schema:
-                type: string
-  /v1/search:
-    get:
-      tags:
-        - data
-      security:
-        - {}
-        - token:
-            - read
-      x-limited-to-paths: true
-      operationId: searchRoot
-      summary: Find a text in the names and values at and below a path of the data
-      parameters:
-        - name: Accept
-          in: header
-          description: The format of the response. Without this header it is text
-          schema:
-            type: string
-            default: application/json
-        - name: X-Metad-Version
-          in: header
-          description: Same as min_version
-          schema:
-            type: string
-        - schema:
-            type: integer
-            minimum: 1
-            maximum: 999999999
-          required: false
-          name: limit
-          in: query
-        - schema:
-            type: string
-          required: false
-          name: cursor
-          in: query
-        - schema:
-            type: string
-            description: Format JSON with line breaks; "false" turns it off
-          required: false
-          description: Format JSON with line breaks; "false" turns it off
-          name: pretty
-          in: query
-        - schema:
-            type: string
-            enum:
-              - local
-              - linearizable
-          required: false
-          name: consistency
-          in: query
-        - schema:
-            type: integer
-            minimum: 0
-            maximum: 9007199254740991
-          required: false
-          name: min_version
-          in: query
-        - schema:
-            type: string
-            pattern: ^(?:\d+(?:\.\d+)?)?$
-          required: false
-          name: max_lag
-          in: query
-        - schema:
-            type: string
-            maxLength: 1024
-            description: The text to find, in upper or lower case
-          required: true
-          description: The text to find, in upper or lower case
-          name: text
-          in: query
-      responses:
-        "200":
-          description: A page of matches
-          headers:
-            X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
-              schema:
-                type: string
-            X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
-              schema:
-                type: string
-            ETag:
-              description: For If-Match and If-None-Match, if the response has one
-              schema:
-                type: string
-          content:
-            application/json:
-              schema:
-                $ref: "#/components/schemas/MatchPage"
-            application/yaml:
-              schema:
-                $ref: "#/components/schemas/MatchPage"
-        default:
-          description: A problem
-          headers:
-            X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
-              schema:
-                type: string
-            X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
-              schema:
-                type: string
-            Retry-After:
-              description: Seconds after which a retry may succeed
-              schema:
-                type: string
-            WWW-Authenticate:
-              description: With status 401
-              schema:
-                type: string
-          content:
-            application/json:
-              schema:
-                $ref: "#/components/schemas/Problem"
-            application/yaml:
-              schema:
-                $ref: "#/components/schemas/Problem"
-            text/plain; charset=utf-8:
-              schema:
-                type: string
-  /v1/hidden:
-    get:
-      tags:
-        - data
-      security:
-        - {}
-        - token:
-            - read
-      x-limited-to-paths: true
-      operationId: listHiddenRoot
-      summary: List the values above, at and below a path of the data that values below them hide
-      parameters:
-        - name: Accept
-          in: header
-          description: The format of the response. Without this header it is text
-          schema:
-            type: string
-            default: application/json
-        - name: X-Metad-Version
-          in: header
-          description: Same as min_version
-          schema:
-            type: string
-        - schema:
-            type: integer
-            minimum: 1
-            maximum: 999999999
-          required: false
-          name: limit
-          in: query
-        - schema:
-            type: string
-          required: false
-          name: cursor
-          in: query
-        - schema:
-            type: string
-            description: Format JSON with line breaks; "false" turns it off
-          required: false
-          description: Format JSON with line breaks; "false" turns it off
-          name: pretty
-          in: query
-        - schema:
-            type: string
-            enum:
-              - local
-              - linearizable
-          required: false
-          name: consistency
-          in: query
-        - schema:
-            type: integer
-            minimum: 0
-            maximum: 9007199254740991
-          required: false
-          name: min_version
-          in: query
-        - schema:
-            type: string
-            pattern: ^(?:\d+(?:\.\d+)?)?$
-          required: false
-          name: max_lag
-          in: query
-      responses:
-        "200":
-          description: A page of hidden values
-          headers:
-            X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
-              schema:
-                type: string
-            X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
-              schema:
-                type: string
-            ETag:
-              description: For If-Match and If-None-Match, if the response has one
-              schema:
-                type: string
-          content:
-            application/json:
-              schema:
-                $ref: "#/components/schemas/HiddenPage"
-            application/yaml:
-              schema:
-                $ref: "#/components/schemas/HiddenPage"
-        default:
-          description: A problem
-          headers:
-            X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
-              schema:
-                type: string
-            X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
-              schema:
-                type: string
-            Retry-After:
-              description: Seconds after which a retry may succeed
-              schema:
-                type: string
-            WWW-Authenticate:
-              description: With status 401
-              schema:
-                type: string
-          content:
-            application/json:
-              schema:
-                $ref: "#/components/schemas/Problem"
-            application/yaml:
-              schema:
-                $ref: "#/components/schemas/Problem"
-            text/plain; charset=utf-8:
-              schema:
-                type: string
-  /v1/names/{path}:
-    get:
-      tags:
-        - data
-      security:
-        - {}
-        - token:
-            - read
-      x-limited-to-paths: true
-      operationId: listNames
-      summary: List the names directly below a path of the data
-      parameters:
-        - name: Accept
-          in: header
-          description: The format of the response. Without this header it is text
-          schema:
-            type: string
-            default: application/json
-        - name: X-Metad-Version
-          in: header
-          description: Same as min_version
-          schema:
-            type: string
-        - schema:
-            type: string
-            minLength: 1
-          required: true
-          name: path
-          in: path
-        - schema:
-            type: integer
-            minimum: 1
-            maximum: 999999999
-          required: false
-          name: limit
-          in: query
-        - schema:
-            type: string
-          required: false
-          name: cursor
-          in: query
-        - schema:
-            type: string
-            description: Format JSON with line breaks; "false" turns it off
-          required: false
-          description: Format JSON with line breaks; "false" turns it off
-          name: pretty
-          in: query
-        - schema:
-            type: string
-            enum:
-              - local
-              - linearizable
-          required: false
-          name: consistency
-          in: query
-        - schema:
-            type: integer
-            minimum: 0
-            maximum: 9007199254740991
-          required: false
-          name: min_version
-          in: query
-        - schema:
-            type: string
-            pattern: ^(?:\d+(?:\.\d+)?)?$
-          required: false
-          name: max_lag
-          in: query
-        - schema:
-            type: string
-            maxLength: 1024
-            description: The start of the names
-          required: false
-          description: The start of the names
-          name: prefix
-          in: query
-      responses:
-        "200":
-          description: A page of names; none for a missing path or a value
-          headers:
-            X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
-              schema:
-                type: string
-            X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
-              schema:
-                type: string
-            ETag:
-              description: For If-Match and If-None-Match, if the response has one
-              schema:
-                type: string
-          content:
-            application/json:
-              schema:
-                $ref: "#/components/schemas/NamePage"
-            application/yaml:
-              schema:
-                $ref: "#/components/schemas/NamePage"
-        default:
-          description: A problem
-          headers:
-            X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
-              schema:
-                type: string
-            X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
-              schema:
-                type: string
-            Retry-After:
-              description: Seconds after which a retry may succeed
-              schema:
-                type: string
-            WWW-Authenticate:
-              description: With status 401
-              schema:
-                type: string
-          content:
-            application/json:
-              schema:
-                $ref: "#/components/schemas/Problem"
-            application/yaml:
-              schema:
-                $ref: "#/components/schemas/Problem"
-            text/plain; charset=utf-8:
-              schema:
-                type: string
-  /v1/search/{path}:
-    get:
-      tags:
-        - data
-      security:
-        - {}
-        - token:
-            - read
-      x-limited-to-paths: true
-      operationId: search
-      summary: Find a text in the names and values at and below a path of the data
-      parameters:
-        - name: Accept
-          in: header
-          description: The format of the response. Without this header it is text
-          schema:
-            type: string
-            default: application/json
-        - name: X-Metad-Version
-          in: header
-          description: Same as min_version
-          schema:
-            type: string
-        - schema:
-            type: string
-            minLength: 1
-          required: true
-          name: path
-          in: path
-        - schema:
-            type: integer
-            minimum: 1
-            maximum: 999999999
-          required: false
-          name: limit
-          in: query
-        - schema:
-            type: string
-          required: false
-          name: cursor
-          in: query
-        - schema:
-            type: string
-            description: Format JSON with line breaks; "false" turns it off
-          required: false
-          description: Format JSON with line breaks; "false" turns it off
-          name: pretty
-          in: query
-        - schema:
-            type: string
-            enum:
-              - local
-              - linearizable
-          required: false
-          name: consistency
-          in: query
-        - schema:
-            type: integer
-            minimum: 0
-            maximum: 9007199254740991
-          required: false
-          name: min_version
-          in: query
-        - schema:
-            type: string
-            pattern: ^(?:\d+(?:\.\d+)?)?$
-          required: false
-          name: max_lag
-          in: query
-        - schema:
-            type: string
-            maxLength: 1024
-            description: The text to find, in upper or lower case
-          required: true
-          description: The text to find, in upper or lower case
-          name: text
-          in: query
-      responses:
-        "200":
-          description: A page of matches
-          headers:
-            X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
-              schema:
-                type: string
-            X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
-              schema:
-                type: string
-            ETag:
-              description: For If-Match and If-None-Match, if the response has one
-              schema:
-                type: string
-          content:
-            application/json:
-              schema:
-                $ref: "#/components/schemas/MatchPage"
-            application/yaml:
-              schema:
-                $ref: "#/components/schemas/MatchPage"
-        default:
-          description: A problem
-          headers:
-            X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
-              schema:
-                type: string
-            X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
-              schema:
-                type: string
-            Retry-After:
-              description: Seconds after which a retry may succeed
-              schema:
-                type: string
-            WWW-Authenticate:
-              description: With status 401
-              schema:
-                type: string
-          content:
-            application/json:
-              schema:
-                $ref: "#/components/schemas/Problem"
-            application/yaml:
-              schema:
-                $ref: "#/components/schemas/Problem"
-            text/plain; charset=utf-8:
-              schema:
-                type: string
-  /v1/hidden/{path}:
-    get:
-      tags:
-        - data
-      security:
-        - {}
-        - token:
-            - read
-      x-limited-to-paths: true
-      operationId: listHidden
-      summary: List the values above, at and below a path of the data that values below them hide
-      parameters:
-        - name: Accept
-          in: header
-          description: The format of the response. Without this header it is text
-          schema:
-            type: string
-            default: application/json
-        - name: X-Metad-Version
-          in: header
-          description: Same as min_version
-          schema:
-            type: string
-        - schema:
-            type: string
-            minLength: 1
-          required: true
-          name: path
-          in: path
-        - schema:
-            type: integer
-            minimum: 1
-            maximum: 999999999
-          required: false
-          name: limit
-          in: query
-        - schema:
-            type: string
-          required: false
-          name: cursor
-          in: query
-        - schema:
-            type: string
-            description: Format JSON with line breaks; "false" turns it off
-          required: false
-          description: Format JSON with line breaks; "false" turns it off
-          name: pretty
-          in: query
-        - schema:
-            type: string
-            enum:
-              - local
-              - linearizable
-          required: false
-          name: consistency
-          in: query
-        - schema:
-            type: integer
-            minimum: 0
-            maximum: 9007199254740991
-          required: false
-          name: min_version
-          in: query
-        - schema:
-            type: string
-            pattern: ^(?:\d+(?:\.\d+)?)?$
-          required: false
-          name: max_lag
-          in: query
-      responses:
-        "200":
-          description: A page of hidden values
-          headers:
-            X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
-              schema:
-                type: string
-            X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
-              schema:
-                type: string
-            ETag:
-              description: For If-Match and If-None-Match, if the response has one
-              schema:
-                type: string
-          content:
-            application/json:
-              schema:
-                $ref: "#/components/schemas/HiddenPage"
-            application/yaml:
-              schema:
-                $ref: "#/components/schemas/HiddenPage"
-        default:
-          description: A problem
-          headers:
-            X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
-              schema:
-                type: string
-            X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
-              schema:
-                type: string
-            Retry-After:
-              description: Seconds after which a retry may succeed
-              schema:
-                type: string
-            WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -7479,7 +6739,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -7490,7 +6750,7 @@ paths:
             type: string
         - name: X-Metad-Version
           in: header
-          description: Same as min_version
+          description: The minimum version that the response must have, like the query parameter min_version
           schema:
             type: string
         - schema:
@@ -7505,9 +6765,9 @@ paths:
         - schema:
             type: string
             pattern: ^[a-z0-9][a-z0-9._-]{0,62}$
-            description: The network of the whole collection, and of addresses without "@NETWORK"
+            description: The network to use for requests that cover all clients, and for addresses without an "@NETWORK" suffix
           required: false
-          description: The network of the whole collection, and of addresses without "@NETWORK"
+          description: The network to use for requests that cover all clients, and for addresses without an "@NETWORK" suffix
           name: network
           in: query
         - schema:
@@ -7543,15 +6803,15 @@ paths:
           description: Lists of rules by client
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
           content:
@@ -7568,26 +6828,26 @@ paths:
           description: Unchanged since the version in If-None-Match
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -7595,7 +6855,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -7620,16 +6880,16 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
         - schema:
             type: string
             pattern: ^[a-z0-9][a-z0-9._-]{0,62}$
-            description: The network of the whole collection, and of addresses without "@NETWORK"
+            description: The network to use for requests that cover all clients, and for addresses without an "@NETWORK" suffix
           required: false
-          description: The network of the whole collection, and of addresses without "@NETWORK"
+          description: The network to use for requests that cover all clients, and for addresses without an "@NETWORK" suffix
           name: network
           in: query
         - schema:
@@ -7672,34 +6932,34 @@ paths:
               $ref: "#/components/schemas/Rules"
       responses:
         "200":
-          description: Committed, and applied on this node
+          description: The write was committed, and has been applied on this node
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
             X-Metad-Warning:
-              description: A JSON list of texts, if the write is probably a mistake
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
               schema:
                 type: string
             X-Metad-Warning-Details:
-              description: A JSON list with the ProblemDetails of each warning, or null
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
               schema:
                 type: string
             Idempotency-Replayed:
-              description: '"true" if an earlier request with this key made the write'
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -7713,14 +6973,14 @@ paths:
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -7728,7 +6988,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -7753,16 +7013,16 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
         - schema:
             type: string
             pattern: ^[a-z0-9][a-z0-9._-]{0,62}$
-            description: The network of the whole collection, and of addresses without "@NETWORK"
+            description: The network to use for requests that cover all clients, and for addresses without an "@NETWORK" suffix
           required: false
-          description: The network of the whole collection, and of addresses without "@NETWORK"
+          description: The network to use for requests that cover all clients, and for addresses without an "@NETWORK" suffix
           name: network
           in: query
         - schema:
@@ -7805,34 +7065,34 @@ paths:
               $ref: "#/components/schemas/Rules"
       responses:
         "200":
-          description: Committed, and applied on this node
+          description: The write was committed, and has been applied on this node
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
             X-Metad-Warning:
-              description: A JSON list of texts, if the write is probably a mistake
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
               schema:
                 type: string
             X-Metad-Warning-Details:
-              description: A JSON list with the ProblemDetails of each warning, or null
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
               schema:
                 type: string
             Idempotency-Replayed:
-              description: '"true" if an earlier request with this key made the write'
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -7846,14 +7106,14 @@ paths:
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -7861,7 +7121,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -7878,7 +7138,7 @@ paths:
       operationId: deleteRules
       tags:
         - rule
-      summary: Remove the rules of the clients that "hosts" names
+      summary: Remove the rules of the clients that are listed in the parameter "hosts"
       security:
         - {}
         - token:
@@ -7886,7 +7146,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -7902,9 +7162,9 @@ paths:
         - schema:
             type: string
             pattern: ^[a-z0-9][a-z0-9._-]{0,62}$
-            description: The network of the whole collection, and of addresses without "@NETWORK"
+            description: The network to use for requests that cover all clients, and for addresses without an "@NETWORK" suffix
           required: false
-          description: The network of the whole collection, and of addresses without "@NETWORK"
+          description: The network to use for requests that cover all clients, and for addresses without an "@NETWORK" suffix
           name: network
           in: query
         - schema:
@@ -7941,34 +7201,34 @@ paths:
           in: header
       responses:
         "200":
-          description: Committed, and applied on this node
+          description: The write was committed, and has been applied on this node
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
             X-Metad-Warning:
-              description: A JSON list of texts, if the write is probably a mistake
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
               schema:
                 type: string
             X-Metad-Warning-Details:
-              description: A JSON list with the ProblemDetails of each warning, or null
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
               schema:
                 type: string
             Idempotency-Replayed:
-              description: '"true" if an earlier request with this key made the write'
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -7982,14 +7242,14 @@ paths:
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -7997,7 +7257,747 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
+  /v1/names:
+    get:
+      tags:
+        - data
+      security:
+        - {}
+        - token:
+            - read
+      x-limited-to-paths: true
+      operationId: listNamesRoot
+      summary: List the names directly below a path of the data
+      parameters:
+        - name: Accept
+          in: header
+          description: The format of the response. Without this header, the response is plain text
+          schema:
+            type: string
+            default: application/json
+        - name: X-Metad-Version
+          in: header
+          description: The minimum version that the response must have, like the query parameter min_version
+          schema:
+            type: string
+        - schema:
+            type: integer
+            minimum: 1
+            maximum: 999999999
+          required: false
+          name: limit
+          in: query
+        - schema:
+            type: string
+          required: false
+          name: cursor
+          in: query
+        - schema:
+            type: string
+            description: Format JSON with line breaks; "false" turns it off
+          required: false
+          description: Format JSON with line breaks; "false" turns it off
+          name: pretty
+          in: query
+        - schema:
+            type: string
+            enum:
+              - local
+              - linearizable
+          required: false
+          name: consistency
+          in: query
+        - schema:
+            type: integer
+            minimum: 0
+            maximum: 9007199254740991
+          required: false
+          name: min_version
+          in: query
+        - schema:
+            type: string
+            pattern: ^(?:\d+(?:\.\d+)?)?$
+          required: false
+          name: max_lag
+          in: query
+        - schema:
+            type: string
+            maxLength: 1024
+            description: List only the names that start with this text
+          required: false
+          description: List only the names that start with this text
+          name: prefix
+          in: query
+      responses:
+        "200":
+          description: A page of names. It is empty if the path does not exist, or holds a single value
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            ETag:
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/NamePage"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/NamePage"
+        default:
+          description: The request failed. The body describes the error
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: The required authentication scheme. It is sent with status 401
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
+  /v1/search:
+    get:
+      tags:
+        - data
+      security:
+        - {}
+        - token:
+            - read
+      x-limited-to-paths: true
+      operationId: searchRoot
+      summary: Find a text in the names and values at and below a path of the data
+      parameters:
+        - name: Accept
+          in: header
+          description: The format of the response. Without this header, the response is plain text
+          schema:
+            type: string
+            default: application/json
+        - name: X-Metad-Version
+          in: header
+          description: The minimum version that the response must have, like the query parameter min_version
+          schema:
+            type: string
+        - schema:
+            type: integer
+            minimum: 1
+            maximum: 999999999
+          required: false
+          name: limit
+          in: query
+        - schema:
+            type: string
+          required: false
+          name: cursor
+          in: query
+        - schema:
+            type: string
+            description: Format JSON with line breaks; "false" turns it off
+          required: false
+          description: Format JSON with line breaks; "false" turns it off
+          name: pretty
+          in: query
+        - schema:
+            type: string
+            enum:
+              - local
+              - linearizable
+          required: false
+          name: consistency
+          in: query
+        - schema:
+            type: integer
+            minimum: 0
+            maximum: 9007199254740991
+          required: false
+          name: min_version
+          in: query
+        - schema:
+            type: string
+            pattern: ^(?:\d+(?:\.\d+)?)?$
+          required: false
+          name: max_lag
+          in: query
+        - schema:
+            type: string
+            maxLength: 1024
+            description: The text to find, ignoring case
+          required: true
+          description: The text to find, ignoring case
+          name: text
+          in: query
+      responses:
+        "200":
+          description: A page of matches
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            ETag:
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/MatchPage"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/MatchPage"
+        default:
+          description: The request failed. The body describes the error
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: The required authentication scheme. It is sent with status 401
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
+  /v1/hidden:
+    get:
+      tags:
+        - data
+      security:
+        - {}
+        - token:
+            - read
+      x-limited-to-paths: true
+      operationId: listHiddenRoot
+      summary: List the hidden values above, at and below a path. A value such as /a is hidden while a value such as /a/b exists
+      parameters:
+        - name: Accept
+          in: header
+          description: The format of the response. Without this header, the response is plain text
+          schema:
+            type: string
+            default: application/json
+        - name: X-Metad-Version
+          in: header
+          description: The minimum version that the response must have, like the query parameter min_version
+          schema:
+            type: string
+        - schema:
+            type: integer
+            minimum: 1
+            maximum: 999999999
+          required: false
+          name: limit
+          in: query
+        - schema:
+            type: string
+          required: false
+          name: cursor
+          in: query
+        - schema:
+            type: string
+            description: Format JSON with line breaks; "false" turns it off
+          required: false
+          description: Format JSON with line breaks; "false" turns it off
+          name: pretty
+          in: query
+        - schema:
+            type: string
+            enum:
+              - local
+              - linearizable
+          required: false
+          name: consistency
+          in: query
+        - schema:
+            type: integer
+            minimum: 0
+            maximum: 9007199254740991
+          required: false
+          name: min_version
+          in: query
+        - schema:
+            type: string
+            pattern: ^(?:\d+(?:\.\d+)?)?$
+          required: false
+          name: max_lag
+          in: query
+      responses:
+        "200":
+          description: A page of hidden values
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            ETag:
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/HiddenPage"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/HiddenPage"
+        default:
+          description: The request failed. The body describes the error
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: The required authentication scheme. It is sent with status 401
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
+  /v1/names/{path}:
+    get:
+      tags:
+        - data
+      security:
+        - {}
+        - token:
+            - read
+      x-limited-to-paths: true
+      operationId: listNames
+      summary: List the names directly below a path of the data
+      parameters:
+        - name: Accept
+          in: header
+          description: The format of the response. Without this header, the response is plain text
+          schema:
+            type: string
+            default: application/json
+        - name: X-Metad-Version
+          in: header
+          description: The minimum version that the response must have, like the query parameter min_version
+          schema:
+            type: string
+        - schema:
+            type: string
+            minLength: 1
+          required: true
+          name: path
+          in: path
+        - schema:
+            type: integer
+            minimum: 1
+            maximum: 999999999
+          required: false
+          name: limit
+          in: query
+        - schema:
+            type: string
+          required: false
+          name: cursor
+          in: query
+        - schema:
+            type: string
+            description: Format JSON with line breaks; "false" turns it off
+          required: false
+          description: Format JSON with line breaks; "false" turns it off
+          name: pretty
+          in: query
+        - schema:
+            type: string
+            enum:
+              - local
+              - linearizable
+          required: false
+          name: consistency
+          in: query
+        - schema:
+            type: integer
+            minimum: 0
+            maximum: 9007199254740991
+          required: false
+          name: min_version
+          in: query
+        - schema:
+            type: string
+            pattern: ^(?:\d+(?:\.\d+)?)?$
+          required: false
+          name: max_lag
+          in: query
+        - schema:
+            type: string
+            maxLength: 1024
+            description: List only the names that start with this text
+          required: false
+          description: List only the names that start with this text
+          name: prefix
+          in: query
+      responses:
+        "200":
+          description: A page of names. It is empty if the path does not exist, or holds a single value
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            ETag:
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/NamePage"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/NamePage"
+        default:
+          description: The request failed. The body describes the error
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: The required authentication scheme. It is sent with status 401
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
+  /v1/search/{path}:
+    get:
+      tags:
+        - data
+      security:
+        - {}
+        - token:
+            - read
+      x-limited-to-paths: true
+      operationId: search
+      summary: Find a text in the names and values at and below a path of the data
+      parameters:
+        - name: Accept
+          in: header
+          description: The format of the response. Without this header, the response is plain text
+          schema:
+            type: string
+            default: application/json
+        - name: X-Metad-Version
+          in: header
+          description: The minimum version that the response must have, like the query parameter min_version
+          schema:
+            type: string
+        - schema:
+            type: string
+            minLength: 1
+          required: true
+          name: path
+          in: path
+        - schema:
+            type: integer
+            minimum: 1
+            maximum: 999999999
+          required: false
+          name: limit
+          in: query
+        - schema:
+            type: string
+          required: false
+          name: cursor
+          in: query
+        - schema:
+            type: string
+            description: Format JSON with line breaks; "false" turns it off
+          required: false
+          description: Format JSON with line breaks; "false" turns it off
+          name: pretty
+          in: query
+        - schema:
+            type: string
+            enum:
+              - local
+              - linearizable
+          required: false
+          name: consistency
+          in: query
+        - schema:
+            type: integer
+            minimum: 0
+            maximum: 9007199254740991
+          required: false
+          name: min_version
+          in: query
+        - schema:
+            type: string
+            pattern: ^(?:\d+(?:\.\d+)?)?$
+          required: false
+          name: max_lag
+          in: query
+        - schema:
+            type: string
+            maxLength: 1024
+            description: The text to find, ignoring case
+          required: true
+          description: The text to find, ignoring case
+          name: text
+          in: query
+      responses:
+        "200":
+          description: A page of matches
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            ETag:
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/MatchPage"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/MatchPage"
+        default:
+          description: The request failed. The body describes the error
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: The required authentication scheme. It is sent with status 401
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/Problem"
+            text/plain; charset=utf-8:
+              schema:
+                type: string
+  /v1/hidden/{path}:
+    get:
+      tags:
+        - data
+      security:
+        - {}
+        - token:
+            - read
+      x-limited-to-paths: true
+      operationId: listHidden
+      summary: List the hidden values above, at and below a path. A value such as /a is hidden while a value such as /a/b exists
+      parameters:
+        - name: Accept
+          in: header
+          description: The format of the response. Without this header, the response is plain text
+          schema:
+            type: string
+            default: application/json
+        - name: X-Metad-Version
+          in: header
+          description: The minimum version that the response must have, like the query parameter min_version
+          schema:
+            type: string
+        - schema:
+            type: string
+            minLength: 1
+          required: true
+          name: path
+          in: path
+        - schema:
+            type: integer
+            minimum: 1
+            maximum: 999999999
+          required: false
+          name: limit
+          in: query
+        - schema:
+            type: string
+          required: false
+          name: cursor
+          in: query
+        - schema:
+            type: string
+            description: Format JSON with line breaks; "false" turns it off
+          required: false
+          description: Format JSON with line breaks; "false" turns it off
+          name: pretty
+          in: query
+        - schema:
+            type: string
+            enum:
+              - local
+              - linearizable
+          required: false
+          name: consistency
+          in: query
+        - schema:
+            type: integer
+            minimum: 0
+            maximum: 9007199254740991
+          required: false
+          name: min_version
+          in: query
+        - schema:
+            type: string
+            pattern: ^(?:\d+(?:\.\d+)?)?$
+          required: false
+          name: max_lag
+          in: query
+      responses:
+        "200":
+          description: A page of hidden values
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            ETag:
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
+              schema:
+                type: string
+          content:
+            application/json:
+              schema:
+                $ref: "#/components/schemas/HiddenPage"
+            application/yaml:
+              schema:
+                $ref: "#/components/schemas/HiddenPage"
+        default:
+          description: The request failed. The body describes the error
+          headers:
+            X-Metad-RequestID:
+              description: The ID of the request in the audit, error and debug logs
+              schema:
+                type: string
+            X-Metad-Version:
+              description: The version of the state that the request read or created, if any
+              schema:
+                type: string
+            Retry-After:
+              description: Seconds after which a retry may succeed
+              schema:
+                type: string
+            WWW-Authenticate:
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -8025,13 +8025,13 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
         - name: X-Metad-Version
           in: header
-          description: Same as min_version
+          description: The minimum version that the response must have, like the query parameter min_version
           schema:
             type: string
         - schema:
@@ -8079,15 +8079,15 @@ paths:
           description: A page of profiles
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
           content:
@@ -8098,14 +8098,14 @@ paths:
               schema:
                 $ref: "#/components/schemas/ProfilePage"
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -8113,7 +8113,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -8141,13 +8141,13 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
         - name: X-Metad-Version
           in: header
-          description: Same as min_version
+          description: The minimum version that the response must have, like the query parameter min_version
           schema:
             type: string
         - schema:
@@ -8189,15 +8189,15 @@ paths:
           description: The profile
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
           content:
@@ -8208,14 +8208,14 @@ paths:
               schema:
                 $ref: "#/components/schemas/Profile"
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -8223,7 +8223,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -8240,7 +8240,7 @@ paths:
       operationId: putProfile
       tags:
         - profiles
-      summary: Create or change a profile. Parts that are left out stay as they are. Boot files need the scope "admin"
+      summary: Create or change a profile. Omitted fields stay unchanged. Boot files need the scope "admin"
       security:
         - {}
         - token:
@@ -8251,7 +8251,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -8301,34 +8301,34 @@ paths:
               $ref: "#/components/schemas/ProfileInput"
       responses:
         "200":
-          description: Committed, and applied on this node
+          description: The write was committed, and has been applied on this node
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
             X-Metad-Warning:
-              description: A JSON list of texts, if the write is probably a mistake
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
               schema:
                 type: string
             X-Metad-Warning-Details:
-              description: A JSON list with the ProblemDetails of each warning, or null
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
               schema:
                 type: string
             Idempotency-Replayed:
-              description: '"true" if an earlier request with this key made the write'
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -8342,14 +8342,14 @@ paths:
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -8357,7 +8357,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -8374,7 +8374,7 @@ paths:
       operationId: deleteProfile
       tags:
         - profiles
-      summary: Remove a profile that no host has, with its boot files
+      summary: Remove a profile and its boot files. Fails if a host uses the profile
       security:
         - {}
         - token:
@@ -8383,7 +8383,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -8398,9 +8398,9 @@ paths:
             enum:
               - "true"
               - "false"
-            description: Remove /profiles/NAME, too
+            description: Also remove the profile's data at /profiles/NAME
           required: false
-          description: Remove /profiles/NAME, too
+          description: Also remove the profile's data at /profiles/NAME
           name: data
           in: query
         - schema:
@@ -8437,34 +8437,34 @@ paths:
           in: header
       responses:
         "200":
-          description: Committed, and applied on this node
+          description: The write was committed, and has been applied on this node
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
             X-Metad-Warning:
-              description: A JSON list of texts, if the write is probably a mistake
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
               schema:
                 type: string
             X-Metad-Warning-Details:
-              description: A JSON list with the ProblemDetails of each warning, or null
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
               schema:
                 type: string
             Idempotency-Replayed:
-              description: '"true" if an earlier request with this key made the write'
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -8478,14 +8478,14 @@ paths:
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -8493,7 +8493,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -8520,13 +8520,13 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
         - name: X-Metad-Version
           in: header
-          description: Same as min_version
+          description: The minimum version that the response must have, like the query parameter min_version
           schema:
             type: string
         - schema:
@@ -8571,18 +8571,18 @@ paths:
           in: query
       responses:
         "200":
-          description: The bytes
+          description: The content of the file
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
           content:
@@ -8591,14 +8591,14 @@ paths:
                 type: string
                 format: binary
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -8606,7 +8606,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -8624,7 +8624,7 @@ paths:
       operationId: getProfileFileByHash
       tags:
         - profiles
-      summary: Read the content of a boot file that has this hash, now or in the history
+      summary: Read the current or an earlier content of a boot file by its SHA-256 hash
       security:
         - {}
         - token:
@@ -8633,13 +8633,13 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
         - name: X-Metad-Version
           in: header
-          description: Same as min_version
+          description: The minimum version that the response must have, like the query parameter min_version
           schema:
             type: string
         - schema:
@@ -8690,18 +8690,18 @@ paths:
           in: query
       responses:
         "200":
-          description: The bytes
+          description: The content of the file
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
           content:
@@ -8710,14 +8710,14 @@ paths:
                 type: string
                 format: binary
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -8725,7 +8725,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -8753,13 +8753,13 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
         - name: X-Metad-Version
           in: header
-          description: Same as min_version
+          description: The minimum version that the response must have, like the query parameter min_version
           schema:
             type: string
         - schema:
@@ -8815,15 +8815,15 @@ paths:
           description: A page of ranges
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
           content:
@@ -8834,14 +8834,14 @@ paths:
               schema:
                 $ref: "#/components/schemas/RangePage"
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -8849,7 +8849,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -8877,7 +8877,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -8888,7 +8888,7 @@ paths:
             type: string
         - name: X-Metad-Version
           in: header
-          description: Same as min_version
+          description: The minimum version that the response must have, like the query parameter min_version
           schema:
             type: string
         - schema:
@@ -8930,15 +8930,15 @@ paths:
           description: The range
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
           content:
@@ -8952,26 +8952,26 @@ paths:
           description: Unchanged since the version in If-None-Match
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -8979,7 +8979,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -8996,7 +8996,7 @@ paths:
       operationId: putRange
       tags:
         - ranges
-      summary: Set the mapping and the rules for the addresses of a range that have none of their own
+      summary: Set the mapping and the rules of a range. They apply to each address in the range that has none of its own
       security:
         - {}
         - token:
@@ -9004,7 +9004,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -9058,45 +9058,45 @@ paths:
                 mapping:
                   type: object
                   additionalProperties:
-                    description: A path of the data, a list of 1 to 16 paths (later ones win), or an object with more keys
+                    description: A data path, a list of 1 to 16 data paths to merge (later paths override earlier ones), or an object with nested mapping keys
                 rules:
                   type:
                     - array
                     - "null"
                   items:
                     $ref: "#/components/schemas/Rule"
-                  description: "null: the targets of the mapping are readable"
+                  description: The access rules. If null, the client may read all paths that its mapping points to
               additionalProperties: false
       responses:
         "200":
-          description: Committed, and applied on this node
+          description: The write was committed, and has been applied on this node
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
             X-Metad-Warning:
-              description: A JSON list of texts, if the write is probably a mistake
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
               schema:
                 type: string
             X-Metad-Warning-Details:
-              description: A JSON list with the ProblemDetails of each warning, or null
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
               schema:
                 type: string
             Idempotency-Replayed:
-              description: '"true" if an earlier request with this key made the write'
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -9110,14 +9110,14 @@ paths:
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -9125,7 +9125,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -9150,7 +9150,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -9194,34 +9194,34 @@ paths:
           in: header
       responses:
         "200":
-          description: Committed, and applied on this node
+          description: The write was committed, and has been applied on this node
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
             X-Metad-Warning:
-              description: A JSON list of texts, if the write is probably a mistake
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
               schema:
                 type: string
             X-Metad-Warning-Details:
-              description: A JSON list with the ProblemDetails of each warning, or null
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
               schema:
                 type: string
             Idempotency-Replayed:
-              description: '"true" if an earlier request with this key made the write'
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -9235,14 +9235,14 @@ paths:
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -9250,7 +9250,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -9278,13 +9278,13 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
         - name: X-Metad-Version
           in: header
-          description: Same as min_version
+          description: The minimum version that the response must have, like the query parameter min_version
           schema:
             type: string
         - schema:
@@ -9329,17 +9329,17 @@ paths:
           in: query
         - schema:
             type: string
-            description: The start of the name
+            description: List only the hosts whose name starts with this text
           required: false
-          description: The start of the name
+          description: List only the hosts whose name starts with this text
           name: prefix
           in: query
         - schema:
             type: string
             maxLength: 1024
-            description: Any part of the name, an address, or an enrolled VM's name, UUID or default host name, in any case
+            description: Text to find, ignoring case, in a host's name or addresses, or in an enrolled VM's name, UUID or default host name
           required: false
-          description: Any part of the name, an address, or an enrolled VM's name, UUID or default host name, in any case
+          description: Text to find, ignoring case, in a host's name or addresses, or in an enrolled VM's name, UUID or default host name
           name: search
           in: query
         - schema:
@@ -9380,9 +9380,9 @@ paths:
             enum:
               - "true"
               - "false"
-            description: "Add the `condition` of each host: how it compares with what the gateways report"
+            description: "Include each host's `condition`: how the host record compares with the VMs that the gateways report"
           required: false
-          description: "Add the `condition` of each host: how it compares with what the gateways report"
+          description: "Include each host's `condition`: how the host record compares with the VMs that the gateways report"
           name: conditions
           in: query
       responses:
@@ -9390,15 +9390,15 @@ paths:
           description: A page of hosts
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
           content:
@@ -9409,14 +9409,14 @@ paths:
               schema:
                 $ref: "#/components/schemas/HostPage"
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -9424,7 +9424,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -9452,13 +9452,13 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
         - name: X-Metad-Version
           in: header
-          description: Same as min_version
+          description: The minimum version that the response must have, like the query parameter min_version
           schema:
             type: string
         - schema:
@@ -9516,15 +9516,15 @@ paths:
           description: A page of clients
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
           content:
@@ -9535,14 +9535,14 @@ paths:
               schema:
                 $ref: "#/components/schemas/ClientPage"
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -9550,7 +9550,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -9578,7 +9578,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -9589,7 +9589,7 @@ paths:
             type: string
         - name: X-Metad-Version
           in: header
-          description: Same as min_version
+          description: The minimum version that the response must have, like the query parameter min_version
           schema:
             type: string
         - schema:
@@ -9631,15 +9631,15 @@ paths:
           description: The host
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
           content:
@@ -9653,26 +9653,26 @@ paths:
           description: Unchanged since the version in If-None-Match
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -9680,7 +9680,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -9697,7 +9697,7 @@ paths:
       operationId: putHost
       tags:
         - hosts
-      summary: Register or change a host. Parts that are left out stay as they are
+      summary: Register or change a host. Omitted fields stay unchanged
       security:
         - {}
         - token:
@@ -9705,7 +9705,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -9755,34 +9755,34 @@ paths:
               $ref: "#/components/schemas/HostInput"
       responses:
         "200":
-          description: The host. Only a confirmation if the sender may not read hosts, or if the host has ended since
+          description: The host. The response is only a confirmation if the caller may not read hosts, or if the host was removed after the write
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
             X-Metad-Warning:
-              description: A JSON list of texts, if the write is probably a mistake
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
               schema:
                 type: string
             X-Metad-Warning-Details:
-              description: A JSON list with the ProblemDetails of each warning, or null
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
               schema:
                 type: string
             Idempotency-Replayed:
-              description: '"true" if an earlier request with this key made the write'
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -9793,14 +9793,14 @@ paths:
               schema:
                 $ref: "#/components/schemas/WrittenHost"
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -9808,7 +9808,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -9825,7 +9825,7 @@ paths:
       operationId: patchHost
       tags:
         - hosts
-      summary: Change parts of a host that exists
+      summary: Change some fields of an existing host
       security:
         - {}
         - token:
@@ -9836,7 +9836,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -9886,34 +9886,34 @@ paths:
               $ref: "#/components/schemas/HostPatch"
       responses:
         "200":
-          description: The host. Only a confirmation if the sender may not read hosts, or if the host has ended since
+          description: The host. The response is only a confirmation if the caller may not read hosts, or if the host was removed after the write
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
             X-Metad-Warning:
-              description: A JSON list of texts, if the write is probably a mistake
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
               schema:
                 type: string
             X-Metad-Warning-Details:
-              description: A JSON list with the ProblemDetails of each warning, or null
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
               schema:
                 type: string
             Idempotency-Replayed:
-              description: '"true" if an earlier request with this key made the write'
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -9924,14 +9924,14 @@ paths:
               schema:
                 $ref: "#/components/schemas/WrittenHost"
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -9939,7 +9939,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -9964,7 +9964,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -9979,9 +9979,9 @@ paths:
             enum:
               - "true"
               - "false"
-            description: Remove /nodes/NAME, too
+            description: Also remove the host's data at /nodes/NAME
           required: false
-          description: Remove /nodes/NAME, too
+          description: Also remove the host's data at /nodes/NAME
           name: data
           in: query
         - schema:
@@ -10018,34 +10018,34 @@ paths:
           in: header
       responses:
         "200":
-          description: Committed, and applied on this node
+          description: The write was committed, and has been applied on this node
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
             X-Metad-Warning:
-              description: A JSON list of texts, if the write is probably a mistake
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
               schema:
                 type: string
             X-Metad-Warning-Details:
-              description: A JSON list with the ProblemDetails of each warning, or null
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
               schema:
                 type: string
             Idempotency-Replayed:
-              description: '"true" if an earlier request with this key made the write'
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -10059,14 +10059,14 @@ paths:
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -10074,7 +10074,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -10101,13 +10101,13 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
         - name: X-Metad-Version
           in: header
-          description: Same as min_version
+          description: The minimum version that the response must have, like the query parameter min_version
           schema:
             type: string
         - schema:
@@ -10152,18 +10152,18 @@ paths:
           in: query
       responses:
         "200":
-          description: The bytes
+          description: The content of the file
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
           content:
@@ -10172,14 +10172,14 @@ paths:
                 type: string
                 format: binary
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -10187,7 +10187,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -10205,7 +10205,7 @@ paths:
       operationId: getHostFileByHash
       tags:
         - hosts
-      summary: Read the content of a boot file that has this hash, now or in the history
+      summary: Read the current or an earlier content of a boot file by its SHA-256 hash
       security:
         - {}
         - token:
@@ -10214,13 +10214,13 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
         - name: X-Metad-Version
           in: header
-          description: Same as min_version
+          description: The minimum version that the response must have, like the query parameter min_version
           schema:
             type: string
         - schema:
@@ -10271,18 +10271,18 @@ paths:
           in: query
       responses:
         "200":
-          description: The bytes
+          description: The content of the file
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
           content:
@@ -10291,14 +10291,14 @@ paths:
                 type: string
                 format: binary
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -10306,7 +10306,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -10324,7 +10324,7 @@ paths:
       operationId: bindAddress
       tags:
         - hosts
-      summary: Give a host a further address
+      summary: Add an address to a host
       security:
         - {}
         - token:
@@ -10335,7 +10335,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -10356,9 +10356,9 @@ paths:
             enum:
               - "true"
               - "false"
-            description: Take it from its present owner
+            description: Reassign the address to this host if it is already in use
           required: false
-          description: Take it from its present owner
+          description: Reassign the address to this host if it is already in use
           name: take_over
           in: query
         - schema:
@@ -10395,34 +10395,34 @@ paths:
           in: header
       responses:
         "200":
-          description: Committed, and applied on this node
+          description: The write was committed, and has been applied on this node
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
             X-Metad-Warning:
-              description: A JSON list of texts, if the write is probably a mistake
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
               schema:
                 type: string
             X-Metad-Warning-Details:
-              description: A JSON list with the ProblemDetails of each warning, or null
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
               schema:
                 type: string
             Idempotency-Replayed:
-              description: '"true" if an earlier request with this key made the write'
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -10436,14 +10436,14 @@ paths:
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -10451,7 +10451,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -10468,7 +10468,7 @@ paths:
       operationId: releaseAddress
       tags:
         - hosts
-      summary: Take an address from a host, if it still has it
+      summary: Remove an address from a host, if the host still has that address
       security:
         - {}
         - token:
@@ -10479,7 +10479,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -10529,34 +10529,34 @@ paths:
           in: header
       responses:
         "200":
-          description: Committed, and applied on this node
+          description: The write was committed, and has been applied on this node
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
             X-Metad-Warning:
-              description: A JSON list of texts, if the write is probably a mistake
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
               schema:
                 type: string
             X-Metad-Warning-Details:
-              description: A JSON list with the ProblemDetails of each warning, or null
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
               schema:
                 type: string
             Idempotency-Replayed:
-              description: '"true" if an earlier request with this key made the write'
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -10570,14 +10570,14 @@ paths:
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -10585,7 +10585,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -10603,8 +10603,8 @@ paths:
       operationId: listOrphans
       tags:
         - hosts
-      summary: List the enrolled hosts whose VM no hypervisor has any more
-      description: Asks each gateway for its VMs, which can take 30 seconds. Answers 409 unless all gateways of their networks send a complete list.
+      summary: List the enrolled hosts whose VM no longer exists on any hypervisor
+      description: Queries each gateway for its VMs, which can take 30 seconds. Returns 409 unless all gateways of the hosts' networks send a complete list.
       security:
         - {}
         - token:
@@ -10612,7 +10612,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -10634,11 +10634,11 @@ paths:
           description: The hosts, by network and name
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -10681,7 +10681,7 @@ paths:
                     type: array
                     items:
                       type: string
-                    description: Gateways that list only UUIDs, and so cannot raise every doubt
+                    description: Gateways that list only the UUIDs of their VMs. A stopped VM there whose UUID has changed is considered gone
                 required:
                   - hosts
                   - enrolled
@@ -10724,19 +10724,19 @@ paths:
                     type: array
                     items:
                       type: string
-                    description: Gateways that list only UUIDs, and so cannot raise every doubt
+                    description: Gateways that list only the UUIDs of their VMs. A stopped VM there whose UUID has changed is considered gone
                 required:
                   - hosts
                   - enrolled
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -10744,7 +10744,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -10770,7 +10770,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -10794,14 +10794,14 @@ paths:
           in: header
       responses:
         "200":
-          description: Committed, and applied on this node
+          description: The write was committed, and has been applied on this node
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -10815,14 +10815,14 @@ paths:
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -10830,7 +10830,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -10848,7 +10848,7 @@ paths:
       operationId: countFleet
       tags:
         - hosts
-      summary: Count the hosts and ranges, in all and by network
+      summary: Count the hosts and ranges, in total and by network
       security:
         - {}
         - token:
@@ -10858,13 +10858,13 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
         - name: X-Metad-Version
           in: header
-          description: Same as min_version
+          description: The minimum version that the response must have, like the query parameter min_version
           schema:
             type: string
         - schema:
@@ -10900,15 +10900,15 @@ paths:
           description: The networks that have hosts, ranges or settings, by name
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
           content:
@@ -10919,14 +10919,14 @@ paths:
               schema:
                 $ref: "#/components/schemas/FleetCounts"
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -10934,7 +10934,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -10952,7 +10952,7 @@ paths:
       operationId: getActivity
       tags:
         - hosts
-      summary: Tell when some hosts last asked any node, and whether they have reported
+      summary: Show when the given hosts last sent a request to any node, and whether they have reported their boot
       security:
         - {}
         - token:
@@ -10962,13 +10962,13 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
         - name: X-Metad-Version
           in: header
-          description: Same as min_version
+          description: The minimum version that the response must have, like the query parameter min_version
           schema:
             type: string
         - schema:
@@ -11011,15 +11011,15 @@ paths:
           description: Unknown ids are left out
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
           content:
@@ -11030,14 +11030,14 @@ paths:
               schema:
                 $ref: "#/components/schemas/FleetActivity"
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -11045,7 +11045,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -11073,13 +11073,13 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
         - name: X-Metad-Version
           in: header
-          description: Same as min_version
+          description: The minimum version that the response must have, like the query parameter min_version
           schema:
             type: string
         - schema:
@@ -11112,18 +11112,18 @@ paths:
           in: query
       responses:
         "200":
-          description: The counts, as of `surveyed`
+          description: The counts, as of the time in `surveyed`
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
           content:
@@ -11134,14 +11134,14 @@ paths:
               schema:
                 $ref: "#/components/schemas/FleetStates"
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -11149,7 +11149,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -11177,29 +11177,29 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
         - name: X-Metad-Version
           in: header
-          description: Same as min_version
+          description: The minimum version that the response must have, like the query parameter min_version
           schema:
             type: string
         - schema:
             type: string
             maxLength: 1024
-            description: The whole name of one host
+            description: The exact name of one host
           required: false
-          description: The whole name of one host
+          description: The exact name of one host
           name: name
           in: query
         - schema:
             type: string
             maxLength: 1024
-            description: Any part of the name, of an address or of the instance id, in any case
+            description: A case-insensitive substring of the name, of an address or of the instance id
           required: false
-          description: Any part of the name, of an address or of the instance id, in any case
+          description: A case-insensitive substring of the name, of an address or of the instance id
           name: search
           in: query
         - schema:
@@ -11263,9 +11263,9 @@ paths:
             enum:
               - "true"
               - "false"
-            description: Compare the numbers in names by their value
+            description: Sorts numbers in names by value, so that web-2 comes before web-10
           required: false
-          description: Compare the numbers in names by their value
+          description: Sorts numbers in names by value, so that web-2 comes before web-10
           name: natural
           in: query
         - schema:
@@ -11313,15 +11313,15 @@ paths:
           description: A page of hosts
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
           content:
@@ -11332,14 +11332,14 @@ paths:
               schema:
                 $ref: "#/components/schemas/RosterPage"
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -11347,7 +11347,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -11365,7 +11365,7 @@ paths:
       operationId: listReports
       tags:
         - hosts
-      summary: List the hosts that have reported, in byte order of their names
+      summary: List the reports that guests have posted after booting, in byte order of the host names
       security:
         - {}
         - token:
@@ -11375,13 +11375,13 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
         - name: X-Metad-Version
           in: header
-          description: Same as min_version
+          description: The minimum version that the response must have, like the query parameter min_version
           schema:
             type: string
         - schema:
@@ -11429,15 +11429,15 @@ paths:
           description: A page of reports
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
           content:
@@ -11448,14 +11448,14 @@ paths:
               schema:
                 $ref: "#/components/schemas/ReportPage"
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -11463,7 +11463,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -11481,7 +11481,7 @@ paths:
       operationId: getReport
       tags:
         - hosts
-      summary: Read what a host has reported. Missing parts are null
+      summary: Read the SSH host keys and the password that a host's guest has posted. Missing parts are null
       security:
         - {}
         - token:
@@ -11491,13 +11491,13 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
         - name: X-Metad-Version
           in: header
-          description: Same as min_version
+          description: The minimum version that the response must have, like the query parameter min_version
           schema:
             type: string
         - schema:
@@ -11539,15 +11539,15 @@ paths:
           description: The report
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
           content:
@@ -11558,14 +11558,14 @@ paths:
               schema:
                 $ref: "#/components/schemas/Report"
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -11573,7 +11573,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -11590,7 +11590,7 @@ paths:
       operationId: deleteReport
       tags:
         - hosts
-      summary: Remove the report of a host, so that it can report again
+      summary: Remove the SSH host keys and the password that a host's guest has posted, so that the guest can post them again
       security:
         - {}
         - token:
@@ -11598,7 +11598,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -11628,30 +11628,30 @@ paths:
           in: header
       responses:
         "200":
-          description: Committed, and applied on this node
+          description: The write was committed, and has been applied on this node
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             X-Metad-Warning:
-              description: A JSON list of texts, if the write is probably a mistake
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
               schema:
                 type: string
             X-Metad-Warning-Details:
-              description: A JSON list with the ProblemDetails of each warning, or null
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
               schema:
                 type: string
             Idempotency-Replayed:
-              description: '"true" if an earlier request with this key made the write'
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -11665,14 +11665,14 @@ paths:
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -11680,7 +11680,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -11711,7 +11711,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -11757,30 +11757,30 @@ paths:
               additionalProperties: false
       responses:
         "200":
-          description: Committed, and applied on this node
+          description: The write was committed, and has been applied on this node
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             X-Metad-Warning:
-              description: A JSON list of texts, if the write is probably a mistake
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
               schema:
                 type: string
             X-Metad-Warning-Details:
-              description: A JSON list with the ProblemDetails of each warning, or null
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
               schema:
                 type: string
             Idempotency-Replayed:
-              description: '"true" if an earlier request with this key made the write'
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -11794,14 +11794,14 @@ paths:
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -11809,7 +11809,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -11840,7 +11840,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -11856,9 +11856,9 @@ paths:
             enum:
               - "true"
               - "false"
-            description: Find whom the write reaches, who would be refused, and what changed mappings and rules show
+            description: Also report which hosts the write affects, how many guests would be refused afterwards, and which values would become readable or unreadable
           required: false
-          description: Find whom the write reaches, who would be refused, and what changed mappings and rules show
+          description: Also report which hosts the write affects, how many guests would be refused afterwards, and which values would become readable or unreadable
           name: reach
           in: query
         - schema:
@@ -11866,9 +11866,9 @@ paths:
             enum:
               - "true"
               - "false"
-            description: "Without `reach`: the node may leave out the changes of a write that only adds hosts and their data"
+            description: Allow the node to omit the list of changes if the write only adds hosts and their data. Ignored with `reach`
           required: false
-          description: "Without `reach`: the node may leave out the changes of a write that only adds hosts and their data"
+          description: Allow the node to omit the list of changes if the write only adds hosts and their data. Ignored with `reach`
           name: brief
           in: query
         - schema:
@@ -11909,27 +11909,27 @@ paths:
           description: What the write would do. Nothing is written. If the write would be refused, so is its preview
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             X-Metad-Warning:
-              description: A JSON list of texts, if the write is probably a mistake
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
               schema:
                 type: string
             X-Metad-Warning-Details:
-              description: A JSON list with the ProblemDetails of each warning, or null
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
               schema:
                 type: string
             Idempotency-Replayed:
-              description: '"true" if an earlier request with this key made the write'
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -11940,14 +11940,14 @@ paths:
               schema:
                 $ref: "#/components/schemas/WritePreview"
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -11955,7 +11955,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -11983,13 +11983,13 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
         - name: X-Metad-Version
           in: header
-          description: Same as min_version
+          description: The minimum version that the response must have, like the query parameter min_version
           schema:
             type: string
         - schema:
@@ -12042,18 +12042,18 @@ paths:
           in: query
       responses:
         "200":
-          description: The branches that the path shows, and the rules that decide
+          description: The branches of the data that the path refers to, and the rules that allow or forbid each value
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
           content:
@@ -12064,14 +12064,14 @@ paths:
               schema:
                 $ref: "#/components/schemas/Explanation"
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -12079,7 +12079,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -12097,7 +12097,7 @@ paths:
       operationId: previewRoot
       tags:
         - clients
-      summary: Read a path of the metadata port as a client does
+      summary: Read a path of the metadata port as a given client would see it
       security:
         - {}
         - token:
@@ -12107,13 +12107,13 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
         - name: X-Metad-Version
           in: header
-          description: Same as min_version
+          description: The minimum version that the response must have, like the query parameter min_version
           schema:
             type: string
         - schema:
@@ -12153,18 +12153,18 @@ paths:
           in: query
       responses:
         "200":
-          description: The answer that the client gets
+          description: The response that the client gets
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
           content:
@@ -12176,14 +12176,14 @@ paths:
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -12191,7 +12191,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -12209,7 +12209,7 @@ paths:
       operationId: preview
       tags:
         - clients
-      summary: Read a path of the metadata port as a client does
+      summary: Read a path of the metadata port as a given client would see it
       security:
         - {}
         - token:
@@ -12219,13 +12219,13 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
         - name: X-Metad-Version
           in: header
-          description: Same as min_version
+          description: The minimum version that the response must have, like the query parameter min_version
           schema:
             type: string
         - schema:
@@ -12271,18 +12271,18 @@ paths:
           in: query
       responses:
         "200":
-          description: The answer that the client gets
+          description: The response that the client gets
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
           content:
@@ -12294,14 +12294,14 @@ paths:
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -12309,7 +12309,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -12337,13 +12337,13 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
         - name: X-Metad-Version
           in: header
-          description: Same as min_version
+          description: The minimum version that the response must have, like the query parameter min_version
           schema:
             type: string
         - schema:
@@ -12388,18 +12388,18 @@ paths:
           in: query
       responses:
         "200":
-          description: "A page: the addresses of hosts, then hosts that lack an address, then other addresses, then ranges"
+          description: "A page of readers: first the addresses of hosts, then hosts that are missing an address, then other addresses, then ranges"
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
           content:
@@ -12410,14 +12410,14 @@ paths:
               schema:
                 $ref: "#/components/schemas/ReaderPage"
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -12425,7 +12425,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -12453,13 +12453,13 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
         - name: X-Metad-Version
           in: header
-          description: Same as min_version
+          description: The minimum version that the response must have, like the query parameter min_version
           schema:
             type: string
         - schema:
@@ -12510,18 +12510,18 @@ paths:
           in: query
       responses:
         "200":
-          description: "A page: the addresses of hosts, then hosts that lack an address, then other addresses, then ranges"
+          description: "A page of readers: first the addresses of hosts, then hosts that are missing an address, then other addresses, then ranges"
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
           content:
@@ -12532,14 +12532,14 @@ paths:
               schema:
                 $ref: "#/components/schemas/ReaderPage"
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -12547,7 +12547,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -12575,21 +12575,21 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
         - name: X-Metad-Version
           in: header
-          description: Same as min_version
+          description: The minimum version that the response must have, like the query parameter min_version
           schema:
             type: string
         - schema:
             type: string
             maxLength: 253
-            description: Only the addresses of this host
+            description: Lists only the requests from the addresses of this host
           required: false
-          description: Only the addresses of this host
+          description: Lists only the requests from the addresses of this host
           name: host
           in: query
         - schema:
@@ -12602,9 +12602,9 @@ paths:
             enum:
               - "true"
               - "false"
-            description: The last request of each address that has no host, mapping, rules or range, or that waits for its registration
+            description: Lists only the last request of each address that has no host, mapping, rules or range, or that waits for its registration
           required: false
-          description: The last request of each address that has no host, mapping, rules or range, or that waits for its registration
+          description: Lists only the last request of each address that has no host, mapping, rules or range, or that waits for its registration
           name: unknown
           in: query
         - schema:
@@ -12644,18 +12644,18 @@ paths:
           in: query
       responses:
         "200":
-          description: The newest first
+          description: The requests, newest first
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
           content:
@@ -12666,14 +12666,14 @@ paths:
               schema:
                 $ref: "#/components/schemas/GuestRequests"
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -12681,7 +12681,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -12711,7 +12711,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -12727,11 +12727,11 @@ paths:
           description: The networks with the most refused guests first
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -12742,14 +12742,14 @@ paths:
               schema:
                 $ref: "#/components/schemas/GuestCounts"
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -12757,7 +12757,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -12775,7 +12775,7 @@ paths:
       operationId: getRollout
       tags:
         - clients
-      summary: Sort the hosts that a version concerns by whether they were sent its changes, or have applied them
+      summary: Group the hosts that a version affects by whether they were sent its changes, or have applied them
       security:
         - {}
         - token:
@@ -12785,13 +12785,13 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
         - name: X-Metad-Version
           in: header
-          description: Same as min_version
+          description: The minimum version that the response must have, like the query parameter min_version
           schema:
             type: string
         - schema:
@@ -12824,27 +12824,27 @@ paths:
             enum:
               - "true"
               - "false"
-            description: The hosts must say that they have applied the version. Release 0.4.0 ignores this, and its answer lacks `counts.applied`
+            description: Requires the hosts to report that they have applied the version. Release 0.4.0 ignores this, and its response does not have `counts.applied`
           required: false
-          description: The hosts must say that they have applied the version. Release 0.4.0 ignores this, and its answer lacks `counts.applied`
+          description: Requires the hosts to report that they have applied the version. Release 0.4.0 ignores this, and its response does not have `counts.applied`
           name: applied
           in: query
         - schema:
             type: integer
             minimum: 1
             maximum: 31536000
-            description: Only open requests and those of this many last seconds count. So an earlier restart, or a member that has been away for longer, leaves nothing unknown
+            description: Considers only requests that are open, or at most this many seconds old. A node that restarted or became unreachable before that period then makes no host `unknown`
           required: false
-          description: Only open requests and those of this many last seconds count. So an earlier restart, or a member that has been away for longer, leaves nothing unknown
+          description: Considers only requests that are open, or at most this many seconds old. A node that restarted or became unreachable before that period then makes no host `unknown`
           name: active
           in: query
         - schema:
             type: integer
             minimum: 1
             maximum: 31536000
-            description: Each running guest asks at least once in this many seconds. So a range is unknown only for this long after a restart, or after a member has gone away. Release 0.5.0 ignores this
+            description: The longest interval between two requests of a running guest, in seconds. After a node restarts or becomes unreachable, an address range is `unknown` only for this long. Release 0.5.0 ignores this
           required: false
-          description: Each running guest asks at least once in this many seconds. So a range is unknown only for this long after a restart, or after a member has gone away. Release 0.5.0 ignores this
+          description: The longest interval between two requests of a running guest, in seconds. After a node restarts or becomes unreachable, an address range is `unknown` only for this long. Release 0.5.0 ignores this
           name: pause
           in: query
         - schema:
@@ -12887,15 +12887,15 @@ paths:
           description: The hosts in each state
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
           content:
@@ -12906,14 +12906,14 @@ paths:
               schema:
                 $ref: "#/components/schemas/Rollout"
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -12921,7 +12921,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -12950,13 +12950,13 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
         - name: X-Metad-Version
           in: header
-          description: Same as min_version
+          description: The minimum version that the response must have, like the query parameter min_version
           schema:
             type: string
         - schema:
@@ -13027,9 +13027,9 @@ paths:
         - schema:
             type: string
             maxLength: 1024
-            description: Only versions whose author contains this text, in any case
+            description: List only the versions whose author contains this text, ignoring case
           required: false
-          description: Only versions whose author contains this text, in any case
+          description: List only the versions whose author contains this text, ignoring case
           name: author
           in: query
         - schema:
@@ -13037,9 +13037,9 @@ paths:
             enum:
               - "true"
               - "false"
-            description: Name the hosts whose mappings or rules have changed
+            description: Include the names of the hosts whose mappings or rules have changed
           required: false
-          description: Name the hosts whose mappings or rules have changed
+          description: Include the names of the hosts whose mappings or rules have changed
           name: owners
           in: query
       responses:
@@ -13047,15 +13047,15 @@ paths:
           description: A page of the history
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
           content:
@@ -13096,14 +13096,14 @@ paths:
                   - changes
                   - next
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -13111,7 +13111,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -13140,13 +13140,13 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
         - name: X-Metad-Version
           in: header
-          description: Same as min_version
+          description: The minimum version that the response must have, like the query parameter min_version
           schema:
             type: string
         - schema:
@@ -13223,9 +13223,9 @@ paths:
         - schema:
             type: string
             maxLength: 1024
-            description: Only versions whose author contains this text, in any case
+            description: List only the versions whose author contains this text, ignoring case
           required: false
-          description: Only versions whose author contains this text, in any case
+          description: List only the versions whose author contains this text, ignoring case
           name: author
           in: query
         - schema:
@@ -13233,9 +13233,9 @@ paths:
             enum:
               - "true"
               - "false"
-            description: Name the hosts whose mappings or rules have changed
+            description: Include the names of the hosts whose mappings or rules have changed
           required: false
-          description: Name the hosts whose mappings or rules have changed
+          description: Include the names of the hosts whose mappings or rules have changed
           name: owners
           in: query
       responses:
@@ -13243,15 +13243,15 @@ paths:
           description: A page of the history
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
           content:
@@ -13292,14 +13292,14 @@ paths:
                   - changes
                   - next
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -13307,7 +13307,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -13336,13 +13336,13 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
         - name: X-Metad-Version
           in: header
-          description: Same as min_version
+          description: The minimum version that the response must have, like the query parameter min_version
           schema:
             type: string
         - schema:
@@ -13415,9 +13415,9 @@ paths:
           in: query
         - schema:
             type: string
-            description: The cursor of the page before
+            description: The cursor that the previous page returned
           required: false
-          description: The cursor of the page before
+          description: The cursor that the previous page returned
           name: cursor
           in: query
       responses:
@@ -13425,15 +13425,15 @@ paths:
           description: Paths that differ
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
           content:
@@ -13459,7 +13459,7 @@ paths:
                     type:
                       - string
                       - "null"
-                    description: Leads to the next page; null on the last one
+                    description: The cursor for the next page; null on the last page
                 required:
                   - from
                   - to
@@ -13487,21 +13487,21 @@ paths:
                     type:
                       - string
                       - "null"
-                    description: Leads to the next page; null on the last one
+                    description: The cursor for the next page; null on the last page
                 required:
                   - from
                   - to
                   - changes
                   - truncated
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -13509,7 +13509,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -13539,7 +13539,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -13582,30 +13582,30 @@ paths:
               additionalProperties: false
       responses:
         "200":
-          description: Committed, and applied on this node
+          description: The write was committed, and has been applied on this node
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             X-Metad-Warning:
-              description: A JSON list of texts, if the write is probably a mistake
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
               schema:
                 type: string
             X-Metad-Warning-Details:
-              description: A JSON list with the ProblemDetails of each warning, or null
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
               schema:
                 type: string
             Idempotency-Replayed:
-              description: '"true" if an earlier request with this key made the write'
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -13619,14 +13619,14 @@ paths:
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -13634,7 +13634,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -13664,7 +13664,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -13680,9 +13680,9 @@ paths:
             enum:
               - "true"
               - "false"
-            description: Find whom the write reaches, who would be refused, and what changed mappings and rules show
+            description: Also report which hosts the write affects, how many guests would be refused afterwards, and which values would become readable or unreadable
           required: false
-          description: Find whom the write reaches, who would be refused, and what changed mappings and rules show
+          description: Also report which hosts the write affects, how many guests would be refused afterwards, and which values would become readable or unreadable
           name: reach
           in: query
         - schema:
@@ -13690,9 +13690,9 @@ paths:
             enum:
               - "true"
               - "false"
-            description: "Without `reach`: the node may leave out the changes of a write that only adds hosts and their data"
+            description: Allow the node to omit the list of changes if the write only adds hosts and their data. Ignored with `reach`
           required: false
-          description: "Without `reach`: the node may leave out the changes of a write that only adds hosts and their data"
+          description: Allow the node to omit the list of changes if the write only adds hosts and their data. Ignored with `reach`
           name: brief
           in: query
         - schema:
@@ -13730,27 +13730,27 @@ paths:
           description: What the write would do. Nothing is written. If the write would be refused, so is its preview
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             X-Metad-Warning:
-              description: A JSON list of texts, if the write is probably a mistake
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
               schema:
                 type: string
             X-Metad-Warning-Details:
-              description: A JSON list with the ProblemDetails of each warning, or null
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
               schema:
                 type: string
             Idempotency-Replayed:
-              description: '"true" if an earlier request with this key made the write'
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -13761,14 +13761,14 @@ paths:
               schema:
                 $ref: "#/components/schemas/WritePreview"
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -13776,7 +13776,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -13815,13 +13815,13 @@ paths:
             type: number
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
         - name: X-Metad-Version
           in: header
-          description: Same as min_version
+          description: The minimum version that the response must have, like the query parameter min_version
           schema:
             type: string
         - schema:
@@ -13876,9 +13876,9 @@ paths:
             type: integer
             minimum: 0
             maximum: 9007199254740991
-            description: "List the versions after this one. Default: the present version"
+            description: "List the versions after this one. Default: the current version"
           required: false
-          description: "List the versions after this one. Default: the present version"
+          description: "List the versions after this one. Default: the current version"
           name: from
           in: query
         - schema:
@@ -13899,18 +13899,18 @@ paths:
           in: query
       responses:
         "200":
-          description: A page of changes. After status 410, list anew
+          description: A page of changes. After status 410, get the current version, read the data again, and continue from that version
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
           content:
@@ -13976,7 +13976,7 @@ paths:
                           type: object
                           additionalProperties:
                             type: string
-                          description: For each address in `changed`, the host that has had it from this version until now
+                          description: For each address in `changed`, the host that has had the address from this version until now
                       required:
                         - version
                         - time
@@ -13985,7 +13985,7 @@ paths:
                         - changed
                   next:
                     type: integer
-                    description: The next "from". It also advances over the changes of others
+                    description: The value of "from" for the next request. It also advances past versions without matching changes
                 required:
                   - changes
                   - next
@@ -14051,7 +14051,7 @@ paths:
                           type: object
                           additionalProperties:
                             type: string
-                          description: For each address in `changed`, the host that has had it from this version until now
+                          description: For each address in `changed`, the host that has had the address from this version until now
                       required:
                         - version
                         - time
@@ -14060,19 +14060,19 @@ paths:
                         - changed
                   next:
                     type: integer
-                    description: The next "from". It also advances over the changes of others
+                    description: The value of "from" for the next request. It also advances past versions without matching changes
                 required:
                   - changes
                   - next
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -14080,7 +14080,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -14098,7 +14098,7 @@ paths:
       operationId: erase
       tags:
         - history
-      summary: Remove the old values at and below a path, for good. Each node then rewrites its files
+      summary: Permanently remove the old values at and below a path from the history. Each node then rewrites its database files
       security:
         - {}
         - token:
@@ -14107,7 +14107,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -14138,36 +14138,36 @@ paths:
               properties:
                 path:
                   type: string
-                  description: Of the data. A boot file counts as /nodes/HOST/cloud-init/FILE, or /profiles/NAME/cloud-init/FILE
+                  description: A path in the data. For a boot file, use /nodes/HOST/cloud-init/FILE or /profiles/NAME/cloud-init/FILE
               required:
                 - path
               additionalProperties: false
       responses:
         "200":
-          description: Committed, and applied on this node
+          description: The write was committed, and has been applied on this node
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             X-Metad-Warning:
-              description: A JSON list of texts, if the write is probably a mistake
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
               schema:
                 type: string
             X-Metad-Warning-Details:
-              description: A JSON list with the ProblemDetails of each warning, or null
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
               schema:
                 type: string
             Idempotency-Replayed:
-              description: '"true" if an earlier request with this key made the write'
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -14181,14 +14181,14 @@ paths:
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -14196,7 +14196,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -14223,7 +14223,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -14243,20 +14243,20 @@ paths:
               properties:
                 path:
                   type: string
-                  description: Of the data. A boot file counts as /nodes/HOST/cloud-init/FILE, or /profiles/NAME/cloud-init/FILE
+                  description: A path in the data. For a boot file, use /nodes/HOST/cloud-init/FILE or /profiles/NAME/cloud-init/FILE
               required:
                 - path
               additionalProperties: false
       responses:
         "200":
-          description: What the state has at and below the path
+          description: A summary of the old and current values at and below the path
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -14267,14 +14267,14 @@ paths:
               schema:
                 $ref: "#/components/schemas/ErasePreview"
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -14282,7 +14282,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -14310,13 +14310,13 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
         - name: X-Metad-Version
           in: header
-          description: Same as min_version
+          description: The minimum version that the response must have, like the query parameter min_version
           schema:
             type: string
         - schema:
@@ -14372,18 +14372,18 @@ paths:
           in: query
       responses:
         "200":
-          description: One page, by name
+          description: A page of networks, sorted by name
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
           content:
@@ -14394,14 +14394,14 @@ paths:
               schema:
                 $ref: "#/components/schemas/NetworkPage"
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -14409,7 +14409,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -14437,13 +14437,13 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
         - name: X-Metad-Version
           in: header
-          description: Same as min_version
+          description: The minimum version that the response must have, like the query parameter min_version
           schema:
             type: string
         - schema:
@@ -14485,15 +14485,15 @@ paths:
           description: The settings
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
           content:
@@ -14504,14 +14504,14 @@ paths:
               schema:
                 $ref: "#/components/schemas/Network"
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -14519,7 +14519,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -14545,7 +14545,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -14600,7 +14600,7 @@ paths:
                     type: string
                   maxItems: 32
                   default: []
-                  description: Addresses and ranges of the proxies that may name this network in X-Metad-Network
+                  description: Addresses and ranges of the proxies that may specify this network in X-Metad-Network
                 maxLag:
                   type:
                     - number
@@ -14608,7 +14608,7 @@ paths:
                   minimum: 0
                   maximum: 86400
                   default: null
-                  description: "Seconds that a node may be behind and still serve this network. null: no limit"
+                  description: "Seconds that a node may lag behind the leader and still serve this network. null: no limit"
                 session:
                   type:
                     - string
@@ -14619,80 +14619,80 @@ paths:
                     - required
                     - null
                   default: null
-                  description: "Session mode of the clients that have none from /v1/sessions or their host. null: the default"
+                  description: "Whether reads need a session token, unless the client or its host has its own session mode. null: the cluster's default"
                 neutron:
                   type: boolean
                   default: false
-                  description: Whether OpenStack's metadata proxy may ask for its hosts
+                  description: Whether OpenStack's metadata proxy may request metadata for this network's hosts
                 reports:
                   type: boolean
                   default: false
-                  description: Whether its hosts may report their boot, SSH host keys and password
+                  description: Whether guests in this network may report that they have booted, and post their SSH host keys and password
                 holdUnregistered:
                   type: boolean
-                  description: Whether an unregistered guest gets 503 on the boot paths, so that it waits. Shown only if true. A write that omits it keeps it. Needs feature level 6
+                  description: Whether an unregistered guest gets 503 instead of 404 for its boot files, so that it retries until it is registered. Shown only if true. If a write omits this setting, it stays unchanged. Needs feature level 6
                 enroll:
                   type: array
                   items:
                     type: string
                     pattern: ^[a-zA-Z\d][\w.-]{0,62}$
                   maxItems: 64
-                  description: "A VM without a host gets one with these profiles, when it asks a gateway for boot files. Empty: no enrollment. Shown only if set. A write that omits it keeps it. Needs feature level 7"
+                  description: "When an unregistered VM requests boot files through a gateway, it is enrolled (registered automatically) as a host with these profiles. Empty: no enrollment. Shown only if set. If a write omits this setting, it stays unchanged. Needs feature level 7"
                 enrollChoices:
                   type: array
                   items:
                     type: string
                     pattern: ^[a-zA-Z\d][\w.-]{0,62}$
                   maxItems: 64
-                  description: Further profiles. A VM that is enrolled gets each one for which it has a tag of that name. Shown only if set. A write that omits it keeps it. Needs feature level 7
+                  description: Optional profiles. When a VM is enrolled, it also gets each of these profiles whose name matches one of the VM's tags. Shown only if set. If a write omits this setting, it stays unchanged. Needs feature level 7
                 enrollLimit:
                   type:
                     - integer
                     - "null"
                   minimum: 1
                   maximum: 10000
-                  description: "How many enrolled hosts it may have. null: 1000. Shown only if set. A write that omits it keeps it. Needs feature level 7"
+                  description: "The maximum number of enrolled hosts in this network. null: 1000. Shown only if set. If a write omits this setting, it stays unchanged. Needs feature level 7"
                 enrollFqdn:
                   type: boolean
-                  description: Whether a new VM named web1.example.com gets that FQDN, and the host name web1. Shown only if true. A write that omits it keeps it. Needs feature level 8
+                  description: Whether a new VM named web1.example.com gets that FQDN, and the host name web1. Shown only if true. If a write omits this setting, it stays unchanged. Needs feature level 8
                 tenant:
                   type: string
                   pattern: ^\P{C}{0,255}$/u
-                  description: Its owner, which each newly enrolled host gets; empty for none. Shown only if set. A write that omits it keeps it. Needs feature level 8
+                  description: The network's owner, which becomes the tenant of each newly enrolled host; empty for none. Shown only if set. If a write omits this setting, it stays unchanged. Needs feature level 8
                 name:
                   type: string
-                  description: The name in the path
+                  description: The network's name. If present, it must match the name in the URL
               additionalProperties: false
       responses:
         "200":
-          description: Committed, and applied on this node
+          description: The write was committed, and has been applied on this node
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
             X-Metad-Warning:
-              description: A JSON list of texts, if the write is probably a mistake
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
               schema:
                 type: string
             X-Metad-Warning-Details:
-              description: A JSON list with the ProblemDetails of each warning, or null
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
               schema:
                 type: string
             Idempotency-Replayed:
-              description: '"true" if an earlier request with this key made the write'
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -14706,14 +14706,14 @@ paths:
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -14721,7 +14721,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -14744,11 +14744,11 @@ paths:
       operationId: patchNetwork
       summary: Change some settings of a network
       x-max-body-values: 5000
-      description: The others stay, or get their defaults if the network has no settings. Needs feature level 7.
+      description: Omitted settings stay unchanged, or get their defaults if the network has no settings. Needs feature level 7.
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -14802,14 +14802,14 @@ paths:
                   items:
                     type: string
                   maxItems: 32
-                  description: Addresses and ranges of the proxies that may name this network in X-Metad-Network
+                  description: Addresses and ranges of the proxies that may specify this network in X-Metad-Network
                 maxLag:
                   type:
                     - number
                     - "null"
                   minimum: 0
                   maximum: 86400
-                  description: "Seconds that a node may be behind and still serve this network. null: no limit"
+                  description: "Seconds that a node may lag behind the leader and still serve this network. null: no limit"
                 session:
                   type:
                     - string
@@ -14819,78 +14819,78 @@ paths:
                     - reported
                     - required
                     - null
-                  description: "Session mode of the clients that have none from /v1/sessions or their host. null: the default"
+                  description: "Whether reads need a session token, unless the client or its host has its own session mode. null: the cluster's default"
                 neutron:
                   type: boolean
-                  description: Whether OpenStack's metadata proxy may ask for its hosts
+                  description: Whether OpenStack's metadata proxy may request metadata for this network's hosts
                 reports:
                   type: boolean
-                  description: Whether its hosts may report their boot, SSH host keys and password
+                  description: Whether guests in this network may report that they have booted, and post their SSH host keys and password
                 holdUnregistered:
                   type: boolean
-                  description: Whether an unregistered guest gets 503 on the boot paths, so that it waits. Shown only if true. A write that omits it keeps it. Needs feature level 6
+                  description: Whether an unregistered guest gets 503 instead of 404 for its boot files, so that it retries until it is registered. Shown only if true. If a write omits this setting, it stays unchanged. Needs feature level 6
                 enroll:
                   type: array
                   items:
                     type: string
                     pattern: ^[a-zA-Z\d][\w.-]{0,62}$
                   maxItems: 64
-                  description: "A VM without a host gets one with these profiles, when it asks a gateway for boot files. Empty: no enrollment. Shown only if set. A write that omits it keeps it. Needs feature level 7"
+                  description: "When an unregistered VM requests boot files through a gateway, it is enrolled (registered automatically) as a host with these profiles. Empty: no enrollment. Shown only if set. If a write omits this setting, it stays unchanged. Needs feature level 7"
                 enrollChoices:
                   type: array
                   items:
                     type: string
                     pattern: ^[a-zA-Z\d][\w.-]{0,62}$
                   maxItems: 64
-                  description: Further profiles. A VM that is enrolled gets each one for which it has a tag of that name. Shown only if set. A write that omits it keeps it. Needs feature level 7
+                  description: Optional profiles. When a VM is enrolled, it also gets each of these profiles whose name matches one of the VM's tags. Shown only if set. If a write omits this setting, it stays unchanged. Needs feature level 7
                 enrollLimit:
                   type:
                     - integer
                     - "null"
                   minimum: 1
                   maximum: 10000
-                  description: "How many enrolled hosts it may have. null: 1000. Shown only if set. A write that omits it keeps it. Needs feature level 7"
+                  description: "The maximum number of enrolled hosts in this network. null: 1000. Shown only if set. If a write omits this setting, it stays unchanged. Needs feature level 7"
                 enrollFqdn:
                   type: boolean
-                  description: Whether a new VM named web1.example.com gets that FQDN, and the host name web1. Shown only if true. A write that omits it keeps it. Needs feature level 8
+                  description: Whether a new VM named web1.example.com gets that FQDN, and the host name web1. Shown only if true. If a write omits this setting, it stays unchanged. Needs feature level 8
                 tenant:
                   type: string
                   pattern: ^\P{C}{0,255}$/u
-                  description: Its owner, which each newly enrolled host gets; empty for none. Shown only if set. A write that omits it keeps it. Needs feature level 8
+                  description: The network's owner, which becomes the tenant of each newly enrolled host; empty for none. Shown only if set. If a write omits this setting, it stays unchanged. Needs feature level 8
                 name:
                   type: string
-                  description: The name in the path
+                  description: The network's name. If present, it must match the name in the URL
               additionalProperties: false
       responses:
         "200":
-          description: Committed, and applied on this node
+          description: The write was committed, and has been applied on this node
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
             X-Metad-Warning:
-              description: A JSON list of texts, if the write is probably a mistake
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
               schema:
                 type: string
             X-Metad-Warning-Details:
-              description: A JSON list with the ProblemDetails of each warning, or null
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
               schema:
                 type: string
             Idempotency-Replayed:
-              description: '"true" if an earlier request with this key made the write'
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -14904,14 +14904,14 @@ paths:
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -14919,7 +14919,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -14944,7 +14944,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -14988,34 +14988,34 @@ paths:
           in: header
       responses:
         "200":
-          description: Committed, and applied on this node
+          description: The write was committed, and has been applied on this node
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
             X-Metad-Warning:
-              description: A JSON list of texts, if the write is probably a mistake
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
               schema:
                 type: string
             X-Metad-Warning-Details:
-              description: A JSON list with the ProblemDetails of each warning, or null
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
               schema:
                 type: string
             Idempotency-Replayed:
-              description: '"true" if an earlier request with this key made the write'
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -15029,14 +15029,14 @@ paths:
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -15044,7 +15044,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -15071,7 +15071,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -15093,9 +15093,9 @@ paths:
             enum:
               - "true"
               - "false"
-            description: Find whom the write reaches, who would be refused, and what changed mappings and rules show
+            description: Also report which hosts the write affects, how many guests would be refused afterwards, and which values would become readable or unreadable
           required: false
-          description: Find whom the write reaches, who would be refused, and what changed mappings and rules show
+          description: Also report which hosts the write affects, how many guests would be refused afterwards, and which values would become readable or unreadable
           name: reach
           in: query
         - schema:
@@ -15103,9 +15103,9 @@ paths:
             enum:
               - "true"
               - "false"
-            description: "Without `reach`: the node may leave out the changes of a write that only adds hosts and their data"
+            description: Allow the node to omit the list of changes if the write only adds hosts and their data. Ignored with `reach`
           required: false
-          description: "Without `reach`: the node may leave out the changes of a write that only adds hosts and their data"
+          description: Allow the node to omit the list of changes if the write only adds hosts and their data. Ignored with `reach`
           name: brief
           in: query
         - schema:
@@ -15146,7 +15146,7 @@ paths:
                     type: string
                   maxItems: 32
                   default: []
-                  description: Addresses and ranges of the proxies that may name this network in X-Metad-Network
+                  description: Addresses and ranges of the proxies that may specify this network in X-Metad-Network
                 maxLag:
                   type:
                     - number
@@ -15154,7 +15154,7 @@ paths:
                   minimum: 0
                   maximum: 86400
                   default: null
-                  description: "Seconds that a node may be behind and still serve this network. null: no limit"
+                  description: "Seconds that a node may lag behind the leader and still serve this network. null: no limit"
                 session:
                   type:
                     - string
@@ -15165,80 +15165,80 @@ paths:
                     - required
                     - null
                   default: null
-                  description: "Session mode of the clients that have none from /v1/sessions or their host. null: the default"
+                  description: "Whether reads need a session token, unless the client or its host has its own session mode. null: the cluster's default"
                 neutron:
                   type: boolean
                   default: false
-                  description: Whether OpenStack's metadata proxy may ask for its hosts
+                  description: Whether OpenStack's metadata proxy may request metadata for this network's hosts
                 reports:
                   type: boolean
                   default: false
-                  description: Whether its hosts may report their boot, SSH host keys and password
+                  description: Whether guests in this network may report that they have booted, and post their SSH host keys and password
                 holdUnregistered:
                   type: boolean
-                  description: Whether an unregistered guest gets 503 on the boot paths, so that it waits. Shown only if true. A write that omits it keeps it. Needs feature level 6
+                  description: Whether an unregistered guest gets 503 instead of 404 for its boot files, so that it retries until it is registered. Shown only if true. If a write omits this setting, it stays unchanged. Needs feature level 6
                 enroll:
                   type: array
                   items:
                     type: string
                     pattern: ^[a-zA-Z\d][\w.-]{0,62}$
                   maxItems: 64
-                  description: "A VM without a host gets one with these profiles, when it asks a gateway for boot files. Empty: no enrollment. Shown only if set. A write that omits it keeps it. Needs feature level 7"
+                  description: "When an unregistered VM requests boot files through a gateway, it is enrolled (registered automatically) as a host with these profiles. Empty: no enrollment. Shown only if set. If a write omits this setting, it stays unchanged. Needs feature level 7"
                 enrollChoices:
                   type: array
                   items:
                     type: string
                     pattern: ^[a-zA-Z\d][\w.-]{0,62}$
                   maxItems: 64
-                  description: Further profiles. A VM that is enrolled gets each one for which it has a tag of that name. Shown only if set. A write that omits it keeps it. Needs feature level 7
+                  description: Optional profiles. When a VM is enrolled, it also gets each of these profiles whose name matches one of the VM's tags. Shown only if set. If a write omits this setting, it stays unchanged. Needs feature level 7
                 enrollLimit:
                   type:
                     - integer
                     - "null"
                   minimum: 1
                   maximum: 10000
-                  description: "How many enrolled hosts it may have. null: 1000. Shown only if set. A write that omits it keeps it. Needs feature level 7"
+                  description: "The maximum number of enrolled hosts in this network. null: 1000. Shown only if set. If a write omits this setting, it stays unchanged. Needs feature level 7"
                 enrollFqdn:
                   type: boolean
-                  description: Whether a new VM named web1.example.com gets that FQDN, and the host name web1. Shown only if true. A write that omits it keeps it. Needs feature level 8
+                  description: Whether a new VM named web1.example.com gets that FQDN, and the host name web1. Shown only if true. If a write omits this setting, it stays unchanged. Needs feature level 8
                 tenant:
                   type: string
                   pattern: ^\P{C}{0,255}$/u
-                  description: Its owner, which each newly enrolled host gets; empty for none. Shown only if set. A write that omits it keeps it. Needs feature level 8
+                  description: The network's owner, which becomes the tenant of each newly enrolled host; empty for none. Shown only if set. If a write omits this setting, it stays unchanged. Needs feature level 8
                 name:
                   type: string
-                  description: The name in the path
+                  description: The network's name. If present, it must match the name in the URL
               additionalProperties: false
       responses:
         "200":
           description: What the write would do. Nothing is written. If the write would be refused, so is its preview
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
             X-Metad-Warning:
-              description: A JSON list of texts, if the write is probably a mistake
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
               schema:
                 type: string
             X-Metad-Warning-Details:
-              description: A JSON list with the ProblemDetails of each warning, or null
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
               schema:
                 type: string
             Idempotency-Replayed:
-              description: '"true" if an earlier request with this key made the write'
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -15249,14 +15249,14 @@ paths:
               schema:
                 $ref: "#/components/schemas/WritePreview"
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -15264,7 +15264,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -15287,11 +15287,11 @@ paths:
       operationId: previewPatchNetwork
       summary: "Preview: Change some settings of a network"
       x-max-body-values: 5000
-      description: The others stay, or get their defaults if the network has no settings. Needs feature level 7.
+      description: Omitted settings stay unchanged, or get their defaults if the network has no settings. Needs feature level 7.
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -15313,9 +15313,9 @@ paths:
             enum:
               - "true"
               - "false"
-            description: Find whom the write reaches, who would be refused, and what changed mappings and rules show
+            description: Also report which hosts the write affects, how many guests would be refused afterwards, and which values would become readable or unreadable
           required: false
-          description: Find whom the write reaches, who would be refused, and what changed mappings and rules show
+          description: Also report which hosts the write affects, how many guests would be refused afterwards, and which values would become readable or unreadable
           name: reach
           in: query
         - schema:
@@ -15323,9 +15323,9 @@ paths:
             enum:
               - "true"
               - "false"
-            description: "Without `reach`: the node may leave out the changes of a write that only adds hosts and their data"
+            description: Allow the node to omit the list of changes if the write only adds hosts and their data. Ignored with `reach`
           required: false
-          description: "Without `reach`: the node may leave out the changes of a write that only adds hosts and their data"
+          description: Allow the node to omit the list of changes if the write only adds hosts and their data. Ignored with `reach`
           name: brief
           in: query
         - schema:
@@ -15365,14 +15365,14 @@ paths:
                   items:
                     type: string
                   maxItems: 32
-                  description: Addresses and ranges of the proxies that may name this network in X-Metad-Network
+                  description: Addresses and ranges of the proxies that may specify this network in X-Metad-Network
                 maxLag:
                   type:
                     - number
                     - "null"
                   minimum: 0
                   maximum: 86400
-                  description: "Seconds that a node may be behind and still serve this network. null: no limit"
+                  description: "Seconds that a node may lag behind the leader and still serve this network. null: no limit"
                 session:
                   type:
                     - string
@@ -15382,78 +15382,78 @@ paths:
                     - reported
                     - required
                     - null
-                  description: "Session mode of the clients that have none from /v1/sessions or their host. null: the default"
+                  description: "Whether reads need a session token, unless the client or its host has its own session mode. null: the cluster's default"
                 neutron:
                   type: boolean
-                  description: Whether OpenStack's metadata proxy may ask for its hosts
+                  description: Whether OpenStack's metadata proxy may request metadata for this network's hosts
                 reports:
                   type: boolean
-                  description: Whether its hosts may report their boot, SSH host keys and password
+                  description: Whether guests in this network may report that they have booted, and post their SSH host keys and password
                 holdUnregistered:
                   type: boolean
-                  description: Whether an unregistered guest gets 503 on the boot paths, so that it waits. Shown only if true. A write that omits it keeps it. Needs feature level 6
+                  description: Whether an unregistered guest gets 503 instead of 404 for its boot files, so that it retries until it is registered. Shown only if true. If a write omits this setting, it stays unchanged. Needs feature level 6
                 enroll:
                   type: array
                   items:
                     type: string
                     pattern: ^[a-zA-Z\d][\w.-]{0,62}$
                   maxItems: 64
-                  description: "A VM without a host gets one with these profiles, when it asks a gateway for boot files. Empty: no enrollment. Shown only if set. A write that omits it keeps it. Needs feature level 7"
+                  description: "When an unregistered VM requests boot files through a gateway, it is enrolled (registered automatically) as a host with these profiles. Empty: no enrollment. Shown only if set. If a write omits this setting, it stays unchanged. Needs feature level 7"
                 enrollChoices:
                   type: array
                   items:
                     type: string
                     pattern: ^[a-zA-Z\d][\w.-]{0,62}$
                   maxItems: 64
-                  description: Further profiles. A VM that is enrolled gets each one for which it has a tag of that name. Shown only if set. A write that omits it keeps it. Needs feature level 7
+                  description: Optional profiles. When a VM is enrolled, it also gets each of these profiles whose name matches one of the VM's tags. Shown only if set. If a write omits this setting, it stays unchanged. Needs feature level 7
                 enrollLimit:
                   type:
                     - integer
                     - "null"
                   minimum: 1
                   maximum: 10000
-                  description: "How many enrolled hosts it may have. null: 1000. Shown only if set. A write that omits it keeps it. Needs feature level 7"
+                  description: "The maximum number of enrolled hosts in this network. null: 1000. Shown only if set. If a write omits this setting, it stays unchanged. Needs feature level 7"
                 enrollFqdn:
                   type: boolean
-                  description: Whether a new VM named web1.example.com gets that FQDN, and the host name web1. Shown only if true. A write that omits it keeps it. Needs feature level 8
+                  description: Whether a new VM named web1.example.com gets that FQDN, and the host name web1. Shown only if true. If a write omits this setting, it stays unchanged. Needs feature level 8
                 tenant:
                   type: string
                   pattern: ^\P{C}{0,255}$/u
-                  description: Its owner, which each newly enrolled host gets; empty for none. Shown only if set. A write that omits it keeps it. Needs feature level 8
+                  description: The network's owner, which becomes the tenant of each newly enrolled host; empty for none. Shown only if set. If a write omits this setting, it stays unchanged. Needs feature level 8
                 name:
                   type: string
-                  description: The name in the path
+                  description: The network's name. If present, it must match the name in the URL
               additionalProperties: false
       responses:
         "200":
           description: What the write would do. Nothing is written. If the write would be refused, so is its preview
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
             X-Metad-Warning:
-              description: A JSON list of texts, if the write is probably a mistake
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
               schema:
                 type: string
             X-Metad-Warning-Details:
-              description: A JSON list with the ProblemDetails of each warning, or null
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
               schema:
                 type: string
             Idempotency-Replayed:
-              description: '"true" if an earlier request with this key made the write'
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -15464,14 +15464,14 @@ paths:
               schema:
                 $ref: "#/components/schemas/WritePreview"
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -15479,7 +15479,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -15504,7 +15504,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -15526,9 +15526,9 @@ paths:
             enum:
               - "true"
               - "false"
-            description: Find whom the write reaches, who would be refused, and what changed mappings and rules show
+            description: Also report which hosts the write affects, how many guests would be refused afterwards, and which values would become readable or unreadable
           required: false
-          description: Find whom the write reaches, who would be refused, and what changed mappings and rules show
+          description: Also report which hosts the write affects, how many guests would be refused afterwards, and which values would become readable or unreadable
           name: reach
           in: query
         - schema:
@@ -15536,9 +15536,9 @@ paths:
             enum:
               - "true"
               - "false"
-            description: "Without `reach`: the node may leave out the changes of a write that only adds hosts and their data"
+            description: Allow the node to omit the list of changes if the write only adds hosts and their data. Ignored with `reach`
           required: false
-          description: "Without `reach`: the node may leave out the changes of a write that only adds hosts and their data"
+          description: Allow the node to omit the list of changes if the write only adds hosts and their data. Ignored with `reach`
           name: brief
           in: query
         - schema:
@@ -15571,31 +15571,31 @@ paths:
           description: What the write would do. Nothing is written. If the write would be refused, so is its preview
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
             X-Metad-Warning:
-              description: A JSON list of texts, if the write is probably a mistake
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
               schema:
                 type: string
             X-Metad-Warning-Details:
-              description: A JSON list with the ProblemDetails of each warning, or null
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
               schema:
                 type: string
             Idempotency-Replayed:
-              description: '"true" if an earlier request with this key made the write'
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -15606,14 +15606,14 @@ paths:
               schema:
                 $ref: "#/components/schemas/WritePreview"
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -15621,7 +15621,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -15649,13 +15649,13 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
         - name: X-Metad-Version
           in: header
-          description: Same as min_version
+          description: The minimum version that the response must have, like the query parameter min_version
           schema:
             type: string
         - schema:
@@ -15688,18 +15688,18 @@ paths:
           in: query
       responses:
         "200":
-          description: All keys, by name and age
+          description: All keys, sorted by gateway name and then by age
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
           content:
@@ -15724,14 +15724,14 @@ paths:
                 required:
                   - gateways
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -15739,7 +15739,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -15757,7 +15757,7 @@ paths:
       tags:
         - gateways
       summary: Change the networks and the preferred nodes of gateways, in one write
-      description: Answers 409 if a bridge or VLAN has another network, or a gateway has not confirmed its withdrawal.
+      description: Returns 409 if a bridge or VLAN is assigned to another network, or if a gateway has not yet confirmed the withdrawal of that network.
       security:
         - {}
         - token:
@@ -15766,7 +15766,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -15828,7 +15828,7 @@ paths:
                 like:
                   type: string
                   pattern: ^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$
-                  description: Adds all networks that are assigned to this gateway
+                  description: The name of a gateway whose assigned networks are copied to `gateways`
                 remove:
                   type: array
                   items:
@@ -15848,7 +15848,7 @@ paths:
                       - network
                     additionalProperties: false
                   maxItems: 8192
-                  description: "Comes before add. Without a bridge: on all bridges"
+                  description: The networks to withdraw, before `add` is applied. A network without `bridge` is withdrawn from all bridges
                 prefer:
                   type: array
                   items:
@@ -15856,13 +15856,13 @@ paths:
                     maxLength: 128
                     pattern: ^https:\/\/([\w.-]+|\[[\da-fA-F:.]+\])(:[1-9]\d*)?$
                   maxItems: 16
-                  description: Replaces the manage ports that they use first
+                  description: The manage port URLs of the nodes that the gateways try first. Replaces the previous list
                 force:
                   type: boolean
-                  description: Takes the added bridges and VLANs from their old networks, on all gateways
+                  description: Assigns the added bridges and VLANs even if other networks use them, and withdraws those assignments from all gateways
                 accept:
                   type: boolean
-                  description: "After a restore: they replace their assignments with those of this cluster"
+                  description: "After a restore: the gateways replace their stored assignments with those of the restored cluster"
                 dryRun:
                   type: boolean
                   description: Returns the result with its warnings, and changes nothing
@@ -15871,30 +15871,30 @@ paths:
               additionalProperties: false
       responses:
         "200":
-          description: Stored. The gateways follow within seconds
+          description: The change is stored. The gateways apply it within seconds
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             X-Metad-Warning:
-              description: A JSON list of texts, if the write is probably a mistake
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
               schema:
                 type: string
             X-Metad-Warning-Details:
-              description: A JSON list with the ProblemDetails of each warning, or null
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
               schema:
                 type: string
             Idempotency-Replayed:
-              description: '"true" if an earlier request with this key made the write'
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -15906,7 +15906,7 @@ paths:
                     type: array
                     items:
                       type: string
-                    description: Those that have the change, or had it already
+                    description: The gateways whose assignment now includes the change, or included it already
                   skipped:
                     type: array
                     items:
@@ -15919,7 +15919,7 @@ paths:
                       required:
                         - name
                         - reason
-                    description: Those that got no part of it
+                    description: The gateways to which no part of the change was applied
                   revision:
                     type: integer
                   cluster:
@@ -15931,7 +15931,7 @@ paths:
                       type: string
                   disruptive:
                     type: boolean
-                    description: It moves a bridge or VLAN to another tenant, or leaves running VMs without metadata
+                    description: Whether the change moves a bridge or VLAN to another tenant, or leaves running VMs without metadata
                 required:
                   - gateways
                   - skipped
@@ -15944,7 +15944,7 @@ paths:
                     type: array
                     items:
                       type: string
-                    description: Those that have the change, or had it already
+                    description: The gateways whose assignment now includes the change, or included it already
                   skipped:
                     type: array
                     items:
@@ -15957,7 +15957,7 @@ paths:
                       required:
                         - name
                         - reason
-                    description: Those that got no part of it
+                    description: The gateways to which no part of the change was applied
                   revision:
                     type: integer
                   cluster:
@@ -15969,20 +15969,20 @@ paths:
                       type: string
                   disruptive:
                     type: boolean
-                    description: It moves a bridge or VLAN to another tenant, or leaves running VMs without metadata
+                    description: Whether the change moves a bridge or VLAN to another tenant, or leaves running VMs without metadata
                 required:
                   - gateways
                   - skipped
                   - revision
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -15990,7 +15990,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -16008,7 +16008,7 @@ paths:
       operationId: addGateway
       tags:
         - gateways
-      summary: Accept a key of a gateway. Earlier keys of the name stay valid
+      summary: Register a public key for a gateway. Its earlier keys stay valid
       security:
         - {}
         - token:
@@ -16017,7 +16017,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -16052,7 +16052,7 @@ paths:
                     type: string
                     pattern: ^[a-z0-9][a-z0-9._-]{0,62}$
                   maxItems: 256
-                  description: The networks whose NICs it may name. May be empty with managedBridges
+                  description: The networks whose VMs the gateway may serve. May be empty if managedBridges is set
                 segments:
                   type: array
                   items:
@@ -16073,14 +16073,14 @@ paths:
                       - bridge
                     additionalProperties: false
                   maxItems: 256
-                  description: The bridges and VLANs of those networks. No other network is then assigned there
+                  description: The bridges and VLANs of those networks. Assignments of other networks to these bridges and VLANs are then refused
                 managedBridges:
                   type: array
                   items:
                     type: string
                     pattern: ^[\w*][\w.+*-]{0,14}$
                   maxItems: 16
-                  description: Patterns of the bridges on which it may be assigned networks
+                  description: Patterns of the bridges on which the gateway may be assigned networks
                 publicKey:
                   type: string
                   maxLength: 1024
@@ -16100,11 +16100,11 @@ paths:
           description: The key
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -16115,14 +16115,14 @@ paths:
               schema:
                 $ref: "#/components/schemas/Gateway"
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -16130,7 +16130,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -16155,7 +16155,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -16192,30 +16192,30 @@ paths:
           in: header
       responses:
         "200":
-          description: Committed, and applied on this node
+          description: The write was committed, and has been applied on this node
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             X-Metad-Warning:
-              description: A JSON list of texts, if the write is probably a mistake
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
               schema:
                 type: string
             X-Metad-Warning-Details:
-              description: A JSON list with the ProblemDetails of each warning, or null
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
               schema:
                 type: string
             Idempotency-Replayed:
-              description: '"true" if an earlier request with this key made the write'
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -16229,14 +16229,14 @@ paths:
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -16244,7 +16244,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -16268,11 +16268,11 @@ paths:
         - token:
             - rules
       operationId: listGatewayStatus
-      summary: List the condition and the problems of each gateway
+      summary: List the status and the problems of each gateway
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -16288,11 +16288,11 @@ paths:
           description: All gateways, by name
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -16342,7 +16342,7 @@ paths:
                               - message
                         removed:
                           type: boolean
-                          description: Whether all its keys are revoked
+                          description: Whether all keys of the gateway are revoked
                         markedOff:
                           type:
                             - string
@@ -16352,7 +16352,7 @@ paths:
                           type:
                             - integer
                             - "null"
-                          description: The time since any node last heard it
+                          description: Milliseconds since the gateway last contacted any node
                         addresses:
                           type: array
                           items:
@@ -16361,12 +16361,12 @@ paths:
                           type:
                             - string
                             - "null"
-                          description: The fingerprint of the key that it last used
+                          description: The fingerprint of the key that the gateway last used
                         release:
                           type:
                             - string
                             - "null"
-                          description: Null, like the following fields, if it has sent no report
+                          description: The gateway's release. Null if the gateway has sent no report, as are `guard`, `authorities` and `counts`
                         guard:
                           type:
                             - boolean
@@ -16377,7 +16377,7 @@ paths:
                             - "null"
                           items:
                             type: string
-                          description: "The SHA-256 of each trusted CA. Empty: the system's"
+                          description: The SHA-256 of each CA certificate that the gateway trusts. Empty if it uses the system's CAs
                         counts:
                           type:
                             - object
@@ -16404,10 +16404,10 @@ paths:
                                 - waiting
                             revision:
                               type: integer
-                              description: The last one that has changed its assignment
+                              description: The latest revision that changed the gateway's assignment
                             applied:
                               type: integer
-                              description: The revision that it has confirmed, or 0
+                              description: The revision that the gateway has confirmed as applied, or 0
                             prefer:
                               type: array
                               items:
@@ -16445,7 +16445,7 @@ paths:
                       required:
                         - node
                         - reason
-                    description: The members that have not answered
+                    description: The cluster members that did not respond to the query
                   enrollment:
                     type: array
                     items:
@@ -16455,14 +16455,14 @@ paths:
                           type: string
                         hosts:
                           type: integer
-                          description: The number of its enrolled hosts
+                          description: The number of enrolled hosts in the network
                         limit:
                           type: integer
                         nearLimit:
                           type: boolean
                         refused:
                           type: integer
-                          description: The number of running VMs that cannot get a host
+                          description: The number of running VMs that cannot be enrolled
                         examples:
                           type: array
                           items:
@@ -16491,7 +16491,7 @@ paths:
                     description: The newest revision of assignments that this node knows
                   cluster:
                     type: string
-                    description: The id of the cluster that counts the revision
+                    description: The id of the cluster to which `revision` belongs
                 required:
                   - gateways
                   - unresponsive
@@ -16541,7 +16541,7 @@ paths:
                               - message
                         removed:
                           type: boolean
-                          description: Whether all its keys are revoked
+                          description: Whether all keys of the gateway are revoked
                         markedOff:
                           type:
                             - string
@@ -16551,7 +16551,7 @@ paths:
                           type:
                             - integer
                             - "null"
-                          description: The time since any node last heard it
+                          description: Milliseconds since the gateway last contacted any node
                         addresses:
                           type: array
                           items:
@@ -16560,12 +16560,12 @@ paths:
                           type:
                             - string
                             - "null"
-                          description: The fingerprint of the key that it last used
+                          description: The fingerprint of the key that the gateway last used
                         release:
                           type:
                             - string
                             - "null"
-                          description: Null, like the following fields, if it has sent no report
+                          description: The gateway's release. Null if the gateway has sent no report, as are `guard`, `authorities` and `counts`
                         guard:
                           type:
                             - boolean
@@ -16576,7 +16576,7 @@ paths:
                             - "null"
                           items:
                             type: string
-                          description: "The SHA-256 of each trusted CA. Empty: the system's"
+                          description: The SHA-256 of each CA certificate that the gateway trusts. Empty if it uses the system's CAs
                         counts:
                           type:
                             - object
@@ -16603,10 +16603,10 @@ paths:
                                 - waiting
                             revision:
                               type: integer
-                              description: The last one that has changed its assignment
+                              description: The latest revision that changed the gateway's assignment
                             applied:
                               type: integer
-                              description: The revision that it has confirmed, or 0
+                              description: The revision that the gateway has confirmed as applied, or 0
                             prefer:
                               type: array
                               items:
@@ -16644,7 +16644,7 @@ paths:
                       required:
                         - node
                         - reason
-                    description: The members that have not answered
+                    description: The cluster members that did not respond to the query
                   enrollment:
                     type: array
                     items:
@@ -16654,14 +16654,14 @@ paths:
                           type: string
                         hosts:
                           type: integer
-                          description: The number of its enrolled hosts
+                          description: The number of enrolled hosts in the network
                         limit:
                           type: integer
                         nearLimit:
                           type: boolean
                         refused:
                           type: integer
-                          description: The number of running VMs that cannot get a host
+                          description: The number of running VMs that cannot be enrolled
                         examples:
                           type: array
                           items:
@@ -16690,19 +16690,19 @@ paths:
                     description: The newest revision of assignments that this node knows
                   cluster:
                     type: string
-                    description: The id of the cluster that counts the revision
+                    description: The id of the cluster to which `revision` belongs
                 required:
                   - gateways
                   - unresponsive
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -16710,7 +16710,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -16734,11 +16734,11 @@ paths:
         - token:
             - rules
       operationId: getGatewayStatus
-      summary: Show the condition of a gateway, with its NICs
+      summary: Show the status of a gateway, with its NICs
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -16760,11 +16760,11 @@ paths:
           description: The gateway
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -16809,7 +16809,7 @@ paths:
                         - message
                   removed:
                     type: boolean
-                    description: Whether all its keys are revoked
+                    description: Whether all keys of the gateway are revoked
                   markedOff:
                     type:
                       - string
@@ -16819,7 +16819,7 @@ paths:
                     type:
                       - integer
                       - "null"
-                    description: The time since any node last heard it
+                    description: Milliseconds since the gateway last contacted any node
                   addresses:
                     type: array
                     items:
@@ -16828,12 +16828,12 @@ paths:
                     type:
                       - string
                       - "null"
-                    description: The fingerprint of the key that it last used
+                    description: The fingerprint of the key that the gateway last used
                   release:
                     type:
                       - string
                       - "null"
-                    description: Null, like the following fields, if it has sent no report
+                    description: The gateway's release. Null if the gateway has sent no report, as are `guard`, `authorities` and `counts`
                   guard:
                     type:
                       - boolean
@@ -16844,7 +16844,7 @@ paths:
                       - "null"
                     items:
                       type: string
-                    description: "The SHA-256 of each trusted CA. Empty: the system's"
+                    description: The SHA-256 of each CA certificate that the gateway trusts. Empty if it uses the system's CAs
                   counts:
                     type:
                       - object
@@ -16871,10 +16871,10 @@ paths:
                           - waiting
                       revision:
                         type: integer
-                        description: The last one that has changed its assignment
+                        description: The latest revision that changed the gateway's assignment
                       applied:
                         type: integer
-                        description: The revision that it has confirmed, or 0
+                        description: The revision that the gateway has confirmed as applied, or 0
                       prefer:
                         type: array
                         items:
@@ -16907,7 +16907,7 @@ paths:
                           type: string
                         reason:
                           type: string
-                          description: Why it is not served, or why its VM is not enrolled
+                          description: Why the NIC is not served, or why its VM is not enrolled
                         host:
                           type:
                             - string
@@ -16918,7 +16918,7 @@ paths:
                             - snippet
                             - plain
                             - unknown
-                          description: The cloud-init drive of its VM, if it has one
+                          description: The state of the VM's cloud-init drive, if it has a drive
                       required:
                         - state
                         - mac
@@ -17007,7 +17007,7 @@ paths:
                         - message
                   removed:
                     type: boolean
-                    description: Whether all its keys are revoked
+                    description: Whether all keys of the gateway are revoked
                   markedOff:
                     type:
                       - string
@@ -17017,7 +17017,7 @@ paths:
                     type:
                       - integer
                       - "null"
-                    description: The time since any node last heard it
+                    description: Milliseconds since the gateway last contacted any node
                   addresses:
                     type: array
                     items:
@@ -17026,12 +17026,12 @@ paths:
                     type:
                       - string
                       - "null"
-                    description: The fingerprint of the key that it last used
+                    description: The fingerprint of the key that the gateway last used
                   release:
                     type:
                       - string
                       - "null"
-                    description: Null, like the following fields, if it has sent no report
+                    description: The gateway's release. Null if the gateway has sent no report, as are `guard`, `authorities` and `counts`
                   guard:
                     type:
                       - boolean
@@ -17042,7 +17042,7 @@ paths:
                       - "null"
                     items:
                       type: string
-                    description: "The SHA-256 of each trusted CA. Empty: the system's"
+                    description: The SHA-256 of each CA certificate that the gateway trusts. Empty if it uses the system's CAs
                   counts:
                     type:
                       - object
@@ -17069,10 +17069,10 @@ paths:
                           - waiting
                       revision:
                         type: integer
-                        description: The last one that has changed its assignment
+                        description: The latest revision that changed the gateway's assignment
                       applied:
                         type: integer
-                        description: The revision that it has confirmed, or 0
+                        description: The revision that the gateway has confirmed as applied, or 0
                       prefer:
                         type: array
                         items:
@@ -17105,7 +17105,7 @@ paths:
                           type: string
                         reason:
                           type: string
-                          description: Why it is not served, or why its VM is not enrolled
+                          description: Why the NIC is not served, or why its VM is not enrolled
                         host:
                           type:
                             - string
@@ -17116,7 +17116,7 @@ paths:
                             - snippet
                             - plain
                             - unknown
-                          description: The cloud-init drive of its VM, if it has one
+                          description: The state of the VM's cloud-init drive, if it has a drive
                       required:
                         - state
                         - mac
@@ -17165,14 +17165,14 @@ paths:
                   - nics
                   - warnings
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -17180,7 +17180,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -17197,7 +17197,7 @@ paths:
       operationId: markGateway
       tags:
         - gateways
-      summary: Mark a gateway as off on purpose, or remove the mark. It makes no version
+      summary: Mark a gateway as intentionally shut down, or remove the mark. This creates no new version
       security:
         - {}
         - token:
@@ -17206,7 +17206,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -17242,14 +17242,14 @@ paths:
               additionalProperties: false
       responses:
         "200":
-          description: Committed, and applied on this node
+          description: The write was committed, and has been applied on this node
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -17263,14 +17263,14 @@ paths:
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -17278,7 +17278,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -17304,13 +17304,13 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
         - name: X-Metad-Version
           in: header
-          description: Same as min_version
+          description: The minimum version that the response must have, like the query parameter min_version
           schema:
             type: string
         - schema:
@@ -17343,18 +17343,18 @@ paths:
           in: query
       responses:
         "200":
-          description: The modes and the clients
+          description: The session modes, and the clients that were seen without a valid token
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
           content:
@@ -17365,14 +17365,14 @@ paths:
               schema:
                 $ref: "#/components/schemas/Sessions"
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -17380,7 +17380,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -17406,7 +17406,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -17435,7 +17435,7 @@ paths:
                     - "off"
                     - reported
                     - required
-                  description: The mode of clients that have none in "clients", from their host or from their network
+                  description: The default session mode. It applies unless the client, its host or its network has its own mode
                 clients:
                   type: object
                   additionalProperties:
@@ -17448,22 +17448,22 @@ paths:
                       - required
                       - null
                   default: {}
-                  description: Modes by client. null removes one. Other clients keep theirs
+                  description: Session modes by client address. null removes a client's mode. Unlisted clients stay unchanged
                 newKey:
                   type: boolean
                   default: false
-                  description: Whether to make all present tokens invalid
+                  description: Whether to replace the signing key, which invalidates all existing session tokens
               additionalProperties: false
       responses:
         "200":
-          description: Committed, and applied on this node
+          description: The write was committed, and has been applied on this node
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -17477,14 +17477,14 @@ paths:
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -17492,7 +17492,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -17519,7 +17519,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -17535,9 +17535,9 @@ paths:
             enum:
               - "true"
               - "false"
-            description: Find whom the write reaches, who would be refused, and what changed mappings and rules show
+            description: Also report which hosts the write affects, how many guests would be refused afterwards, and which values would become readable or unreadable
           required: false
-          description: Find whom the write reaches, who would be refused, and what changed mappings and rules show
+          description: Also report which hosts the write affects, how many guests would be refused afterwards, and which values would become readable or unreadable
           name: reach
           in: query
         - schema:
@@ -17545,9 +17545,9 @@ paths:
             enum:
               - "true"
               - "false"
-            description: "Without `reach`: the node may leave out the changes of a write that only adds hosts and their data"
+            description: Allow the node to omit the list of changes if the write only adds hosts and their data. Ignored with `reach`
           required: false
-          description: "Without `reach`: the node may leave out the changes of a write that only adds hosts and their data"
+          description: Allow the node to omit the list of changes if the write only adds hosts and their data. Ignored with `reach`
           name: brief
           in: query
         - schema:
@@ -17568,7 +17568,7 @@ paths:
                     - "off"
                     - reported
                     - required
-                  description: The mode of clients that have none in "clients", from their host or from their network
+                  description: The default session mode. It applies unless the client, its host or its network has its own mode
                 clients:
                   type: object
                   additionalProperties:
@@ -17581,22 +17581,22 @@ paths:
                       - required
                       - null
                   default: {}
-                  description: Modes by client. null removes one. Other clients keep theirs
+                  description: Session modes by client address. null removes a client's mode. Unlisted clients stay unchanged
                 newKey:
                   type: boolean
                   default: false
-                  description: Whether to make all present tokens invalid
+                  description: Whether to replace the signing key, which invalidates all existing session tokens
               additionalProperties: false
       responses:
         "200":
           description: What the write would do. Nothing is written. If the write would be refused, so is its preview
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -17607,14 +17607,14 @@ paths:
               schema:
                 $ref: "#/components/schemas/WritePreview"
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -17622,7 +17622,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -17650,13 +17650,13 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
         - name: X-Metad-Version
           in: header
-          description: Same as min_version
+          description: The minimum version that the response must have, like the query parameter min_version
           schema:
             type: string
         - schema:
@@ -17692,15 +17692,15 @@ paths:
           description: The settings and the keys
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
           content:
@@ -17711,14 +17711,14 @@ paths:
               schema:
                 $ref: "#/components/schemas/Identity"
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -17726,7 +17726,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -17743,7 +17743,7 @@ paths:
       operationId: putIdentity
       tags:
         - identity
-      summary: Turn identity on, or replace its settings
+      summary: Turn identity tokens on, or replace the issuer's settings
       security:
         - {}
         - token:
@@ -17752,7 +17752,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -17783,7 +17783,7 @@ paths:
               properties:
                 issuer:
                   type: string
-                  description: The claim "iss"
+                  description: The issuer's URL, which tokens contain in the JWT claim "iss"
                 algorithms:
                   type: array
                   items:
@@ -17795,48 +17795,48 @@ paths:
                   maxItems: 2
                   default:
                     - RS256
-                  description: A host may ask for each of these. The first one is the default
+                  description: The signing algorithms that a guest may request. The first one is the default
                 lifetime:
                   type: integer
                   minimum: 5
                   maximum: 3600
                   default: 300
-                  description: Of a token, in seconds
+                  description: The lifetime of a token, in seconds
                 rotation:
                   type: integer
                   minimum: 5
                   maximum: 31622400
                   default: 2592000
-                  description: Seconds for which a key signs
+                  description: How long a signing key is used before it is replaced, in seconds
               required:
                 - issuer
               additionalProperties: false
       responses:
         "200":
-          description: Committed, and applied on this node
+          description: The write was committed, and has been applied on this node
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             X-Metad-Warning:
-              description: A JSON list of texts, if the write is probably a mistake
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
               schema:
                 type: string
             X-Metad-Warning-Details:
-              description: A JSON list with the ProblemDetails of each warning, or null
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
               schema:
                 type: string
             Idempotency-Replayed:
-              description: '"true" if an earlier request with this key made the write'
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -17850,14 +17850,14 @@ paths:
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -17865,7 +17865,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -17882,7 +17882,7 @@ paths:
       operationId: deleteIdentity
       tags:
         - identity
-      summary: Turn identity off, and withdraw all keys
+      summary: Turn identity tokens off, and withdraw all signing keys
       security:
         - {}
         - token:
@@ -17890,7 +17890,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -17914,30 +17914,30 @@ paths:
           in: header
       responses:
         "200":
-          description: Committed, and applied on this node
+          description: The write was committed, and has been applied on this node
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             X-Metad-Warning:
-              description: A JSON list of texts, if the write is probably a mistake
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
               schema:
                 type: string
             X-Metad-Warning-Details:
-              description: A JSON list with the ProblemDetails of each warning, or null
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
               schema:
                 type: string
             Idempotency-Replayed:
-              description: '"true" if an earlier request with this key made the write'
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -17951,14 +17951,14 @@ paths:
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -17966,7 +17966,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -17984,7 +17984,7 @@ paths:
       operationId: rotateKeys
       tags:
         - identity
-      summary: Replace all signing keys. Their tokens stay valid
+      summary: Replace all signing keys. Tokens that were already issued stay valid
       security:
         - {}
         - token:
@@ -17993,7 +17993,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -18027,34 +18027,34 @@ paths:
                   minimum: 0
                   maximum: 31622400
                   default: 60
-                  description: Seconds for which the present keys may still sign
+                  description: How many more seconds the current keys may be used for signing
               additionalProperties: false
       responses:
         "200":
-          description: Committed, and applied on this node
+          description: The write was committed, and has been applied on this node
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             X-Metad-Warning:
-              description: A JSON list of texts, if the write is probably a mistake
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
               schema:
                 type: string
             X-Metad-Warning-Details:
-              description: A JSON list with the ProblemDetails of each warning, or null
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
               schema:
                 type: string
             Idempotency-Replayed:
-              description: '"true" if an earlier request with this key made the write'
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -18068,14 +18068,14 @@ paths:
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -18083,7 +18083,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -18101,7 +18101,7 @@ paths:
       operationId: withdrawKey
       tags:
         - identity
-      summary: Remove a key from the key set, or every key for "all". Their tokens become invalid
+      summary: Withdraw a signing key, or all keys if the id is "all". Tokens signed with a withdrawn key become invalid
       security:
         - {}
         - token:
@@ -18109,7 +18109,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -18139,30 +18139,30 @@ paths:
           in: header
       responses:
         "200":
-          description: Committed, and applied on this node
+          description: The write was committed, and has been applied on this node
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             X-Metad-Warning:
-              description: A JSON list of texts, if the write is probably a mistake
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
               schema:
                 type: string
             X-Metad-Warning-Details:
-              description: A JSON list with the ProblemDetails of each warning, or null
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
               schema:
                 type: string
             Idempotency-Replayed:
-              description: '"true" if an earlier request with this key made the write'
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -18176,14 +18176,14 @@ paths:
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -18191,7 +18191,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -18232,13 +18232,13 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
         - name: X-Metad-Version
           in: header
-          description: Same as min_version
+          description: The minimum version that the response must have, like the query parameter min_version
           schema:
             type: string
         - schema:
@@ -18271,18 +18271,18 @@ paths:
           in: query
       responses:
         "200":
-          description: The name is null for the port's own token, and on an open port
+          description: The caller's credential. The name is null for the manage token, and if the port requires no authentication
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
           content:
@@ -18293,14 +18293,14 @@ paths:
               schema:
                 $ref: "#/components/schemas/OwnCredential"
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -18308,7 +18308,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -18334,13 +18334,13 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
         - name: X-Metad-Version
           in: header
-          description: Same as min_version
+          description: The minimum version that the response must have, like the query parameter min_version
           schema:
             type: string
         - schema:
@@ -18373,18 +18373,18 @@ paths:
           in: query
       responses:
         "200":
-          description: All credentials, by name
+          description: All credentials, sorted by name
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             ETag:
-              description: For If-Match and If-None-Match, if the response has one
+              description: The value to send in If-Match or If-None-Match in a later request. Not every response has an ETag
               schema:
                 type: string
           content:
@@ -18409,14 +18409,14 @@ paths:
                 required:
                   - credentials
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -18424,7 +18424,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -18442,7 +18442,7 @@ paths:
       operationId: createCredential
       tags:
         - credentials
-      summary: Make a new token, or accept a client certificate. Earlier tokens of the name stay valid
+      summary: Create a token, or authorize a client certificate. Existing tokens with the same name stay valid
       security:
         - {}
         - token:
@@ -18451,7 +18451,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -18498,11 +18498,11 @@ paths:
           description: The credential. Its token is never shown again
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -18513,14 +18513,14 @@ paths:
               schema:
                 $ref: "#/components/schemas/NewCredential"
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -18528,7 +18528,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -18545,7 +18545,7 @@ paths:
       operationId: revokeCredential
       tags:
         - credentials
-      summary: Revoke all credentials of a name, or with keep=newest only its older tokens
+      summary: Revoke all credentials with this name. With keep=newest, revoke only the tokens that are older than the newest token
       security:
         - {}
         - token:
@@ -18553,7 +18553,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -18590,30 +18590,30 @@ paths:
           in: header
       responses:
         "200":
-          description: Committed, and applied on this node
+          description: The write was committed, and has been applied on this node
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             X-Metad-Warning:
-              description: A JSON list of texts, if the write is probably a mistake
+              description: A JSON list of warnings. It is present if the write succeeded but is probably a mistake
               schema:
                 type: string
             X-Metad-Warning-Details:
-              description: A JSON list with the ProblemDetails of each warning, or null
+              description: "A JSON list with one item for each warning: its ProblemDetails, or null if it has none"
               schema:
                 type: string
             Idempotency-Replayed:
-              description: '"true" if an earlier request with this key made the write'
+              description: '"true" if an earlier request with the same Idempotency-Key already applied the write'
               schema:
                 type: string
             X-Metad-Undo:
-              description: '"none" if the write cannot be undone; "blocked" if the feature level is too low for that'
+              description: '"none" if the write cannot be undone; "blocked" if the feature level of the cluster is too low to undo it'
               schema:
                 type: string
           content:
@@ -18627,14 +18627,14 @@ paths:
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -18642,7 +18642,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -18660,7 +18660,7 @@ paths:
       operationId: getStatus
       tags:
         - node
-      summary: Show the status of this node and its view of the cluster, in the form of openraft
+      summary: Show the status of this node and its view of the cluster, in the JSON format of the openraft library
       security:
         - {}
         - token:
@@ -18668,7 +18668,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -18677,11 +18677,11 @@ paths:
           description: Metrics
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -18700,7 +18700,7 @@ paths:
                         - integer
                         - "null"
                       format: int64
-                    description: When each member last answered, in nanoseconds since 1970. Only the leader knows
+                    description: When each member last responded, in nanoseconds since 1970. Only the leader reports this field
                   replication:
                     type:
                       - object
@@ -18728,20 +18728,20 @@ paths:
                       required:
                         - leader_id
                         - index
-                    description: The last log entry on each member. Only the leader knows
+                    description: The last log entry replicated to each member. Only the leader reports this field
                 required:
                   - Ok
                   - heartbeat
                   - replication
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -18749,7 +18749,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -18767,7 +18767,7 @@ paths:
       operationId: getMembers
       tags:
         - members
-      summary: Show the status of this node, then of each member that answers it
+      summary: Show the status of this node, followed by the status of each reachable member
       security:
         - {}
         - token:
@@ -18775,20 +18775,20 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
       responses:
         "200":
-          description: The status of each, as in /v1/cluster/status
+          description: The status of each member, in the format of /v1/cluster/status
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -18803,14 +18803,14 @@ paths:
                 required:
                   - Ok
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -18818,7 +18818,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -18845,7 +18845,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -18877,11 +18877,11 @@ paths:
           description: Done, with the new membership
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -18930,7 +18930,7 @@ paths:
                               items:
                                 type: integer
                                 minimum: 0
-                            description: The voters. There are two lists while they change
+                            description: The ids of the voters. There are two lists during a membership change (joint consensus)
                           nodes:
                             type: object
                             additionalProperties:
@@ -18950,14 +18950,14 @@ paths:
                 required:
                   - Ok
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -18965,7 +18965,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -18992,7 +18992,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -19008,11 +19008,11 @@ paths:
           description: Done, with the new membership
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -19061,7 +19061,7 @@ paths:
                               items:
                                 type: integer
                                 minimum: 0
-                            description: The voters. There are two lists while they change
+                            description: The ids of the voters. There are two lists during a membership change (joint consensus)
                           nodes:
                             type: object
                             additionalProperties:
@@ -19081,14 +19081,14 @@ paths:
                 required:
                   - Ok
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -19096,7 +19096,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -19123,7 +19123,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -19142,11 +19142,11 @@ paths:
           description: Done, with the new membership
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -19195,7 +19195,7 @@ paths:
                               items:
                                 type: integer
                                 minimum: 0
-                            description: The voters. There are two lists while they change
+                            description: The ids of the voters. There are two lists during a membership change (joint consensus)
                           nodes:
                             type: object
                             additionalProperties:
@@ -19215,14 +19215,14 @@ paths:
                 required:
                   - Ok
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -19230,7 +19230,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -19257,7 +19257,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -19267,17 +19267,17 @@ paths:
           application/json:
             schema:
               type: integer
-              description: Without a body, or with null, the leader chooses
+              description: The id of the new leader. If the body is missing or null, the current leader chooses its successor
       responses:
         "200":
           description: Done, with the new membership
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -19326,7 +19326,7 @@ paths:
                               items:
                                 type: integer
                                 minimum: 0
-                            description: The voters. There are two lists while they change
+                            description: The ids of the voters. There are two lists during a membership change (joint consensus)
                           nodes:
                             type: object
                             additionalProperties:
@@ -19346,14 +19346,14 @@ paths:
                 required:
                   - Ok
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -19361,7 +19361,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -19379,7 +19379,7 @@ paths:
       operationId: moveMembers
       tags:
         - members
-      summary: Tell this node new addresses of members. The leader records them, as soon as there is one
+      summary: Give this node the new addresses of members. They are saved in the membership as soon as the cluster has a leader
       security:
         - {}
         - token:
@@ -19388,7 +19388,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -19423,11 +19423,11 @@ paths:
           description: Accepted
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -19440,14 +19440,14 @@ paths:
                 required:
                   - Ok
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -19455,7 +19455,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -19473,7 +19473,7 @@ paths:
       operationId: found
       tags:
         - members
-      summary: Let the members in initial_cluster found their cluster. ?without=3,4 leaves these members out
+      summary: Allow the members in initial_cluster to bootstrap their cluster. ?without=3,4 excludes nodes 3 and 4
       security:
         - {}
         - token:
@@ -19482,7 +19482,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -19511,14 +19511,14 @@ paths:
               additionalProperties: false
       responses:
         "200":
-          description: Allowed. They found it as soon as all of them answer
+          description: Bootstrap is allowed, and starts as soon as all included members are reachable
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -19531,14 +19531,14 @@ paths:
                 required:
                   - Ok
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -19546,7 +19546,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -19572,20 +19572,20 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
       responses:
         "200":
-          description: The position and size of the snapshot
+          description: The log position and size of the snapshot
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -19628,14 +19628,14 @@ paths:
                 required:
                   - Ok
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -19643,7 +19643,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -19661,7 +19661,7 @@ paths:
       operationId: shrink
       tags:
         - node
-      summary: Rewrite the files of this node, to give their free pages back to the disk
+      summary: Rewrite the database files of this node to return unused space to the file system
       security:
         - {}
         - token:
@@ -19669,20 +19669,20 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
       responses:
         "200":
-          description: The size of the state and the log, before and after
+          description: The total size of the state database and the Raft log, before and after the rewrite
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -19703,14 +19703,14 @@ paths:
                 required:
                   - Ok
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -19718,7 +19718,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -19736,7 +19736,7 @@ paths:
       operationId: getBackup
       tags:
         - node
-      summary: Download a backup. With consistency=local, the state of this node as it is, which needs no quorum
+      summary: Download a backup. With consistency=local, no quorum is needed, but the backup may be missing recent writes
       security:
         - {}
         - token:
@@ -19744,7 +19744,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -19762,11 +19762,11 @@ paths:
           description: A backup for metadctl restore
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -19775,14 +19775,14 @@ paths:
                 type: string
                 format: binary
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -19790,7 +19790,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -19808,7 +19808,7 @@ paths:
       operationId: compareRows
       tags:
         - members
-      summary: Let all nodes compare their rows. It makes no version, and needs feature level 6
+      summary: Check that all nodes have the same data. Does not create a data version. Requires feature level 6
       security:
         - {}
         - token:
@@ -19817,7 +19817,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -19833,18 +19833,18 @@ paths:
                 trust:
                   type: integer
                   minimum: 1
-                  description: The rows of this voter count as right, and every node that differs replaces its own
+                  description: The voter whose data is declared correct. Every node with different data replaces its own copy
               additionalProperties: false
       responses:
         "200":
-          description: The result. A voter sees all members, a learner only the voters
+          description: The result of the consistency check. A voter reports on all members, and a learner only on the voters
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -19858,17 +19858,17 @@ paths:
                       index:
                         type: integer
                         minimum: 0
-                        description: The index of the log at which the rows were compared
+                        description: The Raft log index at which the rows were compared
                       time:
                         type: string
                         format: date-time
-                        description: When it began, by the cluster's time
+                        description: When the consistency check started, by the cluster's clock
                       trusted:
                         type:
                           - integer
                           - "null"
                         minimum: 1
-                        description: The voter whose rows an operator has declared to be right
+                        description: The voter whose rows an operator has declared to be the correct copy
                       result:
                         type: string
                         enum:
@@ -19877,7 +19877,7 @@ paths:
                           - outvoted
                           - disputed
                           - incomplete
-                        description: "alone: there is nobody to compare with. outvoted: some nodes differ from a quorum. disputed: nodes differ, and no quorum decides. incomplete: too few voters have confirmed the rows"
+                        description: "alone: there is no other node to compare with. outvoted: some nodes differ from a quorum. disputed: nodes differ, and no quorum agrees on one copy. incomplete: too few voters have confirmed the rows"
                       nodes:
                         type: object
                         additionalProperties:
@@ -19891,18 +19891,18 @@ paths:
                                 - disputed
                                 - unconfirmed
                                 - absent
-                              description: "unconfirmed: it has reported in an incomplete comparison. absent: it has not reported"
+                              description: "unconfirmed: the node reported its hash, but the consistency check was incomplete. absent: the node did not report"
                             hash:
                               type:
                                 - string
                                 - "null"
-                              description: "The hash of its rows. Null: it is absent, or SQLite reports its state as corrupt"
+                              description: The hash of the node's rows. Null if the node did not report, or if SQLite reports that its database is corrupt
                             unconfirmed_copy_of:
                               type:
                                 - integer
                                 - "null"
                               minimum: 1
-                              description: The node that sent it a snapshot which no quorum had confirmed. It is a witness only against that node
+                              description: The sender of a snapshot that this node installed although no quorum had verified it. This node's hash can contradict the sender's hash, but cannot confirm it
                           required:
                             - verdict
                             - hash
@@ -19916,14 +19916,14 @@ paths:
                 required:
                   - Ok
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -19931,7 +19931,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -19959,20 +19959,20 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
       responses:
         "200":
-          description: Three fields of the status, and the time
+          description: The id of the cluster, its last recorded backups and its current time
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -19996,7 +19996,7 @@ paths:
                           cluster:
                             type: string
                             maxLength: 100
-                            description: The id of the cluster that it is from
+                            description: The id of the cluster from which the backup was taken
                           location:
                             type: string
                             minLength: 1
@@ -20012,24 +20012,24 @@ paths:
                           bytes:
                             type: integer
                             minimum: 0
-                            description: The size as stored
+                            description: The size of the stored backup file
                           encrypted:
                             type: boolean
                           every_seconds:
                             type: integer
                             minimum: 1
                             maximum: 31622400
-                            description: How often a backup is planned
+                            description: The expected interval between backups
                           time:
                             type: string
                             format: date-time
-                            description: When it was recorded, by the cluster's time
+                            description: When the backup was recorded, by the cluster's clock
                           age_ms:
                             type: integer
                             minimum: 0
                           overdue:
                             type: boolean
-                            description: Whether it is older than twice every_seconds, or of the cluster from which this one was restored
+                            description: Whether the backup is older than twice every_seconds, or was taken before this cluster was restored
                         required:
                           - cluster
                           - location
@@ -20054,7 +20054,7 @@ paths:
                             cluster:
                               type: string
                               maxLength: 100
-                              description: The id of the cluster that it is from
+                              description: The id of the cluster from which the backup was taken
                             location:
                               type: string
                               minLength: 1
@@ -20070,30 +20070,30 @@ paths:
                             bytes:
                               type: integer
                               minimum: 0
-                              description: The size as stored
+                              description: The size of the stored backup file
                             encrypted:
                               type: boolean
                             every_seconds:
                               type: integer
                               minimum: 1
                               maximum: 31622400
-                              description: How often a backup is planned
+                              description: The expected interval between backups
                             time:
                               type: string
                               format: date-time
-                              description: When it was recorded, by the cluster's time
+                              description: When the backup was recorded, by the cluster's clock
                             age_ms:
                               type: integer
                               minimum: 0
                             overdue:
                               type: boolean
-                              description: Whether it is older than twice every_seconds, or of the cluster from which this one was restored
+                              description: Whether the backup is older than twice every_seconds, or was taken before this cluster was restored
                             checked:
                               type: boolean
-                              description: Whether the sender has found the backup in a listing of the place
+                              description: Whether the client that stored the backup confirmed that it exists by listing the folder or bucket prefix
                             watched:
                               type: boolean
-                              description: Whether more backups are expected here. Only then can it be overdue
+                              description: Whether regular backups are expected in this place. If not, the place is never reported as overdue
                           required:
                             - name
                             - cluster
@@ -20108,7 +20108,7 @@ paths:
                             - overdue
                             - checked
                             - watched
-                        description: "The last backup in each place, by name. Null: the feature level is below 6"
+                        description: "The last backup in each place (folder or bucket prefix), by name. Null: the feature level is below 6"
                       now:
                         type:
                           - string
@@ -20119,7 +20119,7 @@ paths:
                         type: boolean
                         enum:
                           - true
-                        description: Set while members have different data, and nobody has decided which are right
+                        description: Present while members have different data and neither a quorum nor an operator has determined which copy is correct
                     required:
                       - cluster
                       - last_backup
@@ -20128,14 +20128,14 @@ paths:
                 required:
                   - Ok
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -20143,7 +20143,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -20160,7 +20160,7 @@ paths:
       tags:
         - node
       operationId: recordBackup
-      summary: Record that a backup is safely stored. It makes no version, and needs feature level 5
+      summary: Record that a backup is safely stored. Does not create a data version. Requires feature level 5
       security:
         - {}
         - token:
@@ -20169,7 +20169,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -20183,7 +20183,7 @@ paths:
                 cluster:
                   type: string
                   maxLength: 100
-                  description: The id of the cluster that it is from
+                  description: The id of the cluster from which the backup was taken
                 location:
                   type: string
                   minLength: 1
@@ -20199,32 +20199,32 @@ paths:
                 bytes:
                   type: integer
                   minimum: 0
-                  description: The size as stored
+                  description: The size of the stored backup file
                 encrypted:
                   type: boolean
                 every_seconds:
                   type: integer
                   minimum: 1
                   maximum: 31622400
-                  description: How often a backup is planned
+                  description: The expected interval between backups
                 place:
                   type: object
                   properties:
                     name:
                       type: string
-                      description: "The name of a place: a folder, or a prefix in a bucket"
+                      description: "The name of a backup place: a folder, or a prefix in a bucket"
                     scheduled:
                       type: boolean
-                      description: Whether more backups will follow. If not, the place is watched from its second backup on
+                      description: Whether backups to this place are scheduled. If false, the place is monitored for overdue backups only after its second backup
                     checked:
                       type: boolean
-                      description: Whether the sender has found the backup in a listing of the place
+                      description: Whether the client that stored the backup confirmed that it exists by listing the folder or bucket prefix
                   required:
                     - name
                     - scheduled
                     - checked
                   additionalProperties: false
-                  description: Also sets the record of this place. Needs feature level 6
+                  description: Also records the backup as the latest in this place (folder or bucket prefix). Requires feature level 6
               required:
                 - cluster
                 - location
@@ -20239,11 +20239,11 @@ paths:
           description: Recorded
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -20256,14 +20256,14 @@ paths:
                 required:
                   - Ok
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -20271,7 +20271,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -20289,7 +20289,7 @@ paths:
       tags:
         - node
       operationId: retireBackupPlace
-      summary: Stop expecting backups in a place. It makes no version, and needs feature level 6
+      summary: Stop monitoring a place (folder or bucket prefix) for overdue backups. Does not create a data version. Requires feature level 6
       security:
         - {}
         - token:
@@ -20297,15 +20297,15 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
         - schema:
             type: string
-            description: "The name of a place: a folder, or a prefix in a bucket"
+            description: "The name of a backup place: a folder, or a prefix in a bucket"
           required: true
-          description: "The name of a place: a folder, or a prefix in a bucket"
+          description: "The name of a backup place: a folder, or a prefix in a bucket"
           name: name
           in: query
       responses:
@@ -20313,11 +20313,11 @@ paths:
           description: Retired
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -20330,14 +20330,14 @@ paths:
                 required:
                   - Ok
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -20345,7 +20345,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -20371,20 +20371,20 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
       responses:
         "200":
-          description: The oldest first
+          description: The invitations, oldest first
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -20399,14 +20399,14 @@ paths:
                 required:
                   - Ok
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -20414,7 +20414,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -20435,12 +20435,12 @@ paths:
         - token:
             - admin
       operationId: createInvitation
-      summary: Make an invitation, with which learners join by themselves
+      summary: "Create an invitation: a secret with which new nodes can join the cluster as learners"
       x-max-body-values: 5000
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -20474,26 +20474,26 @@ paths:
                     - string
                     - "null"
                   default: 1d
-                  description: How long a learner may be absent before it is removed
+                  description: How long a learner may be disconnected before it is removed
                 reports:
                   type: boolean
                   default: false
-                  description: Whether its learners pass on guests' reports
+                  description: Whether learners that join with this invitation may forward the SSH host keys and passwords that guests report
                 tokens:
                   type: boolean
                   default: false
-                  description: Whether its learners pass on requests for identity tokens
+                  description: Whether learners that join with this invitation may forward requests for identity tokens
               additionalProperties: false
       responses:
         "200":
           description: The invitation. Its secret is never shown again
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -20564,14 +20564,14 @@ paths:
                 required:
                   - Ok
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -20579,7 +20579,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -20601,11 +20601,11 @@ paths:
         - token:
             - admin
       operationId: revokeInvitation
-      summary: Revoke an invitation. Its learners stay members
+      summary: Revoke an invitation. Learners that have already joined with it remain members
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -20625,11 +20625,11 @@ paths:
           description: The revoked invitation
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -20642,14 +20642,14 @@ paths:
                 required:
                   - Ok
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -20657,7 +20657,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -20684,7 +20684,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -20707,11 +20707,11 @@ paths:
           description: The diagnostics
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -20733,7 +20733,7 @@ paths:
                           - object
                           - "null"
                         additionalProperties: {}
-                        description: Redacted. Null if the consensus thread did not respond
+                        description: The redacted settings of the node. Null if the consensus thread did not respond
                       consensus:
                         type:
                           - object
@@ -20798,14 +20798,14 @@ paths:
                 required:
                   - Ok
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -20813,7 +20813,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -20836,7 +20836,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -20845,11 +20845,11 @@ paths:
           description: The OpenID configuration of the issuer
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -20858,14 +20858,14 @@ paths:
                 type: object
                 additionalProperties: {}
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -20873,7 +20873,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -20896,7 +20896,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -20905,11 +20905,11 @@ paths:
           description: The public keys that verify identity tokens
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -20918,14 +20918,14 @@ paths:
                 type: object
                 additionalProperties: {}
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -20933,7 +20933,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -20956,7 +20956,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -20965,11 +20965,11 @@ paths:
           description: The process is running
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -20984,14 +20984,14 @@ paths:
                 required:
                   - status
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -20999,7 +20999,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -21022,7 +21022,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -21031,11 +21031,11 @@ paths:
           description: The node is ready
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -21050,14 +21050,14 @@ paths:
                 required:
                   - status
         "503":
-          description: The node is not ready, with the reasons
+          description: The node is not ready. The body lists the reasons
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -21077,14 +21077,14 @@ paths:
                   - status
                   - reasons
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -21092,7 +21092,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -21110,12 +21110,12 @@ paths:
       operationId: getCurrent
       tags:
         - node
-      summary: Whether the node serves metadata that are not stale
+      summary: Whether the node serves up-to-date metadata
       security: []
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -21123,21 +21123,21 @@ paths:
             type: integer
             minimum: 1
             maximum: 60000
-            description: Also respond with 503 while the read barriers of the node take longer than this
+            description: Also respond with 503 while the node needs more than this many milliseconds for a read barrier (confirming with the leader that it is up to date)
           required: false
-          description: Also respond with 503 while the read barriers of the node take longer than this
+          description: Also respond with 503 while the node needs more than this many milliseconds for a read barrier (confirming with the leader that it is up to date)
           name: max_delay_ms
           in: query
       responses:
         "200":
-          description: The node is current
+          description: The node is up to date
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -21152,14 +21152,14 @@ paths:
                 required:
                   - status
         "503":
-          description: The node is stale, stopping or slower than `max_delay_ms`, with the reasons
+          description: The node is stale, stopping or slower than `max_delay_ms`. The body lists the reasons
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -21179,14 +21179,14 @@ paths:
                   - status
                   - reasons
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -21194,7 +21194,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -21220,7 +21220,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -21229,11 +21229,11 @@ paths:
           description: Metrics
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -21241,14 +21241,14 @@ paths:
               schema:
                 type: string
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -21256,7 +21256,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
@@ -21274,7 +21274,7 @@ paths:
       operationId: getOpenApi
       tags:
         - node
-      summary: This document
+      summary: Get this OpenAPI document
       security:
         - {}
         - token:
@@ -21283,7 +21283,7 @@ paths:
       parameters:
         - name: Accept
           in: header
-          description: The format of the response. Without this header it is text
+          description: The format of the response. Without this header, the response is plain text
           schema:
             type: string
             default: application/json
@@ -21292,11 +21292,11 @@ paths:
           description: OpenAPI 3.1
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
           content:
@@ -21306,14 +21306,14 @@ paths:
                 properties: {}
                 additionalProperties: {}
         default:
-          description: A problem
+          description: The request failed. The body describes the error
           headers:
             X-Metad-RequestID:
-              description: Names the request in the audit, error and debug log
+              description: The ID of the request in the audit, error and debug logs
               schema:
                 type: string
             X-Metad-Version:
-              description: The version of the state that the response shows or has made, if any
+              description: The version of the state that the request read or created, if any
               schema:
                 type: string
             Retry-After:
@@ -21321,7 +21321,7 @@ paths:
               schema:
                 type: string
             WWW-Authenticate:
-              description: With status 401
+              description: The required authentication scheme. It is sent with status 401
               schema:
                 type: string
           content:
