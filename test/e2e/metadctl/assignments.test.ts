@@ -85,7 +85,7 @@ test('a new hypervisor gets the networks of another, and holds up a handover unt
   await confirm();
   expect(await ctl('gateway assign --all --wait')).toEqual(ended(0, /are marked as off: hv2/));
   expect(await ctl('gateway assign hv1 --network blue=br1:20')).toEqual(
-    ended(1, /not confirmed by hv2; wait .* after a restore/),
+    ended(1, /not confirmed by hv2; wait .* before a restore/),
   );
   expect((await ctl('gateway assign hv1 --network blue=br1:20 --force')).code).toBe(0);
   expect(await ctl(`gateway add hv2 --network lan --out ${files}/next`)).toEqual(
