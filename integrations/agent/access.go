@@ -50,7 +50,7 @@ func (t *target) suspectedAccessError(values snapshot) error {
 		case isWithin(self, s.path) && t.lacksSelf(values):
 			return fmt.Errorf("%w at %s", errUnknown, self)
 		case s.state.Value == nil:
-			return fmt.Errorf("%s is empty, or hidden from this machine; nodes older than 0.6.0 return the same response in both cases", s.path)
+			return fmt.Errorf("%s is empty, or hidden from this machine by its access rules; nodes older than 0.6.0 return the same response in both cases", s.path)
 		}
 	}
 	return nil

@@ -78,7 +78,7 @@ func (a *Agent) report(ctx context.Context) {
 			return
 		}
 		if _, err := s.watch.Read(ctx, a.claims[s]); err != nil && ctx.Err() == nil {
-			a.log.Warn("cannot report the result of applying this version to the cluster", "path", s.path, "error", err)
+			a.log.Warn("cannot report to the cluster whether this metadata version was applied", "path", s.path, "error", err)
 		}
 	})
 }

@@ -45,7 +45,7 @@ func SetList(ctx context.Context, c *config.Config, list string, urls []string, 
 		err = systemctl("restart", gatewayUnit)
 	}
 	if err != nil {
-		return fmt.Errorf("the new list was saved in %s, but the gateway does not use it yet: %w", config.DefaultPath, err)
+		return fmt.Errorf("the new node list was saved in %s, but the gateway does not use it yet: %w", config.DefaultPath, err)
 	}
 	fmt.Fprintf(out, "The gateway now has %s: %v.\n", list, urls)
 	return nil

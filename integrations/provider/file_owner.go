@@ -292,5 +292,5 @@ func (o fileOwner) refuseOtherData(ctx context.Context, api *client.Manage, c ch
 }
 
 func otherDataError(path string) error {
-	return fmt.Errorf("%s already contains different data, which the plan did not show. Nothing was written. Copy that data into the data attribute, or delete it", path)
+	return fmt.Errorf("%s already contains different data, which the plan did not show. Nothing was written. Copy that data into the data attribute, or delete it from the cluster", path)
 }

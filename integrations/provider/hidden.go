@@ -90,7 +90,7 @@ func watchHiddenAbove(ctx context.Context, api *client.Manage, path string) func
 		before, after := asObject(first["values"]), asObject(second["values"])
 		for _, hidden := range slices.Sorted(maps.Keys(before)) {
 			if _, isStillHidden := after[hidden]; !isStillHidden && isAncestor(hidden, path) {
-				warnings = append(warnings, fmt.Sprintf("the hidden value of %s is visible again, because nothing is left below it", hidden))
+				warnings = append(warnings, fmt.Sprintf("the hidden value of %s is visible again, because no keys are left below that path to hide it from guests", hidden))
 			}
 		}
 		for _, hidden := range slices.Sorted(maps.Keys(after)) {

@@ -56,7 +56,7 @@ func (l *lifecycle) ownerOf(correlationID string, prior, config object) *owner {
 		after = "a new metad_" + l.name
 	}
 	advice := "If you changed the resource's label or index, add a moved block. " +
-		"Otherwise keep the content with a removed block or `tofu state rm`, and import the new resource"
+		"Otherwise keep the old resource's content in the cluster with a removed block or `tofu state rm`, and import the new resource"
 	if prior["data"] != nil {
 		advice += ". " + adviceToKeepData(l.name, prior)
 	}

@@ -132,7 +132,7 @@ func (s *hostSource) await(ctx context.Context, config object) (object, error) {
 				return hostWithReport(host, report), nil
 			}
 		} else if report["allowed"] != true {
-			return nil, errors.New("none of the host's networks allows reports; set reports = true in a metad_network, and add that resource to depends_on")
+			return nil, errors.New("none of the host's networks allows reports from guests; set reports = true in a metad_network, and add that resource to depends_on")
 		}
 		if time.Now().After(end) {
 			return nil, fmt.Errorf("the guest has not reported within %s; `metadctl requests %s` shows whether it has sent any requests", timeout, name)

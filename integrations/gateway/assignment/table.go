@@ -24,7 +24,7 @@ func newTable(a *relay.Assignment, file *config.Config) *table {
 		if err := entry.Check(); err != nil {
 			t.omitted = append(t.omitted, err.Error())
 		} else if !file.ManagedBridges.Match(entry.Bridge) {
-			t.omitted = append(t.omitted, describe(entry)+": managed_bridges in the gateway's file does not match this bridge")
+			t.omitted = append(t.omitted, describe(entry)+": managed_bridges in the gateway's configuration file does not match this bridge")
 		} else {
 			t.bySpec[entry.BridgeSpec()] = append(t.bySpec[entry.BridgeSpec()], entry)
 		}

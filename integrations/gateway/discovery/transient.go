@@ -46,7 +46,7 @@ func (i *Inventory) withTransient(listed []VM, failure error) (vms []VM, err err
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return listed, fmt.Errorf("can't read the transient domains in %s: %w; if the file is corrupt, delete it, "+
-			"but then host prune treats stopped transient domains as deleted until they run again", i.MemoryFile, err)
+			"but then `metadctl host prune` treats stopped transient domains as deleted until they run again", i.MemoryFile, err)
 	}
 	// The name counts too: a VM that copies a UUID must not make us forget the original.
 	idOf := func(vm VM) string { return fmt.Sprint(vm.Key, vm.UUIDs) }

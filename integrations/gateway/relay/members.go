@@ -240,7 +240,7 @@ func (r *Relay) whyUnused(n *node) string {
 		return "it belongs to another cluster"
 	case n.identity.Role == invited:
 		if !n.isSeed && !n.isPreferred {
-			return "it is an invited learner that the gateway's configuration file does not list"
+			return "it is an invited learner (a read-only node) that the gateway's configuration file does not list"
 		}
 	case known != nil && known.Index >= n.identity.Index && !slices.ContainsFunc(known.Members, func(m member) bool { return m.ID == n.identity.ID }):
 		return "it was removed from the cluster"

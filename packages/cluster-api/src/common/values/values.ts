@@ -119,7 +119,7 @@ export function isToken(value: string): boolean {
 
 /** A time, written `250ms`, `1.5s`, `1m30s` or `1d`. Bounds, result and a number without a unit are in milliseconds. */
 export function duration({ min, max }: { readonly min: number; readonly max: number }) {
-  const allowed = `expected a time from ${formatMs(min)} to ${formatMs(max)}, with a unit such as ms, s or m`;
+  const allowed = `expected a duration from ${formatMs(min)} to ${formatMs(max)}, with a unit such as ms, s or m`;
   return text((raw) => {
     const value = parseUnitless(raw) ?? readDuration(raw);
     return value >= min && value <= max ? value : reject(allowed);

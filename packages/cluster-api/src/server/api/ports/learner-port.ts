@@ -19,7 +19,7 @@ export function onlyMonitoring(manage: RequestListener, replica: Pick<Replica, '
     if (SERVED.test(request.url ?? '')) return manage(request, response);
     const hosts = replica.status().memberHosts ?? [];
     const where = hosts.length === 0 ? '' : `, on ${hosts.join(' or ')}`;
-    const message = `this node is an invited learner, and serves only metadata, probes and metrics; use the manage port of a voter${where}`;
+    const message = `this node is an invited learner (a read-only node), and serves only metadata, probes and metrics; use the manage port of a voter${where}`;
     return tellProblem(request, response, { reason: 'forbidden', message });
   };
 }

@@ -226,7 +226,8 @@ export function parseKvKey(key: string, limits: PathLimits): Checked<string> {
   const path = key.startsWith('/') ? key : `/${key}`;
   if (path === '/') return refuse(badRequest('the key is empty'));
   if (!key.isWellFormed()) return refuse(badRequest('the key is not well-formed Unicode'));
-  if (path.includes('//') || path.endsWith('/')) return refuse(badRequest('the key has an empty segment'));
+  if (path.includes('//') || path.endsWith('/'))
+    return refuse(badRequest('the key has an empty segment (a double or trailing slash)'));
   if (/\/\.{1,2}(?:\/|$)/.test(path))
     return refuse(badRequest('the key has a dot segment (. or ..), which is not allowed'));
   const excess = findPathExcess(path, limits);

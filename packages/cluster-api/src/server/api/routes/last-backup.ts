@@ -48,7 +48,7 @@ export async function recordBackup(
   const problem = await propose({ type: 'recordBackupPlace', place: name, value, isScheduled }, deps);
   // This node has applied the command by now. Only the state can enforce the limit, as requests may race.
   if (problem !== null || hasPlace(name, deps)) return problem ?? done();
-  const advice = 'retire one with metadctl backup-place retire';
+  const advice = 'stop tracking one with metadctl backup-place retire';
   return {
     reason: 'conflict',
     message: `the cluster has reached its limit of ${MAX_BACKUP_PLACES} backup places (folders or bucket prefixes); ${advice}`,
@@ -62,7 +62,7 @@ export async function retireBackupPlace(name: string, deps: RecordDeps): Promise
     return (await propose({ type: 'retireBackupPlace', place: name }, deps)) ?? done();
   return {
     reason: 'notFound',
-    message: `no backup place is named ${JSON.stringify(name)}; metadctl backup-place list shows the names`,
+    message: `no backup place is named ${JSON.stringify(name)}; metadctl backup-place list shows the names of the known backup folders and bucket prefixes`,
   };
 }
 

@@ -105,7 +105,7 @@ export const BACKUP_PLACE = z.object({
   watched: z
     .boolean()
     .describe(
-      'Whether regular backups are expected in this place. If not, the place is never reported as overdue',
+      'Whether regular backups are expected in this place (a folder or bucket prefix). If not, the place is never reported as overdue',
     ),
 } satisfies ShapeOf<BackupPlace>);
 
@@ -137,7 +137,9 @@ const TYPED = {
   id: COUNT,
   state: z
     .enum(['Leader', 'Follower', 'Learner', 'Candidate', 'Shutdown'])
-    .describe('Shutdown: the node is in quarantine'),
+    .describe(
+      'Shutdown: the node is in quarantine, and stays out of the cluster because its disk was rolled back or it cannot repair its data',
+    ),
   current_term: COUNT,
   current_leader: COUNT.nullable(),
   last_log_index: COUNT,
@@ -202,7 +204,7 @@ const TYPED = {
     .object({ election_timeout: COUNT, propose_timeout: COUNT })
     .describe("The node's timeout settings, which must be long enough for the round trips between voters"),
   snapshots_to: z.array(COUNT).describe('On the leader: the members that are waiting for a snapshot'),
-  leader_priority: COUNT.describe('The preference for this node as the leader'),
+  leader_priority: COUNT.describe('The preference for this node as the leader. Higher numbers are preferred'),
   clock_skew_ms: z.number().nullable().describe("How far the node's clock is ahead of the cluster's time"),
   stuck_threads: z.array(z.string()).describe("Threads of the node that don't respond"),
   dropped_log_lines: COUNT.describe('Log lines that the node has dropped since its start'),
@@ -219,7 +221,11 @@ const TYPED = {
       'Nodes of other clusters that tried to connect in the last few seconds because they list this node as a member',
     ),
   invited: byId(INVITED).describe('The members that joined by an invitation'),
-  refused_learners: z.array(REFUSED).describe('Invited learners that were refused in the last few seconds'),
+  refused_learners: z
+    .array(REFUSED)
+    .describe(
+      'Invited learners (read-only nodes that join with an invitation) that were refused in the last few seconds',
+    ),
   expiries: z
     .array(EXPIRY)
     .describe(
