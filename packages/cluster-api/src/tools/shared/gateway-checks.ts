@@ -39,7 +39,7 @@ const PROBLEMS: Readonly<
   key: {
     label: 'invalid key',
     remedy: (name) =>
-      `install a new configuration file from metadctl gateway add ${name} on its hypervisor, with the same --network and --managed_bridges as before. If the hypervisor is retired, stop metad-gateway there`,
+      `install a new configuration file from metadctl gateway add ${name} on its hypervisor, with the same --network and --managed_bridges as before. If the hypervisor is no longer used, stop metad-gateway there`,
   },
   connection: {
     label: 'no new connection',
@@ -146,7 +146,7 @@ function findFaults(gateways: readonly GatewayStatus[]): Fault[] {
 function findEnrollmentFaults(networks: readonly NetworkEnrollment[]): Fault[] {
   const faults = networks.flatMap(({ network, hosts, limit, nearLimit, refused, examples }) => {
     const ofLimit = {
-      fault: `the network ${network} has ${hosts} of at most ${limit} enrolled hosts`,
+      fault: `the network ${network} has ${hosts} of at most ${limit} enrolled (automatically registered) hosts`,
       remedy: `remove unused hosts with metadctl host prune, or raise the limit with metadctl network set ${network} --enroll-limit N`,
     };
     const ofVms = examples.map(({ vm, problem, remedy }) => ({

@@ -33,7 +33,7 @@ const CAUSES: Readonly<
   proxy: {
     reason: 'their proxy is no longer among the proxies of the network',
     remedy: (network) =>
-      `add the proxy again with metadctl network set ${network}. metadctl requests --unknown shows its address`,
+      `add the proxy again with metadctl network set ${network}. metadctl requests --unknown shows the proxy's address`,
   },
   neutron: {
     reason: "the requests of Neutron's proxy are no longer accepted",
@@ -43,7 +43,7 @@ const CAUSES: Readonly<
   gateway: {
     reason: 'the key of their gateway is revoked, or has expired',
     remedy: () =>
-      'install a new configuration file from metadctl gateway add on the hypervisor. metadctl requests --unknown shows its address',
+      "install a new configuration file from metadctl gateway add on the hypervisor. metadctl requests --unknown shows the gateway's address",
   },
   noAccess: {
     reason: 'their mappings and rules do not allow what they read',
@@ -56,7 +56,7 @@ const CAUSES: Readonly<
   unregistered: {
     reason: 'their addresses no longer have a mapping or rules',
     remedy: () =>
-      'find the change with metadctl history, and undo it. If the machines are retired, stop them',
+      'find the change with metadctl history, and undo it. If the guests are no longer used, stop them',
   },
   unavailable: {
     reason: "the nodes that they query are unavailable, or further behind than the network's maxLag",

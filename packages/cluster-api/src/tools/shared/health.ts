@@ -68,7 +68,7 @@ export function testCluster(view: ClusterView): Finding[] {
   if (isQuarantinedAndBlind(view))
     return [
       findingOf('connections', {
-        fault: `node ${view.asked.id} is in quarantine, and can't read the status of the others without a cluster token`,
+        fault: `node ${view.asked.id} is in quarantine, and can't read the status of the other nodes without a cluster token`,
         remedy: 'specify another member in --endpoints',
       }),
       findingOf('quarantine', checkMembers([QUARANTINED], view)),

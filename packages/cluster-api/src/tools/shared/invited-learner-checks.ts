@@ -32,7 +32,7 @@ const anyOf =
     checks.some(({ has }) => has(learner, view));
 
 const WAIT_OR_CHECK =
-  'wait for learners that have just started. Check the disks and the network of the others';
+  'wait for learners that have just started. Check the disks and the network of the other affected learners';
 
 const EXPIRING: LearnerCheck = {
   name: 'with a certificate that expires soon or has expired',

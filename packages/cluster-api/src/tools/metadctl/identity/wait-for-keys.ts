@@ -24,8 +24,8 @@ export async function waitForKeys(
     if (missing.length === 0) return;
     if (performance.now() > deadline || !missing.some((node) => node === id || links[node]))
       return warn(
-        `these voters have not published their keys yet: ${missing.join(', ')}; ` +
-          'see metadctl status and their logs, and export the key set again when they have',
+        `these voters have not published their signing keys yet: ${missing.join(', ')}; ` +
+          'see metadctl status and their logs, and export the key set again once the keys are published',
       );
     await sleep(KEY_WAIT.pauseMs, undefined, { signal });
   }

@@ -38,7 +38,7 @@ export async function readEtcd(
   for (const group of groups.keys())
     if (!seen.has(group))
       throw new CommandError(
-        `etcd has no group ${group}; it has ${[...seen.keys()].join(', ') || 'none'}`,
+        `etcd has no group ${group} of the original Metad; it has ${[...seen.keys()].join(', ') || 'none'}`,
         EXIT.notFound,
       );
   for (const [group, keys] of seen)

@@ -122,7 +122,10 @@ export class ImportBuffer {
   #withoutHidden(values: Map<string, string>, prefix: string): Map<string, string> {
     for (const path of branchesAbove(values.keys()))
       if (values.delete(path))
-        this.leaveOut(prefix + path, 'it has a value and also keys below it, which are imported');
+        this.leaveOut(
+          prefix + path,
+          'it has a value and also keys below it; only the keys below it are imported',
+        );
     return values;
   }
 

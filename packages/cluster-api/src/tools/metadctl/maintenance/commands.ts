@@ -42,7 +42,7 @@ export function clusterCommand(options: ProgramOptions): Command {
     .requiredOption('--package <file>', 'Debian package (.deb file) of the metad release to install')
     .option(
       '--renew',
-      "After the upgrade, renew the nodes' TLS certificates without asking if any certificate has a total lifetime of one year or less. " +
+      "After the upgrade, if any node's TLS certificate has a total lifetime of one year or less, renew the nodes' certificates without asking. " +
         'The new certificates are valid until the CA expires',
     )
     .option('--force', NO_QUORUM)

@@ -73,8 +73,8 @@ export async function expectGatewaysAt(
 /** Where the operator must run `metad-gateway use`. `others` is printed if this machine's gateway is already switched. */
 const INSTRUCTIONS = {
   gatewaysFollow: {
-    all: 'On each hypervisor that was off, or has fixed_nodes, run now:',
-    others: 'On each other hypervisor that was off, or has fixed_nodes, run now:',
+    all: 'On each hypervisor that was off, or whose gateway uses fixed_nodes, run now:',
+    others: 'On each other hypervisor that was off, or whose gateway uses fixed_nodes, run now:',
   },
   gatewaysCutOff: {
     all: 'On each hypervisor, run now:',

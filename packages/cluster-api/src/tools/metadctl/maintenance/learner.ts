@@ -143,5 +143,5 @@ export async function setUpLearner(
   await waitForPort(wanted, 'data', cluster);
   const used = (await invitations()).find((one) => one.id === invitation?.id);
   await save(used);
-  cluster.print(`${address}: learner ${used?.learners[0]} serves, and has all data`);
+  cluster.print(`${address}: learner ${used?.learners[0]} serves requests, and has all data`);
 }

@@ -40,7 +40,7 @@ export async function move(addresses: readonly string[], cluster: KnownCluster):
   const old = gateways.filter(({ state, release }) => release === null && ['up', 'unknown'].includes(state));
   if (old.length > 0 && !cluster.isForced)
     throw conflict(
-      `these gateways may run release 0.6.0, which cannot discover the new addresses; upgrade them, or pass --force: ${namesOf(old)}`,
+      `these gateways may run release 0.6.0, which cannot discover the nodes' new addresses; upgrade them, or pass --force: ${namesOf(old)}`,
     );
   if (live[0] !== undefined && down.length === 0) await cluster.expectSpare(live[0].id);
   if (!(await cluster.agreesTo(plan, machines))) return;

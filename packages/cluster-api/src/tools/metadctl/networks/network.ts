@@ -147,7 +147,7 @@ function listCommand(options: ProgramOptions): Command {
   return manageCommand('list', 'List the networks that have settings or hosts.')
     .option(
       '--all',
-      'Include networks that have hosts but no settings in json, yaml and value output. Table output always includes these networks',
+      'In json, yaml and value output, include networks that have hosts but no settings. Table output always includes these networks',
     )
     .action((flags: { readonly all?: true }, command: Command) =>
       withClient(command, options, async (session) => {

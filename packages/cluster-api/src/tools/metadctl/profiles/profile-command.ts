@@ -185,7 +185,9 @@ function showCommand(options: ProgramOptions): Command {
         const lines = [
           formatTable([HEADINGS, cellsOf(profile)]),
           `For its data, run metadctl get ${profilePathOf(name)}; for its hosts, metadctl host list --profile ${name}.`,
-          ...networks.map((one) => `The network ${one.name} enrolls VMs with this profile.`),
+          ...networks.map(
+            (one) => `The network ${one.name} enrolls (automatically registers) VMs with this profile.`,
+          ),
           ...(profile.warnings ?? []).map((one) => `warning: ${printable(one)}`),
         ];
         session.show(profile, { table: () => lines.join('\n'), value: () => name });

@@ -33,8 +33,8 @@ export async function warningsOfEmptyBoot(
   return [
     printable(
       others.length === 0
-        ? `${first.name} has no boot files, so a VM that waits for its registration now boots without user-data; ${remedy}`
-        : `${first.name} and ${plural(others.length, 'more host')} have no boot files, so a VM that waits for its registration now boots without user-data; ${remedy}`,
+        ? `${first.name} has no boot files, so a VM that was waiting to be registered will now boot without user-data; ${remedy}`
+        : `${first.name} and ${plural(others.length, 'more host')} have no boot files, so a VM that was waiting to be registered will now boot without user-data; ${remedy}`,
     ),
   ];
 }

@@ -32,7 +32,8 @@ export function chooseNodes(
     );
   return all.map((address) => {
     const others = named.length > 0 ? '' : all.filter((one) => one !== address).join(' ');
-    const advice = others && `\nTo continue without this machine, specify the other addresses: ${others}`;
+    const advice =
+      others && `\nTo continue without this machine, specify the other machines' addresses: ${others}`;
     const node = expectNode(survey, address, { certifies, advice });
     const holder = node.isLearner
       ? record.learners?.find((one) => one.address === address)
