@@ -97,7 +97,7 @@ function neutronRefusal(
   };
   const found = findInstance(view, { header: (header) => headers[header] });
   if (found.type === 'problem') return { status: STATUS_OF.notFound, reason: found.problem.message };
-  const dropped = 'the client needs a session token, which that proxy drops';
+  const dropped = "the client needs a session token, which Neutron's proxy drops";
   return needsToken ? { status: STATUS_OF[TOKEN_NEEDED.reason], reason: dropped } : null;
 }
 

@@ -54,7 +54,7 @@ export function segmentId({ bridge, vlan }: Omit<AssignedNetwork, 'network'>): s
 export function explainAlias(one: AssignedNetwork, other: AssignedNetwork): string | null {
   if (one.bridge === other.bridge) return null;
   const { bridge } = one.bridge.length > other.bridge.length ? one : other;
-  return `${bridge} is treated as ${withVlanTag(bridge)}, because Proxmox gives that name to the bridge of this VLAN, and VLAN 1 is the untagged one. If ${bridge} is an unrelated bridge, give it a name that does not end in "v" and a number. Otherwise use one spelling for both`;
+  return `${bridge} is treated as ${withVlanTag(bridge)}, because Proxmox gives that name to the bridge of this VLAN, and VLAN 1 is the untagged one. If ${bridge} is an unrelated bridge, give it a name that does not end in "v" and a number. If it is the VLAN's bridge, use the same spelling in both assignments`;
 }
 
 /** Turns Proxmox's name for the bridge of a VLAN, such as `vmbr1v20`, into `vmbr1:20`. Other names stay as they are. */

@@ -126,7 +126,7 @@ function* ofGrants(name: string, before: HostAccess, after: HostAccess): Iterabl
         after,
       ),
     );
-    const nextAddress = `the next address of the host ${quote(name)} in the network ${network}`;
+    const nextAddress = `the next address that the host ${quote(name)} gets in the network ${network}`;
     const nextAfter = nextGrant(after, network);
     const hasLostAddress = before.addresses.some(
       ([one]) => networkNameOf(one) === network && !grantsAfter.has(one),

@@ -66,7 +66,7 @@ const HIDDEN_PAGE = z
     values: z
       .record(z.string(), z.string().nullable())
       .describe(
-        'The hidden values by path. The first page also lists those above the requested path, as null if the caller may not read them',
+        'The hidden values (such as /a while /a/b exists), by path. The first page also lists those above the requested path, as null if the caller may not read them',
       ),
     cursor: CURSOR,
   } satisfies ShapeOf<HiddenPage>)

@@ -51,7 +51,9 @@ export class AccessCheck {
     if (cause !== null || this.#accessAt(read, scan.version) !== 'range') return cause;
     // A range may serve a guest well. But an agent that had a grant of its own keeps its files.
     const hadOwn = this.#accessAt(read, timeline.version - 1) === 'own';
-    return hadOwn ? 'it has lost its host or its mapping, and only a range serves it' : null;
+    return hadOwn
+      ? 'it has lost its host or its mapping, and now gets only the metadata of its address range'
+      : null;
   }
 
   #evaluateRead(read: SeenRequest): AppliedResult {

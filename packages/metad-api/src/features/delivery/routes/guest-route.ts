@@ -58,7 +58,12 @@ export function guestRoute(app: PortApp, { feed, guestCounter }: DeliveryParts):
     summary: 'Count the served, refused, silent and failed guests of each network, on all nodes',
     ...needs(['read', 'rules', 'metrics']),
     request: { query: queryOf(z.object(FORMAT_QUERY)) },
-    responses: { 200: response('The networks with the most refused guests first', documentContent(GUESTS)) },
+    responses: {
+      200: response(
+        'The counts of each network. Networks with the most refused guests come first',
+        documentContent(GUESTS),
+      ),
+    },
   });
   addRoute(app, route, async (c) => {
     const body = await guestCounter.countGuests();

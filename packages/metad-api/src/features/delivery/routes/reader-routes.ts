@@ -34,7 +34,9 @@ const READER = z
     address: z
       .string()
       .nullable()
-      .describe('Null for a range, and for a host that will be a reader once it gets an address'),
+      .describe(
+        'Null for a range, and for a host that will be able to read the path once it gets an address',
+      ),
     range: z.string().nullable(),
     value: z
       .string()
@@ -42,7 +44,7 @@ const READER = z
       .describe('The path of one value that the reader can see. Null if the reader sees only boot files'),
     keys: z
       .array(z.string())
-      .describe("Up to 16 keys of the reader's mapping through which the requested data appears below /self"),
+      .describe('The mapping keys (up to 16) under which this reader sees the requested data in /self'),
     rule: z
       .string()
       .nullable()

@@ -102,7 +102,7 @@ const REQUESTS = z
           time: z.iso.datetime(),
         } satisfies ShapeOf<Gap>),
       )
-      .describe('Requests before these times may be missing'),
+      .describe('Gaps in the request logs of the nodes. Requests before the time of a gap may be missing'),
   } satisfies ShapeOf<GuestRequests>)
   .meta({ id: 'GuestRequests' });
 

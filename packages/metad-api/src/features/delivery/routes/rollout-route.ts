@@ -58,7 +58,7 @@ const QUERY = z.object({
   active: wholeNumber({ min: 1, max: MAX_ACTIVE_SECONDS }, `expected 1 to ${MAX_ACTIVE_SECONDS} seconds`)
     .optional()
     .describe(
-      'Considers only requests that are open, or at most this many seconds old. A node that restarted or became unreachable before that period then makes no host `unknown`',
+      'Considers only requests that are open, or at most this many seconds old. A node that restarted or became unreachable before that period does not cause the state `unknown` for any host',
     ),
   pause: wholeNumber({ min: 1, max: MAX_ACTIVE_SECONDS }, `expected 1 to ${MAX_ACTIVE_SECONDS} seconds`)
     .optional()

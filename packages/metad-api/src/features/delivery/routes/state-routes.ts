@@ -115,7 +115,9 @@ const HOST_VM = z.object({
   drive: z
     .enum(DRIVE_STATES)
     .optional()
-    .describe("Whether the VM's cloud-init drive has metad's snippet. Absent without a drive"),
+    .describe(
+      "Whether the VM's cloud-init drive has metad's snippet, which makes the guest fetch its boot files from metad. Absent without a drive",
+    ),
   reboot: z
     .enum(REBOOT_STATES)
     .describe('Whether a cloud-init guest can safely reboot while the cluster is unreachable'),

@@ -53,7 +53,7 @@ function planEnrollment(view: StateView, nic: string, vms: VmLookup): Checked<En
   const { name, uuid, nics, tags, proof, source } = vm;
   if (source.isUntrusted)
     return conflict(
-      `only an invited learner reports this VM, and such a node is not trusted for enrollment; make sure that the gateway ${source.name} can reach a voter`,
+      `only an invited learner (a read-only node that has joined with an invitation) reports this VM, and such a node is not trusted for enrollment; make sure that the gateway ${source.name} can reach a voter`,
     );
   if (others.some((one) => one.uuid !== uuid))
     return conflict(`several VMs have the NIC ${nic}; give each VM its own MAC address, and try again`);

@@ -187,7 +187,7 @@ function describeFailures(failures: readonly ListFailure[]): string {
     .slice(0, MAX_LISTED_GATEWAYS)
     .map(({ name, problem }) =>
       problem === null
-        ? `${name} has sent no list to this node`
+        ? `${name} has sent no list of its VMs to this node`
         : `${name} can't list all VMs: ${JSON.stringify(problem)}`,
     );
   const advice = failures.some(({ problem }) => problem === null)

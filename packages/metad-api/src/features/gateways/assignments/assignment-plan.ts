@@ -132,7 +132,7 @@ function explainUnmanaged(bridge: string, manages: GatewayAccess['manages']): st
   const advice = manages(tagged.replace(/:.*/, ''))
     ? `; if that is Proxmox's bridge for a VLAN, specify it as ${tagged}`
     : '';
-  return `the managed_bridges of its newest key don't include ${bridge}${advice}`;
+  return `the managed_bridges of the gateway's newest key don't include ${bridge}${advice}`;
 }
 
 function isAmong(remove: NonNullable<AssignmentChange['remove']>): (one: AssignedNetwork) => boolean {

@@ -56,7 +56,7 @@ const MAX_NETWORKS = 256;
 
 const EXPECTED_KEY = 'expected an Ed25519 public key as PEM';
 const EXPECTED_NETWORKS = `expected a list of 1 to ${MAX_NETWORKS} networks`;
-const EXPIRES = 'expected a date such as "2027-01-31", a time such as "90d" or "12h", or null';
+const EXPIRES = 'expected a date such as "2027-01-31", a duration such as "90d" or "12h", or null';
 
 const BODY = z.strictObject({
   networks: z
@@ -68,7 +68,7 @@ const BODY = z.strictObject({
     .max(MAX_NETWORKS, `expected at most ${MAX_NETWORKS} items`)
     .optional()
     .describe(
-      'The bridges and VLANs of those networks. Assignments of other networks to these bridges and VLANs are then refused',
+      'The bridges and VLANs of the networks in `networks`. Assignments of other networks to these bridges and VLANs are then refused',
     ),
   managedBridges: MANAGED_BRIDGES,
   publicKey: z.string(EXPECTED_KEY).max(1024, EXPECTED_KEY).describe('Ed25519, as PEM'),

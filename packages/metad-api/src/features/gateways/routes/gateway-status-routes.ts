@@ -48,7 +48,7 @@ const STATUS = {
     .string()
     .nullable()
     .describe(
-      "The gateway's release. Null if the gateway has sent no report, as are `guard`, `authorities` and `counts`",
+      "The gateway's release. If the gateway has sent no report, this field, `guard`, `authorities` and `counts` are null",
     ),
   guard: z.boolean().nullable(),
   authorities: z

@@ -45,7 +45,7 @@ export function describeCondition(name: string, host: HostRecord, diagnosis: Dia
   const { code, vm, rival, original, isOwn: own = false } = diagnosis;
   const [message, remedy = null, command = null] = explain(hostArgument(name), host, diagnosis);
   const notes = [
-    rival && `${titleOf(rival)} is not served by this host, although it has ${uuidAndNicsOf(rival)}`,
+    rival && `${titleOf(rival)} does not get this host's metadata, although it has ${uuidAndNicsOf(rival)}`,
     rival && hasFormerUuid(host, rival) && RESTORED,
     original &&
       `the served VM may be a copy, because another VM has the fingerprint that was stored at enrollment: ${titleOf(original)}`,
@@ -77,7 +77,7 @@ function explain(name: string, host: HostRecord, diagnosis: Diagnosis): Explanat
     return gatewaysWithoutList
       ? [
           `the host's VM was not found, but may have moved to a gateway that has not listed its VMs: ${gatewaysWithoutList.slice(0, MAX_LISTED_GATEWAYS).join(', ')}`,
-          'start or upgrade that gateway, or remove it if it is retired',
+          'start or upgrade that gateway, or remove it if it is no longer in use',
         ]
       : ['no gateway reports its VM', 'metadctl host prune --dry-run tells whether the VM is gone'];
   const title = titleOf(vm);
@@ -101,7 +101,7 @@ function explain(name: string, host: HostRecord, diagnosis: Diagnosis): Explanat
     case 'noUuid':
       return [
         `${title} may be this host's VM, but has no UUID`,
-        `if it is, give it the UUID ${host.enrolled?.uuid} again`,
+        `if it is this host's VM, give it the UUID ${host.enrolled?.uuid} again`,
       ];
     case 'otherTenant':
       if (diagnosis.added)
@@ -153,9 +153,9 @@ function adviceIfSameVm({ enrolled, tenant }: HostRecord, { added }: Diagnosis):
 }
 
 function adviceIfOtherVm(host: HostRecord, vm: SeenVm, { code }: Diagnosis): string {
-  if (code === 'otherNic') return 'Otherwise give it a new UUID';
-  if (hasFormerUuid(host, vm)) return 'Otherwise give it a UUID and a MAC address of its own';
-  return "Otherwise give it another MAC address. Only if the host's own VM is deleted, free the address with metadctl host release HOST NIC";
+  if (code === 'otherNic') return 'If it is a different VM, give it a new UUID';
+  if (hasFormerUuid(host, vm)) return 'If it is a different VM, give it a UUID and a MAC address of its own';
+  return "If it is a different VM, give it another MAC address. Only if the host's own VM is deleted, free the address with metadctl host release HOST NIC";
 }
 
 function hasFormerUuid({ enrolled, instanceId }: HostRecord, { uuid }: SeenVm): boolean {

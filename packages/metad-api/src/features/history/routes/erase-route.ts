@@ -69,7 +69,7 @@ const PREVIEW = createRoute({
                 erased: z
                   .boolean()
                   .describe(
-                    `Whether an erase removes the hidden values. False below feature level ${ERASES_HIDDEN_LEVEL}`,
+                    `Whether an erase removes the hidden values (such as /a while /a/b exists). False below feature level ${ERASES_HIDDEN_LEVEL}`,
                   ),
               } satisfies ShapeOf<NonNullable<ErasePreview['hidden']>>)
               .optional()

@@ -166,7 +166,7 @@ function warningsOfLostMode(
   // A mode that all addresses have becomes that of the host.
   if (lost === undefined || presentAddresses.every(requiresToken)) return [];
   return [
-    `the removed address ${lost} required a session token, but the host's next address may not; to keep the requirement, give the host the session mode "required"`,
+    `the removed address ${lost} required a session token, but an address that the host gets later may not; to keep the requirement, give the host the session mode "required"`,
   ];
 }
 

@@ -179,7 +179,7 @@ export function* putHost(
   size: WriteSize,
 ): Steps<Checked<ContentCommand[]>> {
   if (creates && (!HOST_NAME.test(name) || canonicalClient(name) !== null)) {
-    const expected = 'up to 253 letters, digits, ".", "_" and "-" that are not an address';
+    const expected = 'up to 253 letters, digits, ".", "_" and "-", and the name must not be an address';
     return refuse(badRequest(`${JSON.stringify(name)} is not a host name; expected ${expected}`));
   }
   const checked = checkDocument(

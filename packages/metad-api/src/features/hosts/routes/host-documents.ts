@@ -63,7 +63,10 @@ export const CONDITION = z
     code: z.enum(CONDITION_CODES),
     message: z.string(),
     remedy: z.string().nullable(),
-    command: z.string().nullable().describe('The command in the remedy, if it is safe to run as it is'),
+    command: z
+      .string()
+      .nullable()
+      .describe('The command that `remedy` suggests, if it is safe to run unchanged'),
     vm: z
       .object({
         gateway: z.string(),
