@@ -317,5 +317,5 @@ function findForeign(id: number, found: Metrics, asked: Metrics): string | null 
     (askedLogId === null ||
       (foundLogId.leader_id.term - askedLogId.leader_id.term || foundLogId.index - askedLogId.index) > 0);
   if (hasNewerMembership || found.instance === (asked.instances[id] ?? found.instance)) return null;
-  return `node ${id} answers there on another data directory than the member's`;
+  return `node ${id} responds at the member's address, but with a different data directory than the cluster expects`;
 }

@@ -94,7 +94,7 @@ function tableOf(
       : []),
     ...(isOutranked
       ? [
-          'a voter with a higher priority will become the leader after it has been healthy for 10 s, or for up to 8 minutes if it has failed repeatedly',
+          'a voter with a higher priority will become the leader after it has been healthy for 10 s; if that voter has failed repeatedly, it must stay healthy for up to 8 minutes',
         ]
       : []),
     ...(isChanging ? ['a change of the voters is in progress'] : []),

@@ -167,7 +167,8 @@ function findProblem(view: EndpointsView): string | null {
       `node ${asked.id} was removed from the cluster; for the current status, query one of the members above ` +
       'with --endpoints'
     );
-  if (asked.state === 'Shutdown') return `node ${asked.id} is in quarantine; run metadctl check health`;
+  if (asked.state === 'Shutdown')
+    return `node ${asked.id} is in quarantine, so it does not take part in the cluster; run metadctl check health`;
   const hasLeader = leader !== null || asked.current_leader !== null;
   if (hasLeader && hasQuorum) return null;
   return (

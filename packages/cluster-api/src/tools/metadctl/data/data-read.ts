@@ -76,7 +76,9 @@ export function findCommand(options: ProgramOptions): Command {
           found.set(match, value);
         if (found.size === 0) {
           const cannotSearchHidden = (await client.data.hidden(path, { signal })) === null;
-          const limit = cannotSearchHidden ? "; a node before release 0.4.0 can't search hidden values" : '';
+          const limit = cannotSearchHidden
+            ? "; a node before release 0.4.0 can't search hidden values (values at paths that also have children)"
+            : '';
           throw new CommandError(`found no ${JSON.stringify(text)}${limit}`, EXIT.notFound);
         }
         if (output !== 'table') for (const match of hidden) warn(`${printable(match)} is ${HIDDEN}`);

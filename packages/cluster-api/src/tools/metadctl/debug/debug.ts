@@ -23,7 +23,10 @@ import { tar } from './tar.ts';
 /** The next step after a failed request, by HTTP status. */
 const ADVICE = new Map<number | null, string>([
   [401, 'Check that this node accepts your token or certificate'],
-  [403, 'Use a credential with the scope admin, and do not list invited learners in --endpoints'],
+  [
+    403,
+    'Use a credential with the scope admin, and do not list invited learners (read-only nodes that have joined with an invitation) in --endpoints',
+  ],
   [404, 'Check that this is a manage port, and upgrade the node if its release is older than 0.9.0'],
   [409, 'Wait until the other CPU profile has finished, and run the command again'],
 ]);

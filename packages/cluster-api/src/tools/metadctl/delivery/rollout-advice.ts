@@ -40,7 +40,9 @@ function adviceOnFailures(rollout: GateResult, flags: GateFlags): string[] {
   const blamed = hosts.filter(({ state, failingSince }) => state === 'failed' && !failingSince);
   const lines: string[] = [];
   if (blamed.length > 0 && blamed.every(({ lockedOut }) => lockedOut))
-    lines.push(`The failed hosts are locked out. Restore their access, or run metadctl undo ${version}.`);
+    lines.push(
+      `The failed hosts are locked out of their metadata. Restore their access, or run metadctl undo ${version}.`,
+    );
   else if ((counts.failed ?? 0) > failingBefore)
     lines.push(
       `Check the log on each failed host for the cause. Fix it on the host or in the data, or run metadctl undo ${version}.`,
@@ -101,6 +103,6 @@ function adviceOnUnreachable({ node, awaySince }: UnresponsiveNode, { active }: 
     return `Node ${node} did not respond, and may have served some of the unknown hosts: ${remedy}.`;
   const awayMs = Math.max(1, Math.floor((Date.now() - Date.parse(awaySince)) / 1000)) * 1000;
   const shorter =
-    active === undefined || active >= awayMs ? 'with an --active time shorter than that' : 'again';
+    active === undefined || active >= awayMs ? 'with an --active duration shorter than that' : 'again';
   return `Node ${node} has been unreachable for ${formatMs(awayMs)}. Start the node, or ignore it by running this command ${shorter}.`;
 }

@@ -9,7 +9,8 @@ import { CommandError } from './command-error.ts';
 export type MetaValues = ReadonlyMap<string, string>;
 
 export function parseMetaKey(key: string): string {
-  if (key === 'instance-id') throw new InvalidArgumentError('Set this key with host edit --instance-id.');
+  if (key === 'instance-id')
+    throw new InvalidArgumentError('Set the instance-id with metadctl host edit --instance-id.');
   if (/^[a-z_][\w-]{0,62}$/i.test(key)) return key;
   throw new InvalidArgumentError(
     'A key has up to 63 letters, digits, "_" and "-", and starts with a letter.',

@@ -166,7 +166,7 @@ async function warnOfLosses(
   const dropped = previous?.managedBridges?.filter((one) => !managedBridges?.includes(one)) ?? [];
   if (dropped.length > 0)
     warn(
-      `the previous key has --managed_bridges ${shellWord(dropped.join())}, which the new key does not inherit; with the new file, the gateway serves assigned networks only on the managed bridges listed in that file`,
+      `the gateway's previous key has --managed_bridges ${shellWord(dropped.join())}, which the new key does not inherit; with the new file, the gateway serves assigned networks only on the managed bridges listed in that file`,
     );
   for (const warning of warnings) warn(printable(warning));
 }

@@ -197,12 +197,12 @@ function formatContent({
       (name ?? range) === null
         ? `To add it, run metadctl host add NAME ${address}.`
         : `To let it read a path, run metadctl ${remedy} --path KEY=PATH.`;
-    return `${title} sees nothing: it has neither a mapping nor rules.\n${advice}`;
+    return `${title} sees nothing: it has neither a /self mapping nor access rules.\n${advice}`;
   }
   const rows = explanations.flatMap(({ branches }) => rowsIn(branches));
   const show = range === null ? `host show ${address}` : `range show ${range}`;
   if (rows.length === 0 && !hidesRest)
-    return `${title} sees nothing there: no key of its mapping leads to this path.\nmetadctl ${show} lists the keys.`;
+    return `${title} sees nothing there: no key of its /self mapping leads to this path.\nmetadctl ${show} lists the keys.`;
   const table = [HEADINGS, ...rows, ...(hidesRest ? [REST] : [])];
   const lines = formatTable(table)
     .split('\n')

@@ -136,7 +136,7 @@ export async function selectExistingHost(
   const selected = await selectHost(text, session, how);
   if (exists(selected.host)) return selected;
   throw new CommandError(
-    `${text} has neither a mapping nor rules; add it with metadctl host add NAME ${text}`,
+    `${text} has neither a /self mapping nor access rules; add it with metadctl host add NAME ${text}`,
     EXIT.notFound,
   );
 }

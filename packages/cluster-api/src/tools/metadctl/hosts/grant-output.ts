@@ -10,7 +10,7 @@ export function formatGrant({ mapping, rules }: Grant): string[] {
   ]);
   const allowed =
     rules === null
-      ? ['no rules: it may read what its mapping shows']
+      ? ['no rules: it may read the targets of its /self mapping']
       : rules.length === 0
         ? ['an empty list of rules: it may read nothing']
         : rules.map(ruleText);

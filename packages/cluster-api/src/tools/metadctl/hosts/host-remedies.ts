@@ -74,7 +74,7 @@ async function planReattach(
   const { record, conditions } = (await selectExistingHost(text, session)).host;
   if (!record?.enrolled)
     throw new CommandError(
-      `${printable(text)} is not enrolled, so it cannot be reattached; to give it a new address, use metadctl host bind`,
+      `${printable(text)} is not enrolled (automatically registered), so it cannot be reattached to a VM; to give it a new address, use metadctl host bind`,
       EXIT.conflict,
     );
   const { name, enrolled, macs = [], instanceId } = record;
@@ -83,7 +83,7 @@ async function planReattach(
   const proof = vm?.proof || undefined;
   const warnings = vm
     ? []
-    : [`no gateway has confirmed this UUID and these NICs; check them with metadctl host show ${name}`];
+    : [`no gateway has confirmed the VM's UUID and NICs; check them with metadctl host show ${name}`];
   // A guest that boots from a drive takes its instance id from there, and ignores the UUID.
   const hasDrive = vm?.drive === 'snippet' || vm?.drive === 'plain';
   const isDriveUnknown = vm === null || vm.drive === 'unknown';

@@ -70,7 +70,7 @@ async function awaitName(text: string, patienceMs: number, session: ManageSessio
     });
   return await waitUntil(
     read,
-    (name) => (name === '' ? `no host or enrolled VM is called "${printable(text)}"` : null),
+    (name) => (name === '' ? `no host or automatically registered VM is called "${printable(text)}"` : null),
     {
       signal: session.signal,
       patienceMs,

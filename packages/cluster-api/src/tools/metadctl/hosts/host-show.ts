@@ -123,7 +123,7 @@ function formatHost(host: Host, seen: Seen): string {
   // gets no more access than that.
   const next = [...releasedGrantsOf(host.record)].flatMap(([network, grant]) => [
     '',
-    `the next address in ${network} gets at most this access:`,
+    `the host's next address in ${network} gets at most this access:`,
     ...formatGrant(grant),
   ]);
   if (!grantsDiffer(addressGrants))

@@ -182,7 +182,7 @@ function withdrawCommand(options: ProgramOptions): Command {
         );
         showDone(
           version,
-          'Withdrawn. Verifiers may accept the affected tokens until they fetch the key set again.',
+          'Revoked. Verifiers may accept the affected tokens until they fetch the key set again.',
           session,
         );
       }),
