@@ -189,7 +189,7 @@ function Summary({ view }: { readonly view: ClusterView }) {
           !view.hasQuorum ? 'bad' : faultTolerance === 0 ? 'warn' : '',
         ],
     [
-      'Members responding',
+      'Members up',
       `${answering} of ${all.length}`,
       `${count(voters.length, 'voter')}, ${count(learners, 'learner')}`,
       answering < all.length ? 'warn' : '',

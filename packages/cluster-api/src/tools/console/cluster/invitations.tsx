@@ -156,7 +156,7 @@ function InviteDialog({ onCreated, onClose }: Readonly<Record<'onCreated' | 'onC
           {...bind('removeAfter')}
         />
         <Check
-          label="The learners may forward the reports of guests"
+          label="The learners may forward the SSH host keys and passwords that guests report"
           checked={form.reports}
           onChange={(reports) => setForm({ ...form, reports })}
         />

@@ -19,7 +19,8 @@ const STATES: Readonly<Record<AppliedState, { readonly tone: Tone; readonly mean
   applied: { tone: 'good', meaning: 'These hosts report that they have applied the change' },
   failed: {
     tone: 'bad',
-    meaning: 'These hosts report that they could not apply the change, or the change has locked them out',
+    meaning:
+      'These hosts report that they could not apply the change, or the change causes their requests to be refused',
   },
   delivered: { tone: 'good', meaning: 'These hosts were sent the change' },
   behind: {

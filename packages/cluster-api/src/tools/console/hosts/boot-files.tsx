@@ -186,7 +186,10 @@ async function readFile(
       : { text: null, origin: `${BINARY} It is served at ${path}.` };
   }
   if (!mayAccess(scopes, 'read', bootPathOf(owner)))
-    return { text: null, origin: 'This file is not served now, and your token may not read the stored one.' };
+    return {
+      text: null,
+      origin: 'This file is not served now, and your token is not allowed to read the stored file.',
+    };
   const stored = await readStoredFile(client, owner, file, options);
   if (!stored.found) return { text: null, origin: 'This file is missing.' };
   const text = textIn(stored.value);

@@ -32,7 +32,7 @@ async function keepEnrolled(
   } catch (error) {
     if (!isForbidden(error)) throw error;
     warn(
-      `this credential may not list hosts, so --prune keeps data that may belong to enrolled hosts, such as /nodes/${[...spared][0]}`,
+      `this credential is not allowed to list hosts, so --prune keeps data that may belong to enrolled (automatically registered) hosts, such as /nodes/${[...spared][0]}`,
     );
     return spared;
   }

@@ -71,7 +71,7 @@ export async function exportTo(folder: string, flags: ExportFlags, session: Mana
   const enrolled = all.hosts.size - actual.hosts.size;
   if (enrolled > 0)
     session.warn(
-      `the files omit ${plural(enrolled, 'enrolled host')}, including their data and boot files; to save everything, use metadctl backup`,
+      `the files omit ${plural(enrolled, 'enrolled host')} (registered automatically), including their data and boot files; to save everything, use metadctl backup`,
     );
   if (session.client.version !== version)
     session.warn(

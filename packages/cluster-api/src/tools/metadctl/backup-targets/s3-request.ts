@@ -95,7 +95,7 @@ export async function requestS3<T>(
 ): Promise<T> {
   const { settings, signal } = server;
   const { proxy } = settings;
-  const through = proxy && `through the proxy ${proxy.url.origin} of ${proxy.variable}`;
+  const through = proxy && `through the proxy ${proxy.url.origin} set in ${proxy.variable}`;
   for (let attempt = 0; ; attempt += 1) {
     try {
       const response = await send(server, request);

@@ -41,7 +41,7 @@ export function readS3Settings(bucket: string, env: NodeJS.ProcessEnv): S3Settin
   const secretAccessKey = readVariable(env, 'AWS_SECRET_ACCESS_KEY');
   if (accessKeyId === undefined || secretAccessKey === undefined)
     throw invalid(
-      'a bucket needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY; profiles and instance roles are not used',
+      'a bucket needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY; AWS profiles and instance roles are not used',
     );
   const region = readVariable(env, 'AWS_REGION') ?? readVariable(env, 'AWS_DEFAULT_REGION') ?? 'us-east-1';
   if (!/^[\w-]{1,64}$/.test(region))

@@ -237,7 +237,7 @@ function restoreCommand(options: ProgramOptions): Command {
     )
     .option(
       '--keep_sessions',
-      'For a backup from release 0.2.0, also restore the settings for which clients need a session token. ' +
+      'For a backup from release 0.2.0, also restore the settings that specify which clients need a session token. ' +
         'Newer backups always restore these settings',
     )
     .option(

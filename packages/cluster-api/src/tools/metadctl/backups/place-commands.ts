@@ -78,7 +78,7 @@ async function retire(name: string, session: ManageSession): Promise<void> {
     { name, retired: true },
     {
       table: () =>
-        `retired the place ${name}; the cluster no longer expects backups there, and existing backups are kept`,
+        `retired the backup place ${name}; the cluster no longer expects backups there, and existing backups are kept`,
       value: () => name,
     },
   );

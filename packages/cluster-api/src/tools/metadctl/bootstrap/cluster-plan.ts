@@ -44,7 +44,7 @@ export async function planCluster(addresses: readonly string[], sources: Sources
     const otherwise =
       member === undefined
         ? `If all data is lost, run metadctl cluster restore BACKUP ${addresses.join(' ')}`
-        : `To add one, run metadctl init --add ${words}`;
+        : `To add a node, run metadctl init --add ${words}`;
     throw conflict(
       `the cluster has no node at ${list}. If a node has moved there, run metadctl cluster move ${words}. ${otherwise}`,
     );

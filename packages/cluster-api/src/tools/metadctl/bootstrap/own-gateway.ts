@@ -33,7 +33,7 @@ export async function checkGateway(wanted: Bridged, { keys, options }: Job): Pro
   const names = interfaceNames();
   if (!names.includes(wanted.bridge))
     throw new CommandError(
-      `--bridge: this machine has no ${wanted.bridge}, only ${names.join(', ')}`,
+      `--bridge: this machine has no network interface ${wanted.bridge}, only ${names.join(', ')}`,
       EXIT.usage,
     );
   const failure = '--bridge needs the package metad-gateway';

@@ -71,7 +71,7 @@ async function checkData({ trust, ...flags }: CheckFlags, session: ManageSession
   const isDecided = !['disputed', 'incomplete'].includes(resultOf(checked.comparison, checked.view));
   // A repair also waits if the nodes run different releases, and `--trust` overrules that.
   if (isDecided && checked.view.members.every(({ damage }) => damage === null)) {
-    session.warn('--trust has no effect, because a majority agrees');
+    session.warn('--trust has no effect, because a majority agrees on the data');
     return report(checked, session);
   }
   await imposeRows(checked, { trust, ...flags }, session);

@@ -128,11 +128,11 @@ const checkUses = checked(
 );
 const checkSpan = checked(
   (text) => isUnlimited(text) || readDuration(text) > 0,
-  'a time such as 10m or 1d, or never',
+  'a duration such as 10m or 1d, or never',
 );
 const checkExpiry = checked(
   (text) => isUnlimited(text) || readDuration(text) > 0 || /^\d{4}-\d\d-\d\d/.test(text),
-  'a time such as 1h or 90d, a date such as 2027-01-31, or never',
+  'a duration such as 1h or 90d, a date such as 2027-01-31, or never',
 );
 
 /**

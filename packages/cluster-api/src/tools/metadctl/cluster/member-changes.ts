@@ -178,7 +178,7 @@ export class MemberChanges {
       throw new CommandError('this is the only voter; add another one first, with metadctl member add');
     const unreachable = members.filter(({ id, isConnected }) => voters.includes(id) && !isConnected);
     if (2 * unreachable.length >= voters.length) {
-      const reason = `the other voters need ${listNodes(unreachable)}, which can't be reached`;
+      const reason = `a quorum of the remaining voters needs ${listNodes(unreachable)}, which can't be reached`;
       throw new CommandError(
         `this would stop the cluster, because ${reason}; start or replace each unreachable voter first`,
       );
