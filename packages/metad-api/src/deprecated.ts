@@ -153,7 +153,10 @@ export function compatibleMembers(current: CurrentMembers, routes: readonly Rout
   const handle = addRoutes(current.manage.app, routes);
   const manage: OldManageHandler = (old, writer) => {
     const { request, answer, done } = currentExchange(old, writer, accountOfPeer);
-    const stream = () => Promise.reject(new Error('a streamed answer needs manage.handle'));
+    const stream = () =>
+      Promise.reject(
+        new Error('the deprecated manage() cannot stream a response; call manage.handle() instead'),
+      );
     handle(request, { answer, stream, abort: done });
   };
   return {

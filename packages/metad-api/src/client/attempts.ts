@@ -233,7 +233,7 @@ function isDenial({ result }: Attempt): boolean {
 
 function doubtedDenial(node: RingNode, unresponsive: readonly RingNode[]): Attempt {
   const origins = unresponsive.map(({ url }) => url.origin).join(', ');
-  const reason = `denied access, but may not know the credential, because the node is wiped or has lost contact with the leader; no response from ${origins}`;
+  const reason = `denied access, but may not know the credential, because the node has lost its data or its contact with the leader; no response from ${origins}`;
   return { node, result: noAnswer(reason, false), isDoubtedDenial: true };
 }
 

@@ -330,7 +330,7 @@ export class Audience {
     if (!applied || rollout.counts.applied !== undefined) return rollout;
     throw new MetadError(
       'invalid',
-      "this node can't tell what hosts have applied; upgrade it, or use a voter that runs a later release",
+      "this node can't tell which hosts have applied the change; upgrade it, or use a voter that runs a later release",
     );
   }
 

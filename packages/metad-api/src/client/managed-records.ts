@@ -193,7 +193,7 @@ export const RANGES: Collection<ManagedRange, RangeListOptions> = {
   filtersOf: ({ network }) => ({ network }),
   pathOf: (range) => {
     if (/^[^/]+\/[^/]+$/.test(range)) return range;
-    throw new MetadError('invalid', `${JSON.stringify(range)} is not a range; write 10.0.8.0/24`);
+    throw new MetadError('invalid', `${JSON.stringify(range)} is not a range; write one such as 10.0.8.0/24`);
   },
 };
 

@@ -122,7 +122,7 @@ const TABLE = {
     column: 'CHOICES',
     help: "Additional profiles for automatically registered VMs, separated by commas. A new VM gets each listed profile whose name matches one of the VM's tags",
     heading: 'Profiles by tag',
-    hint: 'Optional profiles. A new VM gets each profile whose name matches one of its tags.',
+    hint: "Optional profiles. A new VM gets each listed profile whose name matches one of the VM's tags.",
   },
   enrollLimit: {
     type: 'count',

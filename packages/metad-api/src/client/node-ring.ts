@@ -73,7 +73,7 @@ function parseEndpoint(endpoint: string): URL {
   const url = URL.canParse(endpoint) ? new URL(endpoint) : null;
   if (url === null || !/^https?:$/.test(url.protocol)) {
     throw new TypeError(
-      `endpoints: ${JSON.stringify(endpoint)} is not an http or https URL; write http://10.0.0.1:8080`,
+      `endpoints: ${JSON.stringify(endpoint)} is not an http or https URL; write one such as http://10.0.0.1:8080`,
     );
   }
   if (url.search !== '' || url.hash !== '' || url.username !== '' || url.password !== '') {

@@ -24,7 +24,8 @@ export function hostArgument(name: string): string {
 
 /** A request can't tell a VM that has changed from a copy of it. The host's condition can. */
 const seeHost = (host = '') => `see metadctl host show ${hostArgument(host)}`;
-const NO_BLIND_BIND = 'Check before metadctl host bind, or two VMs may share a host';
+const NO_BLIND_BIND =
+  'Check that it is the same VM before you run metadctl host bind, or two VMs may share a host';
 const REBOOT = 'reboot the VM unless it continues to boot by itself';
 
 /**
@@ -33,16 +34,16 @@ const REBOOT = 'reboot the VM unless it continues to boot by itself';
  */
 const WORDS = {
   macReused: ({ nic = 'its MAC address', host }) => [
-    `${nic} is enrolled for another VM, as ${host}`,
+    `${nic} is enrolled for another VM, as the host ${host}`,
     `if the VM is new, give it another MAC address. Otherwise ${seeHost(host)}`,
   ],
   uuidLost: ({ host }) => [
     `${host} serves only the VM with its UUID, and the gateway reports no UUID`,
-    'restore the UUID, or upgrade the gateway if it runs 0.6.0',
+    "restore the VM's UUID, or upgrade the gateway if it runs 0.6.0",
   ],
   nicHasGrant: ({ nic }) => [
     `its NIC ${nic} already has a mapping or rules`,
-    'remove them, or use metadctl host add with --profile',
+    "remove the NIC's mapping and rules, or use metadctl host add with --profile",
   ],
   vmHasHost: ({ host }) => ['the VM is already registered', `${seeHost(host)}. ${NO_BLIND_BIND}`],
   uuidTaken: ({ host }) => [
@@ -51,7 +52,7 @@ const WORDS = {
   ],
   otherTenant: ({ nic, host }) => [
     `its MAC address is registered as ${nic} for the host ${host}, which belongs to another tenant`,
-    "if it is that host's VM, connect it to its tenant's network, then stop and start it. Otherwise give it another MAC address, or see docs/operations/enrollment.md#the-tenant-boundary",
+    "if the VM belongs to that host, connect it to that tenant's network, then stop and start the VM. Otherwise give the VM another MAC address, or see docs/operations/enrollment.md#the-tenant-boundary",
   ],
   noUuid: () => [
     'the gateway reports no UUID for the VM',
@@ -72,7 +73,7 @@ const WORDS = {
   tooFast: ({ limit }) => [`its gateway is trying to enroll more than ${limit} VMs at once`, REBOOT],
   noQuorum: () => ['this node cannot reach a quorum', `see metadctl status, and ${REBOOT}`],
   needsVoter: () => [
-    'an invited learner cannot enroll a VM',
+    'an invited learner (a read-only node that has joined with an invitation) cannot enroll a VM',
     'make sure that the gateway also reaches a voter',
   ],
   writeFailed: ({ message }) => [`the write has failed: ${message}`],

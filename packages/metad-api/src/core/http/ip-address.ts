@@ -212,7 +212,7 @@ function parsePrefix(text: string): Prefix {
   const prefix = readPrefix(text);
   if (prefix === null) {
     throw new RangeError(
-      `${JSON.stringify(text)} is not an IP address or range; write 10.0.0.1 or 10.0.0.0/8`,
+      `${JSON.stringify(text)} is not an IP address or range; write one such as 10.0.0.1 or 10.0.0.0/8`,
     );
   }
   return prefix;

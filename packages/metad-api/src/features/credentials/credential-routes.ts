@@ -72,7 +72,7 @@ const SCOPES_SCHEMA = z
   } satisfies ShapeOf<CredentialScopes>)
   .meta({ id: 'Scopes' });
 
-const EXPIRES = 'expected a date such as "2027-01-31", a time such as "90d" or "12h", or null';
+const EXPIRES = 'expected a date such as "2027-01-31", a duration such as "90d" or "12h", or null';
 const BODY = z.strictObject({
   scopes: SCOPES_SCHEMA,
   expires: z.string(EXPIRES).nullable().default(null),

@@ -115,7 +115,7 @@ function vlan(
   if (name.length > MAX_NAME_CHARACTERS)
     findings.gap(
       key,
-      'with the OpenStack data source, cloud-init names this VLAN LINK.ID, which is too long for Linux; shorten the name of its parent link',
+      'with the OpenStack data source, cloud-init names this VLAN after its parent link and its VLAN id, and that name is too long for Linux; shorten the name of its parent link',
     );
   else if (parent.name === undefined || name !== link.name)
     findings.gap(

@@ -60,7 +60,8 @@ function translateRoot(top: YamlMap, findings: Findings): string | undefined {
   const outer = new Section([], top, findings);
   const root = outer.has('network') ? outer.get('network').section() : outer;
   if (root !== outer)
-    for (const [, { key }] of outer.rest()) findings.fault(key, 'is ignored outside of "network"');
+    for (const [, { key }] of outer.rest())
+      findings.fault(key, 'is ignored, because it is outside of the top-level key "network"');
   if (valueAt(top.get('network') ?? top, 'config') === 'disabled') return NO_NETWORK;
   const field = root.get('version');
   const likelyVersion = root.has('config') ? 1 : 2;
@@ -81,7 +82,7 @@ function networkDataOf(network: Network, findings: Findings): string | undefined
   const links = translated.map(({ link }) => link);
   const networks = links.flatMap((link) => novaNetworks(link, findings));
   if (networks.length === 0 && findings.isIncomplete) {
-    findings.gaps.unshift(`no address can be translated, so ${USES_DHCP}`);
+    findings.gaps.unshift(`no address can be translated to OpenStack's format, so ${USES_DHCP}`);
     return undefined;
   }
   const services = sharedServices({ links, dns: network.dns }, findings);

@@ -17,7 +17,7 @@ const HEADERS = /^(?:(?:From |[!-9;-~]*:|[\t ]).*(?:\r\n?|\n|$))*(?:\r\n?|\n)?/;
 /** In a body, this header shows that the parser has missed the start of a part. */
 const LOST_HEADER = /^Content-Type: *text\/(?:cloud-|x-shellscript|x-include|jinja2|part-handler)/im;
 const LOST_PART =
-  'has a part that cloud-init does not find; start each with "--" and the boundary, followed at once by its headers';
+  'has a part that cloud-init does not find; start each part with "--" and the boundary, followed at once by its headers';
 
 /**
  * Yields the parts of a message, and a text for each mistake in its structure. Such a text completes a sentence that

@@ -94,7 +94,7 @@ export function findNewRefusal({ before, after }: BeforeAndAfter, request: SeenR
     before.grantSourceOf(client)?.range === undefined &&
     after.grantSourceOf(next.client)?.range !== undefined;
   return claims !== null && fallsBackToRange
-    ? "only an address range would serve the guest, and an agent that has lost its host does not apply a range's data"
+    ? "only an address range would serve the guest, and the guest's agent does not switch from a host's data to a range's data"
     : explainHiddenPath(after, next, request);
 }
 
@@ -159,7 +159,8 @@ function resolveNeutronInstance({ before, after }: BeforeAndAfter, guest: Guest)
   const host = after.changedInstances.get(old.instanceId) ?? guest.host ?? '';
   const next = after.host(host);
   if (next?.instanceId !== old.instanceId) return 'no host has the instance id';
-  if (![old.tenant, ''].includes(next.tenant) && old.tenant !== '') return 'the host has another tenant';
+  if (![old.tenant, ''].includes(next.tenant) && old.tenant !== '')
+    return "the host's tenant does not match the guest's OpenStack project";
   const ips = next.addresses.filter((one) => !isMacClient(one));
   const addresses = [...ips.filter((one) => one === guest.client), ...ips];
   const client = addresses.find((one) => after.admission.network(networkNameOf(one)).neutron) ?? addresses[0];
