@@ -117,7 +117,7 @@ export function readTokenFile(file: string): readonly string[] | string {
   }
   const tokens = text.trim().split(/\s*\n\s*/);
   if (tokens.length <= MAX_TOKENS && tokens.every(isToken)) return tokens;
-  return `expected ${file} to contain ${TOKEN_FORM}, and at most one more on the next line`;
+  return `expected ${file} to contain ${TOKEN_FORM}, and at most one more token on the next line`;
 }
 
 /** During a rotation: the new token and the old token. */

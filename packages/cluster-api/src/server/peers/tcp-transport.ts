@@ -356,7 +356,7 @@ class Transport extends LinkRouting implements TcpTransport {
   /** Closes the accepted link if it comes from a different process than the one that responds at the member's address. */
   #closeOtherRun({ links }: Peer, found: PeerIdentity): void {
     if (links.accepted && links.accepted.peer.run !== found.run)
-      links.accepted.destroy('another process of this node runs at its address');
+      links.accepted.destroy("another process with the peer's node id runs at the peer's address");
   }
 
   #accept(identity: PeerIdentity, connection: AcceptedConnection): void {

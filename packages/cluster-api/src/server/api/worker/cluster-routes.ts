@@ -42,7 +42,7 @@ const PLACE = z.strictObject({
   scheduled: z
     .boolean()
     .describe(
-      'Whether backups to this place are scheduled. If false, the place is monitored for overdue backups only after its second backup',
+      'Whether backups to this place (folder or bucket prefix) are scheduled. If false, the place is monitored for overdue backups only after its second backup',
     ),
   checked: BACKUP_PLACE.shape.checked,
 } satisfies ShapeOf<PlaceOfBackup>);

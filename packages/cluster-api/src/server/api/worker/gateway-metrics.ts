@@ -25,7 +25,7 @@ export function gatewaysText(
   );
   const problems = sample.gauge(
     'metad_gateway_problems',
-    'Gateways by problem: silent, unguarded, key, connection, clusters, duplicate, shared, warnings, restore, assignment or unserved (a running VM has a NIC that gets no metadata). Zero counts are omitted while the state of any gateway is unknown to this node.',
+    'Gateways by problem: silent, unguarded, key, connection, clusters, duplicate, shared, warnings, restore, assignment or unserved (a running VM has a NIC that gets no metadata). docs/operations/monitoring.md explains the problems. Zero counts are omitted while the state of any gateway is unknown to this node.',
     ['problem'],
   );
   const enrolling = sample.gauge(

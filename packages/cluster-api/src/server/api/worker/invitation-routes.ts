@@ -27,8 +27,8 @@ const PATH = '/v1/cluster/invitations';
 const MAX_USES = 1_000_000;
 
 const USES = `expected a number from 1 to ${MAX_USES}, or null`;
-const EXPIRES = 'expected a time such as "1h" or "90d", a date such as "2027-01-31", or null';
-const SPAN = 'expected a time such as "10m" or "1d", or null';
+const EXPIRES = 'expected a duration such as "1h" or "90d", a date such as "2027-01-31", or null';
+const SPAN = 'expected a duration such as "10m" or "1d", or null';
 const TERMS = z.strictObject({
   uses: z
     .int(USES)
@@ -83,7 +83,9 @@ const NEW_INVITATION = INVITATION.extend({
 } satisfies ShapeOf<Omit<NewInvitation, keyof Invitation>>);
 
 const AUTHOR = WRITE_HEADERS.pick({ 'x-metad-author': true });
-const ID = z.object({ id: z.string().regex(/^[\da-f]{12}$/, 'expected the 12 hex digits of an invitation') });
+const ID = z.object({
+  id: z.string().regex(/^[\da-f]{12}$/, 'expected the 12 hex digits of an invitation id'),
+});
 
 const okWith = (description: string, schema: z.ZodType) => ({
   200: response(description, { 'application/json': z.object({ Ok: schema }) }),

@@ -145,7 +145,7 @@ export class FeatureLevels {
     const text = reasons.join(', ');
     if (text !== logged && text !== '') {
       logger.info(
-        `the feature level stays at ${currentLevel()}, and this node allows ${own.allowed}: ${text}`,
+        `the feature level stays at ${currentLevel()}, although this node allows ${own.allowed}: ${text}`,
       );
     }
     return text;

@@ -81,7 +81,7 @@ export class LeaderCalls {
     if (command.type === 'compareRows')
       return refuse({ type: 'conflict', message: 'only the leader itself may start a consistency check' });
     if (command.type === 'renewVersion')
-      return refuse({ type: 'conflict', message: 'only the leader itself renews the version' });
+      return refuse({ type: 'conflict', message: 'only the leader itself may force a new data version' });
     const { ticket } = call;
     if (ticket === undefined) return this.#propose(call).then(withoutMembership);
     // A ticket lets the sender repeat a write safely. It is valid in one term only, and is executed once.

@@ -67,7 +67,7 @@ export class MovedMembers {
       // For example, the disk is full. The file keeps more than needed until the next change or start.
       this.#logger.warn(
         { err },
-        'the new addresses are recorded in the membership, but could not be removed from new-addresses.json',
+        'the new addresses of members are recorded in the membership, but could not be removed from new-addresses.json',
       );
     }
   }
@@ -80,7 +80,8 @@ export class MovedMembers {
     for (let logged = ''; addresses.pending.size > 0 && !node.isStopped; ) {
       const outcome = await router.execute({ type: 'moveMembers', addresses: addresses.pending });
       const answer = outcome.type === 'done' ? 'done' : problemOf(outcome).message;
-      if (answer !== logged) this.#logger.info({ answer }, 'asked the leader to record the new addresses');
+      if (answer !== logged)
+        this.#logger.info({ answer }, 'asked the leader to record the new addresses of members');
       logged = answer;
       await node.until(() => addresses.pending.size === 0, RETRY_TICKS);
     }

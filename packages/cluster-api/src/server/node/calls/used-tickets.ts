@@ -7,7 +7,10 @@ interface Sender {
   readonly outcomes: Map<number, Promise<CallOutcome>>;
 }
 
-const FORGOTTEN: CallOutcome = { type: 'unknown', message: 'the leader no longer remembers this write' };
+const FORGOTTEN: CallOutcome = {
+  type: 'unknown',
+  message: 'the leader no longer remembers the outcome of this write',
+};
 
 /**
  * The tickets of forwarded writes (see `ForwardedWrites`) that a leader has taken in its term. A ticket identifies a

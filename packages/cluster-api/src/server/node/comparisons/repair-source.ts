@@ -112,7 +112,7 @@ export class RepairSource {
 }
 
 const NO_SNAPSHOT = 'the leader could not send a snapshot: see its log';
-const NO_QUORUM = `too few voters can confirm the rows of the leader: ${DISPUTE_ADVICE}`;
+const NO_QUORUM = `too few voters can confirm the data of the leader: ${DISPUTE_ADVICE}`;
 
 function findObstacle(round: Round | null, leader: NodeId, release: string): string | null {
   const verdict = round?.verdict.nodes.get(leader);

@@ -202,7 +202,7 @@ export class Founding {
       return `node ${node} (${reason})`;
     });
     const advice = this.#isMajority(this.#members.size - nodes.length)
-      ? `. If there never was a cluster and the machine is missing, run metadctl found --without ${nodes.join(',')}`
+      ? `. If there never was a cluster and you want to bootstrap without the unreachable nodes, run metadctl found --without ${nodes.join(',')}`
       : '';
     return `cluster bootstrap is waiting for ${unreachable.join(', ')}${advice}`;
   }

@@ -108,7 +108,11 @@ export class LearnerRights implements LinkHandlers {
   async #addReport({ address, tenure, instanceId, part, value }: GuestReport): Promise<CallOutcome> {
     const { node, state } = this.#options;
     if (!this.#may('reports'))
-      return refuse({ type: 'forbidden', message: 'the invitation of this learner does not allow reports' });
+      return refuse({
+        type: 'forbidden',
+        message:
+          'the invitation of this learner does not allow it to forward the SSH host keys and passwords that guests report',
+      });
     if (!isStoredReport(part, value)) return refuse(NOT_DUE);
     const report = { type: 'addReport', address, tenure, instanceId, part, value } as const;
     const classify = () => state.read((view) => classifyReport(view, report));

@@ -47,7 +47,7 @@ export function diskRollbackMessage(node: NodeId, loss: string): string {
 export function lostCommitMessage(node: NodeId, reason: string): string {
   return (
     `quarantined, because ${reason}. Most voters have lost writes that they had acknowledged, but this node still has them. ` +
-    'Stop the node, and save them with metadctl backup FILE --from_data_dir DIR; metadctl backup --local saves only the writes that it has applied. ' +
+    'Stop the node, and save those writes with metadctl backup FILE --from_data_dir DIR; metadctl backup --local saves only the writes that the node has applied. ' +
     `Then restore that backup, or accept the loss and rebuild the node: ${replaceAdvice(node)}. ${MAJORITY_ADVICE}`
   );
 }
@@ -84,7 +84,7 @@ const GATEWAYS_KEPT =
 
 const SESSIONS_DROPPED =
   `session tokens are no longer required, because this backup is from before feature level ${KEPT_SESSIONS_LEVEL}; ` +
-  'to keep its session modes, restore it with metadctl restore --keep_sessions';
+  'to keep requiring them, restore the backup with metadctl restore --keep_sessions';
 
 export const ONE_RESTORE_ADVICE = [
   'Restore on this node only: each restore makes a separate cluster.',

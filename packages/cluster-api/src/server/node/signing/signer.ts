@@ -36,8 +36,8 @@ const MAX_ATTEMPTS = 3;
 const AVOID_MS = 10_000;
 
 // Guests read these messages, so they don't describe the cluster.
-const NO_KEY = refuse(unavailable('no node can sign a token now; try again'));
-const BUSY = refuse(unavailable('too many tokens are waiting to be signed; try again'));
+const NO_KEY = refuse(unavailable('no node can sign an identity token now; try again'));
+const BUSY = refuse(unavailable('too many identity tokens are waiting to be signed; try again'));
 
 /**
  * Signs identity tokens (JWTs that identify a guest's host) with this node's key, or lets another voter do that. It
